@@ -229,12 +229,12 @@ func (n *Node) Stats() Stats {
 		SlotsBackedUp: parts.Members.BackedUp(v), SlotsBacking: v.Backing, SlotsExtra: v.Extra,
 		SlotsActive: parts.Slots.Served(), SlotsHeld: parts.Slots.Held(), Leases: parts.Shared.Leases.Used(), Store: parts.Store.Stats(),
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
-		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead.Load(),
+		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead(),
 		Traffic: traffic(parts), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
 		BackupsWanted: v.Backups, BackupsLimitedBy: v.Compat.BackupsLimitedBy, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
 		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence, Failover: v.Times.Failover,
 	}
-	restart := parts.Lifecycle.Restarts.Outcome()
+	restart := parts.Restarts.Outcome()
 	if s.Restored = restart.Restored; restart.Fault != nil {
 		s.NotRestored = string(restart.Fault.Cause)
 		s.NotRestoredWhy = restart.Fault.Why

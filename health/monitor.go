@@ -63,7 +63,7 @@ func (m *Monitor) start(n *cluster.Node) {
 		m.read(cluster.Event{})
 		m.share(ctx)
 	})
-	group := m.parts.Members.Tasks // its goroutines end with the node
+	group := m.parts.Tasks // its goroutines end with the node
 	if !group.Go(func(ctx context.Context) { m.run(ctx, events) }) {
 		close(m.informed)
 	}
@@ -131,7 +131,7 @@ func (m *Monitor) read(event cluster.Event) *facts {
 		Stats: m.node.Stats(), event: event, folderErr: m.folderErr, override: m.parts.Config.DataOverride,
 		symptoms: symptoms.Of(m.node).Report(), growing: growth.Of(m.node).Recent(now),
 	}
-	restart := m.parts.Lifecycle.Restarts.Outcome()
+	restart := m.parts.Restarts.Outcome()
 	r.joined, r.stopped = restart.Joined, restart.Stopped
 	var members []cluster.Member
 	for _, member := range m.node.Members() {
@@ -147,8 +147,8 @@ func (m *Monitor) read(event cluster.Event) *facts {
 		states[words.Printable(member.Name)] = member.State
 	}
 	if !r.Client {
-		r.readSeeds(m.parts.Members.Gossip, len(members) == 1)
-		r.isolation = m.parts.Lifecycle.Joiner.Isolation()
+		r.readSeeds(m.parts.Gossip, len(members) == 1)
+		r.isolation = m.parts.Joiner.Isolation()
 	}
 	m.updateContacts(members, event)
 	maps.DeleteFunc(m.reports, func(_ uint64, r *report) bool { return !m.isRunning(r) && !r.isOfUse(now) })
@@ -186,7 +186,7 @@ func (m *Monitor) facts(now time.Time, states map[string]string) *facts {
 // watchFolder has a goroutine of its own, because a disk may hang.
 func (m *Monitor) watchFolder(ctx context.Context) {
 	for ctx.Err() == nil {
-		if !m.parts.Lifecycle.Restarts.Saving() { // otherwise the file itself takes the room
+		if !m.parts.Restarts.Saving() { // otherwise the file itself takes the room
 			m.checkFolder(ctx)
 		}
 		tasks.Sleep(ctx, folderEvery)

@@ -10,7 +10,7 @@ import (
 
 func TestAddressesAsPeopleWriteThem(t *testing.T) {
 	a := harness.StartNode(t, "a", nil, func(c *cluster.Config) { c.Join = []string{"", " , "} })
-	if node.Of(a).Inside().Members.Seeks {
+	if len(node.Of(a).Inside().Config.Join) > 0 {
 		t.Error("a node with only empty entries in Join looks for others")
 	}
 	b := harness.StartNode(t, "b", nil, func(c *cluster.Config) {

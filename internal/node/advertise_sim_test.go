@@ -66,8 +66,8 @@ func TestSimUnreachableFirstNode(t *testing.T) {
 				good := s.StartOn(s.Host(), "good", s.Addrs(), func(c *cluster.Config) { c.Logger = otherLog.Logger() })
 				s.Use(good)
 				blames(t, bad, &log, "good cannot reach this node at "+bad.PeerAddr()+checkPeer)
-				if got := otherLog.String(); strings.Count(got, `check its Advertise" member=bad`) != 1 || node.Of(good).Inside().Members.Reach.AddressError() != nil {
-					t.Errorf("the other node says %v, and logs:\n%s", node.Of(good).Inside().Members.Reach.AddressError(), got)
+				if got := otherLog.String(); strings.Count(got, `check its Advertise" member=bad`) != 1 || node.Of(good).Inside().Reach.AddressError() != nil {
+					t.Errorf("the other node says %v, and logs:\n%s", node.Of(good).Inside().Reach.AddressError(), got)
 				}
 				s.Crash(false, good)
 				time.Sleep(time.Minute)
@@ -146,7 +146,7 @@ func neverBlamed(s *harness.Simulation) (stop func()) {
 		defer close(done)
 		for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 			for _, n := range s.All() {
-				if err := node.Of(n).Inside().Members.Reach.AddressError(); err != nil {
+				if err := node.Of(n).Inside().Reach.AddressError(); err != nil {
 					s.T.Errorf("%s: a false alarm: %v", n.Name(), err)
 					return
 				}

@@ -181,7 +181,7 @@ func TestInventedMembers(t *testing.T) {
 	if err := a.tells(n, 0, list...); err != nil {
 		t.Fatal(err)
 	}
-	if got := len(members.Query(node.Of(n).Inside().Members, (*roster.Roster).Others)); got > gossip.MaxMembers || got < gossip.MaxMembers/2 { // the attacker's port refuses, so it may be gone
+	if got := len(node.Of(n).Inside().Members.Others()); got > gossip.MaxMembers || got < gossip.MaxMembers/2 { // the attacker's port refuses, so it may be gone
 		t.Errorf("it has %d members", got)
 	}
 	other := harness.StartNode(t, "other", []*cluster.Node{n}, harness.WithSecret(harness.TestSecret))

@@ -137,7 +137,7 @@ func TestSimWritesWaitForADroppedBackup(t *testing.T) {
 				h.Isolate(h.nodes[0])
 				h.must(name, func(context.Context) error { return write(h.caches[2], key) })
 				h.calls.Wait()
-				if left := node.Of(h.nodes[0]).Inside().Members.Leases.Held() - node.Of(h.nodes[0]).Inside().Clock.Uptime(); left > 0 {
+				if left := node.Of(h.nodes[0]).Inside().Leases.Held() - node.Of(h.nodes[0]).Inside().Clock.Uptime(); left > 0 {
 					h.Errorf("the write has returned %v before the backup's lease ends", left)
 				}
 				if got := h.from(0, key); got == "old from backup" {

@@ -37,7 +37,7 @@ func (n *Node) shortage() error {
 	if n.cfg.Client {
 		return n.follower.Shortage()
 	}
-	return n.lifecycle.Joiner.Shortage()
+	return n.joiner.Shortage()
 }
 
 // onConnected is told when a member has a connection.

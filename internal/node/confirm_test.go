@@ -57,7 +57,7 @@ func testAnswersAfterADrop(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Fence = 1 })
 	a, b := nodes[0], nodes[1]
 	upholds := func(drops uint64) bool {
-		_, ok := node.Of(a).Inside().Members.Pinger.ConfirmVersion(node.Of(b).Inside().ID, codec.Ping{Drops: drops})
+		_, ok := node.Of(a).Inside().Pinger.ConfirmVersion(node.Of(b).Inside().ID, codec.Ping{Drops: drops})
 		return ok
 	}
 	if !upholds(0) || upholds(1) {
@@ -87,21 +87,21 @@ func testConfirmedVersions(t *harness.Bubble) {
 		nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Fence = 2 })
 		a, b := nodes[0], nodes[1]
 		far := hlc.At(time.Now()) + 1<<40
-		if got, ok := node.Of(a).Inside().Members.Pinger.ConfirmVersion(node.Of(b).Inside().ID, codec.Ping{UpTo: far}); got != far || !ok {
+		if got, ok := node.Of(a).Inside().Pinger.ConfirmVersion(node.Of(b).Inside().ID, codec.Ping{UpTo: far}); got != far || !ok {
 			t.Fatalf("%d is confirmed, %v", got, ok)
 		}
 		if node.Of(a).Inside().Clock.Now() >= far {
 			t.Error("the clock is moved on by what is only confirmed")
 		}
 		if leaves {
-			node.Of(a).Inside().Members.Advance(roster.Leaving)
+			node.Of(a).Inside().Steps.Advance(roster.Leaving)
 		} else {
 			takeForDead(a, node.Of(b).Inside().ID)
 		}
 		if node.Of(a).Inside().Clock.Now() < far {
 			t.Errorf("leaving itself: %v; the clock is not moved on", leaves)
 		}
-		if got, ok := node.Of(a).Inside().Members.Pinger.ConfirmVersion(node.Of(b).Inside().ID, codec.Ping{UpTo: far + 9}); got > far || ok != leaves {
+		if got, ok := node.Of(a).Inside().Pinger.ConfirmVersion(node.Of(b).Inside().ID, codec.Ping{UpTo: far + 9}); got > far || ok != leaves {
 			t.Errorf("leaving itself: %v; %d is confirmed after that, %v", leaves, got, ok)
 		}
 	}

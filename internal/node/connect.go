@@ -37,6 +37,7 @@ import (
 	"github.com/peercache/peercache/internal/node/waiting"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/quietlog"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -63,15 +64,16 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	if cfg.Env.Stall == nil {
 		cfg.Env.Stall = func() {}
 	}
+	cfg.Env.Rings = cmp.Or(cfg.Env.Rings, new(ring.Recent))
 	n := &Node{
 		id: id, cfg: cfg, folder: folder, log: quietlog.New(cfg.Logger, 10, quietlog.Peer),
 		tasks: tasks.New(), alarm: tasks.NewAlarm(), clock: hlc.New(uint64(id)), events: newEvents(),
 		joined: make(chan struct{}), hasLeft: make(chan struct{}), done: make(chan struct{}),
 	}
-	gate.WarnOfUnit(n.log, "Config.NearTTL", cfg.NearTTL)
-	gate.WarnOfUnit(n.log, "Config.RequestTimeout", cfg.RequestTimeout)
-	gate.WarnOfUnit(n.log, "Config.Patience", cfg.Patience)
-	gate.WarnOfUnit(n.log, "Config.JoinWait", cfg.JoinWait)
+	timing.WarnOfUnit(n.log, "Config.NearTTL", cfg.NearTTL)
+	timing.WarnOfUnit(n.log, "Config.RequestTimeout", cfg.RequestTimeout)
+	timing.WarnOfUnit(n.log, "Config.Patience", cfg.Patience)
+	timing.WarnOfUnit(n.log, "Config.JoinWait", cfg.JoinWait)
 	warnOfMemory(n.log, &cfg)
 	if cfg.Env.Wall != nil {
 		n.clock.Wall = cfg.Env.Wall
@@ -109,7 +111,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	if cfg.Observer == nil {
 		observeRequest, observeServe = nil, nil
 	}
-	n.authority = authority.New(cfg.Fence, cfg.Failover, n.clock, func() { n.members.Pinger.WantVersion() })
+	n.authority = authority.New(cfg.Fence, cfg.Failover, n.clock, func() { n.pinger.WantVersion() })
 	n.shared.MayServe = n.authority.MayAnswer
 	n.shared.AwaitsSince = func() uint64 { return n.members.AwaitsSince() }
 	n.slots = slots.New(slots.Config{
@@ -135,46 +137,51 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	})
 	seeks := len(cfg.Join) > 0 || cfg.Discover != nil
 	folder, run := lifecycle.NextRun(n.folder)
-	n.members = members.New(members.Config{
+	var membership members.Parts
+	n.members, membership = members.New(members.Config{
 		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
 		NearTTL: cfg.NearTTL, Patience: max(cfg.Patience, 0), Seeks: seeks, Client: cfg.Client, Folder: folder, Run: run,
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Ends: n.ends,
+		NearLeases: &n.leases.Near, Extensions: &n.leases.Extensions, Rings: cfg.Env.Rings, Slots: n.slots, Peers: n.peers, Ends: n.ends,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, SwitchTakes: cfg.Env.SwitchTakes,
-		OnEffects: func(e *roster.Effects) time.Duration { return n.lifecycle.Restarts.OnEffects(e) },
-		OnTick:    func() { n.lifecycle.Restarts.OnTick() },
-		OnJoined:  func(rec *roster.Record) { n.lifecycle.Restarts.OnJoined(rec) },
+		OnEffects: func(e *roster.Effects) time.Duration { return n.restarts.OnEffects(e) },
+		OnTick:    func() { n.restarts.OnTick() },
+		OnJoined:  func(rec *roster.Record) { n.restarts.OnJoined(rec) },
 	})
-	n.lifecycle = lifecycle.New(lifecycle.Config{
+	n.steps, n.pinger, n.reach = membership.Steps, membership.Pinger, membership.Reach
+	n.joiner, n.leaver, n.waves, n.restarts = lifecycle.New(lifecycle.Config{
 		ID: n.id, Name: cfg.Name, Fence: cfg.Fence, MinMembers: cfg.MinMembers, JoinWait: cfg.JoinWait, Seeks: seeks, Client: cfg.Client,
 		Folder: n.folder, DataWait: cfg.DataWait, DataTrust: cfg.DataTrust, Waits: n.reportWait, Stall: cfg.Env.Stall,
-		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches, Ends: n.ends,
-		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members,
+		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Extensions: &n.leases.Extensions, Store: n.store, Caches: n.caches, Ends: n.ends,
+		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Pinger: n.pinger, AddressError: n.reach.AddressError,
+		Steps: n.steps, Discovery: membership.Discovery, Meetings: membership.Meetings, NextRings: membership.NextRings,
 	})
 	following := client.Config{
-		ID: n.id, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Stall: cfg.Env.Stall,
+		ID: n.id, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Stall: cfg.Env.Stall, Differences: membership.Differences,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Caches: n.caches, Peers: n.peers, Members: n.members,
 	}
 	n.clients = client.NewClients(following)
 	if cfg.Client {
 		n.follower = client.NewFollower(following)
 	}
-	n.memory = memory.Reader{
-		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots, Members: n.members,
-	}
-	n.Gate = &gate.Gate{
+	n.memory = memory.New(memory.Config{
+		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots,
+		NearLeases: &n.leases.Near, BackupLeases: membership.BackupLeases,
+	})
+	n.Gate = gate.New(gate.Config{
 		Fence: cfg.Fence, OwnMaxValue: cfg.MaxValue, RequestTimeout: cfg.RequestTimeout, Authority: n.authority, Clock: n.clock,
 		Members: n.members, Tasks: n.tasks,
-	}
-	n.callbacks = &callback.Runner{Observer: cfg.Observer, Log: n.log, Tasks: n.tasks}
-	n.HotKeys = &hotkeys.Counter{Clock: n.clock}
-	n.Asks = &asks.Services{
+	})
+	n.callbacks = callback.New(cfg.Observer, n.log, n.tasks)
+	n.HotKeys = hotkeys.New(n.clock)
+	n.Asks = asks.New(asks.Config{
 		HandleTimeout: cfg.HandleTimeout, Name: cfg.Name, Callbacks: n.callbacks, Gate: n.Gate, Log: n.log, Members: n.members,
-	}
+	})
 	n.server = server.New(server.Config{
 		ID: n.id, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Store: n.store, Caches: n.caches,
-		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
+		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, BackupLeases: membership.BackupLeases, Meetings: membership.Meetings,
+		Pinger: n.pinger, Ends: n.ends, Restarts: n.restarts, Waves: n.waves, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
 		CheckValue: n.Gate.CheckValue, Ask: n.Asks.OnAsk, Service: n.onService, Observe: observeServe,
 		DeleteAgain: func(ref cache.Ref, only protocol.Condition) { n.calls.DeleteAgain(ref, only) },
 	})
@@ -199,7 +206,7 @@ func (n *Node) connectCallers() {
 	})
 	n.remover = removal.New(removal.Config{
 		Client: cfg.Client, Errors: cfg.Errors, Fence: cfg.Fence, HandleTimeout: cfg.HandleTimeout, Authority: n.authority, Caches: n.caches,
-		Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Follower: n.follower, Gate: n.Gate, Lifecycle: n.lifecycle,
+		Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Follower: n.follower, Gate: n.Gate, Joiner: n.joiner, Restarts: n.restarts,
 		Listings: n.Listings, Log: n.log, Members: n.members, Slots: n.slots, Store: n.store, Tasks: n.tasks, Asks: n.Asks,
 	})
 	n.permits = permits.New(permits.Config{
@@ -209,12 +216,12 @@ func (n *Node) connectCallers() {
 		RequestTimeout: cfg.RequestTimeout, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Members: n.members, Peers: n.peers,
 		Server: n.server, Tasks: n.tasks, Topics: &n.topics,
 	})
-	n.Typed = &typedcache.Parts{
+	n.Typed = typedcache.New(typedcache.Config{
 		Errors: cfg.Errors, NearTTL: cfg.NearTTL, Observer: cfg.Observer, RequestTimeout: cfg.RequestTimeout, Authority: n.authority,
 		Caches: n.caches, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Errands: &n.errands, Follower: n.follower, Gate: n.Gate,
 		ID: n.id, Listings: n.Listings, Loads: n.loads, Log: n.log, Members: n.members, Memory: &n.memory, Permits: n.permits,
-		Remover: n.remover, Store: n.store, Tasks: n.tasks, Waits: n.waits, WantsKeys: n.wantsKeys,
-	}
+		Remover: n.remover, Store: n.store, Tasks: n.tasks, Waits: n.waits, WantsKeys: n.wantsKeys, Budget: cfg.Memory,
+	})
 }
 
 // observeRequest is Runner.Observe for a request to a peer. It returns the trace to send with it.

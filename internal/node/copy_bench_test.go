@@ -51,19 +51,19 @@ func BenchmarkCopyBesideCalls(b *testing.B) {
 			}
 		})
 		defer stop.Store(true)
-		before := inside.Server.Contents.Ahead.Load()
+		before := inside.Contents.Ahead()
 		busy.Measure(b, goroutines, func() error {
 			var copies errgroup.Group
 			for part := range slices.Chunk(slots, len(slots)/4) {
 				goOn := func([]int) bool { return true }
-				copies.Go(func() error { return inside.Server.Contents.Copy(b.Context(), giver, part, goOn) })
+				copies.Go(func() error { return inside.Contents.Copy(b.Context(), giver, part, goOn) })
 			}
 			return copies.Wait()
 		})
 		stop.Store(true)
 		caller.Wait()
 		slices.Sort(took)
-		b.ReportMetric(float64(inside.Server.Contents.Ahead.Load()-before)/float64(b.N), "entries/op")
+		b.ReportMetric(float64(inside.Contents.Ahead()-before)/float64(b.N), "entries/op")
 		b.ReportMetric(float64(took[len(took)/2].Microseconds()), "median-read-µs")
 		b.ReportMetric(float64(took[len(took)*9/10].Microseconds()), "p90-read-µs")
 	})

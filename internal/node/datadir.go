@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/datadir"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/restart"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // DataWaiting is documented at cluster.DataWaiting.
@@ -60,9 +60,9 @@ func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: DataDir %s: %w", c.DataDir, err)
 	}
-	gate.WarnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
-	gate.WarnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
-	gate.WarnOfUnit(c.Logger, "Config.DataTrust", c.DataTrust)
+	timing.WarnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
+	timing.WarnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
+	timing.WarnOfUnit(c.Logger, "Config.DataTrust", c.DataTrust)
 	if err := folder.Unlocked(); err != nil {
 		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this folder", "err", err)
 	}

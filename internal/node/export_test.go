@@ -2,10 +2,14 @@ package node
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/lifecycle"
+	"github.com/peercache/peercache/internal/node/loading"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/memory"
+	"github.com/peercache/peercache/internal/node/reach"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -18,14 +22,17 @@ const Tombstone = tombstone
 // NodeInside has the parts of a Node, and what Parts leaves out.
 type NodeInside struct {
 	*Parts
-	ID    protocol.Member
-	Alarm *tasks.Alarm
-	Shut  *atomic.Bool
-	Calls *calls.Engine
+	Alarm  *tasks.Alarm
+	Pinger *members.Pinger
+	Reach  *reach.Reach
+	Leaver *lifecycle.Leaver
+	Memory *memory.Reader
+	Loads  *loading.Loads
+	Calls  *calls.Engine
 }
 
 func (n *Node) Inside() NodeInside {
-	return NodeInside{n.Parts(), n.id, n.alarm, &n.Gate.Shut, n.calls}
+	return NodeInside{n.Parts(), n.alarm, n.pinger, n.reach, n.leaver, &n.memory, n.loads, n.calls}
 }
 
 // Set is a plain Set, and returns the hash of the key and the owner's answer.

@@ -29,7 +29,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	case <-n.hasLeft:
 		n.awaitClosed(ctx)
 	case <-ctx.Done():
-		if !n.lifecycle.Restarts.Saving() {
+		if !n.restarts.Saving() {
 			warn() // the process may end before leave gets to it
 		}
 	}
@@ -55,7 +55,7 @@ func (n *Node) finishErrands(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Until(end)/2)
 	defer cancel()
 	n.tasks.Go(func(context.Context) { // ends with ctx
-		n.members.Pinger.AwaitFencedOff(ctx)
+		n.pinger.AwaitFencedOff(ctx)
 		cancel()
 	})
 	n.errands.Finish(ctx)
@@ -97,9 +97,9 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	if isLast {
 		n.runOnLeave(handing)
 	}
-	handOver := n.lifecycle.Leaver.HandOver
+	handOver := n.leaver.HandOver
 	if n.folder != nil {
-		handOver = n.lifecycle.Restarts.HandOver
+		handOver = n.restarts.HandOver
 	}
 	err := handOver(handing)
 	n.events.handedOver(n.slots.HandedOver())
@@ -109,10 +109,10 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	n.services.leave(handing)
 	if n.folder != nil {
 		var hungUp error
-		err = n.lifecycle.Restarts.Stop(ctx, err, lifecycle.Node{
+		err = n.restarts.Stop(ctx, err, lifecycle.Node{
 			DataDir:     n.cfg.DataDir,
 			HasServed:   n.hasServed,
-			RefuseCalls: func() { n.Gate.Shut.Store(true) },
+			RefuseCalls: n.Gate.Shut,
 			HangUp:      func() { hungUp = n.hangUp() },
 			LogGivenUp:  warn,
 		})
@@ -121,8 +121,8 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	} else {
 		warn()
 		n.handoverErr.Store(&err)
-		n.Gate.Shut.Store(true)
-		n.lifecycle.Leaver.SayGoodbye(ctx)
+		n.Gate.Shut()
+		n.leaver.SayGoodbye(ctx)
 		n.logLeaving("cluster: left", errors.Join(err, n.hangUp()))
 	}
 	close(n.hasLeft)
@@ -140,8 +140,8 @@ func (n *Node) Close() error {
 	if n.listener != nil {
 		n.listener.Close()
 	}
-	if n.members.Gossip != nil {
-		_ = n.members.Gossip.Close() // hangUp has its error
+	if n.gossip != nil {
+		_ = n.gossip.Close() // hangUp has its error
 	}
 	n.folder.Close() // when the node serves no more, and before its entries are freed: Leave may be saving them
 	late := time.AfterFunc(freeAfter, n.free)
@@ -174,13 +174,13 @@ func (n *Node) free() {
 // hangUp ends all that the node does for others and frees its addresses. Close waits
 // for what is still running.
 func (n *Node) hangUp() error {
-	n.Gate.Shut.Store(true)
+	n.Gate.Shut()
 	n.tasks.Stop()
 	if n.listener != nil {
 		n.listener.Shut()
 	}
-	if n.members.Gossip != nil {
-		return n.members.Gossip.Shut()
+	if n.gossip != nil {
+		return n.gossip.Shut()
 	}
 	return nil
 }

@@ -51,13 +51,13 @@ func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
 		case <-t.C:
 			lacking = n.logLack(lacking)
 		case <-isolation.C:
-			why := n.lifecycle.Joiner.Isolation()
+			why := n.joiner.Isolation()
 			if why != "" && !isolated && !n.quit.Load() {
 				n.log.Warn("cluster: this node reaches no other: " + why)
 			}
 			isolated = why != ""
 		case <-late.C:
-			if why := n.lifecycle.Joiner.Unfound(); len(why) > 0 {
+			if why := n.joiner.Unfound(); len(why) > 0 {
 				n.log.Warn("cluster: entries of Join lead to no member: " + strings.Join(why, "; "))
 			}
 		}
@@ -113,7 +113,7 @@ func (n *Node) logLeaving(what string, err error) {
 // logLack logs that this node begins to lack members, or that it does not any more. before
 // and the result say whether it lacks some.
 func (n *Node) logLack(before bool) (lacks bool) {
-	if n.quit.Load() || n.Gate.Shut.Load() {
+	if n.quit.Load() || n.Gate.IsShut() {
 		return before
 	}
 	what := ""

@@ -12,8 +12,8 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -44,8 +44,8 @@ func TestSimGetManyEndsInTime(t *testing.T) {
 			t.Errorf("%d values after %v: %v", len(got), took, err)
 		}
 		time.Sleep(cluster.DefaultLoadTimeout)
-		if loads.Load() != gate.KeysAtATime {
-			t.Errorf("%d loaders were started, want %d", loads.Load(), gate.KeysAtATime)
+		if loads.Load() != tasks.KeysAtATime {
+			t.Errorf("%d loaders were started, want %d", loads.Load(), tasks.KeysAtATime)
 		}
 	})
 }
@@ -70,7 +70,7 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 		ns := node.Of(c).Namespace()
 		read := calls.Reading(ns, ns.Hasher.Hash("a"), "a", codec.Want{Load: true})
 		loader := &loading.Loader{Running: make(chan struct{}, 1), Load: func(context.Context, []*loading.Turn, func(int, loading.Loaded)) { loads.Add(1) }}
-		if _, err := node.Of(harness.NodeOf(c)).Typed.Loads.Load(ctx, read, loader); !errors.Is(err, context.Canceled) {
+		if _, err := node.Of(harness.NodeOf(c)).Inside().Loads.Load(ctx, read, loader); !errors.Is(err, context.Canceled) {
 			t.Errorf("load: %v", err)
 		}
 		time.Sleep(time.Second)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 )
 
@@ -25,21 +24,20 @@ var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", 
 
 // Members is documented at cluster.Node.Members.
 func (n *Node) Members() []Member {
-	list := members.Query(n.members, func(r *roster.Roster) (list []Member) {
-		add := func(rec *roster.Record, state string) {
-			list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == n.id, Zone: rec.Zone})
-		}
-		for _, rec := range r.Others() {
-			add(&rec, stateNames[rec.State])
-		}
-		if self := r.Self(); !n.cfg.Client {
-			add(&self, stateNames[self.State])
-		}
-		for _, rec := range r.Lost(n.clock.Uptime()) {
-			add(&rec, "dead")
-		}
-		return list
-	})
+	self, others, lost := n.members.Records()
+	var list []Member
+	add := func(rec *roster.Record, state string) {
+		list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == n.id, Zone: rec.Zone})
+	}
+	for _, rec := range others {
+		add(&rec, stateNames[rec.State])
+	}
+	if !n.cfg.Client {
+		add(&self, stateNames[self.State])
+	}
+	for _, rec := range lost {
+		add(&rec, "dead")
+	}
 	slices.SortFunc(list, func(a, b Member) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Peer, b.Peer))
 	})
@@ -73,12 +71,12 @@ func (n *Node) Holders(slot int) []string {
 // Ready is documented at cluster.Node.Ready.
 func (n *Node) Ready() error {
 	switch {
-	case n.Gate.Shut.Load():
+	case n.Gate.IsShut():
 		return failure.ErrClosed
 	case n.quit.Load():
 		return errors.New("cluster: leaving")
 	}
-	if err := cmp.Or(n.lifecycle.Joiner.NameError(), n.members.Reach.AddressError()); err != nil {
+	if err := cmp.Or(n.joiner.NameError(), n.reach.AddressError()); err != nil {
 		return err
 	}
 	select {

@@ -31,8 +31,8 @@ func testLeaveWhileTurningActive(t *harness.Bubble) {
 	harness.WaitAgreed(t, a)
 	harness.CheckAll(t, c, keys)
 	b := harness.BeginNode(t, "late", []*cluster.Node{a}, nil)
-	if node.Of(b).Inside().Members.QuitJoining() {
-		node.Of(b).Inside().Members.Advance(roster.Active)
+	if node.Of(b).Inside().Steps.QuitJoining() {
+		node.Of(b).Inside().Steps.Advance(roster.Active)
 		if s := node.Of(b).Inside().Members.Self().State; s != roster.Left {
 			t.Errorf("a node that has quit joining is in state %d", s)
 		}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/asks"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
@@ -25,6 +26,7 @@ import (
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/permits"
+	"github.com/peercache/peercache/internal/node/reach"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/removal"
 	"github.com/peercache/peercache/internal/node/server"
@@ -62,7 +64,14 @@ type Node struct {
 	folder    *datadir.Folder // nil without Config.DataDir
 	events    *events
 	members   *members.Members
-	lifecycle *lifecycle.Lifecycle
+	steps     *members.Steps
+	pinger    *members.Pinger
+	reach     *reach.Reach
+	gossip    *gossip.Gossip // nil before the start, and on a client
+	joiner    *lifecycle.Joiner
+	leaver    *lifecycle.Leaver
+	waves     *lifecycle.Waves
+	restarts  *lifecycle.Restarts
 	follower  *client.Follower // nil on a member
 	clients   *client.Clients
 	memory    memory.Reader
@@ -81,7 +90,7 @@ type Node struct {
 	remover   *removal.Remover
 	permits   *permits.Permits
 	waits     *waiting.Waits
-	Typed     *typedcache.Parts
+	Typed     *typedcache.Caches
 
 	onLeave sync.Map // its keys are the functions of OnLeave
 	revoked latency.Histogram

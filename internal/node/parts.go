@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/contents"
@@ -10,16 +11,21 @@ import (
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/typedcache"
+	"github.com/peercache/peercache/internal/node/waiting"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Parts are what package cluster reads to fill its Stats.
+// Parts are what the statistics, package health and tests read. No part of the node gets them.
 type Parts struct {
 	Config    *Config
+	ID        protocol.Member
+	Tasks     *tasks.Group
 	Clock     *hlc.Clock
 	Authority *authority.Authority
 	Leases    *authority.Leases
@@ -30,10 +36,16 @@ type Parts struct {
 	Peers     *peers.Peers
 	Contents  *contents.Contents
 	Members   *members.Members
-	Lifecycle *lifecycle.Lifecycle
+	Gossip    *gossip.Gossip // nil on a client
+	Steps     *members.Steps
+	Joiner    *lifecycle.Joiner
+	Restarts  *lifecycle.Restarts
+	Follower  *client.Follower // nil on a member
 	Clients   *client.Clients
 	Server    *server.Server
-	Typed     *typedcache.Parts
+	Permits   *permits.Permits
+	Waits     *waiting.Waits
+	Typed     *typedcache.Caches
 	Revoked   *latency.Histogram
 }
 
@@ -41,6 +53,8 @@ type Parts struct {
 func (n *Node) Parts() *Parts {
 	return &Parts{
 		Config:    &n.cfg,
+		ID:        n.id,
+		Tasks:     n.tasks,
 		Clock:     n.clock,
 		Authority: n.authority,
 		Leases:    &n.leases,
@@ -51,9 +65,15 @@ func (n *Node) Parts() *Parts {
 		Peers:     n.peers,
 		Contents:  n.contents,
 		Members:   n.members,
-		Lifecycle: n.lifecycle,
+		Gossip:    n.gossip,
+		Steps:     n.steps,
+		Joiner:    n.joiner,
+		Restarts:  n.restarts,
+		Follower:  n.follower,
 		Clients:   n.clients,
 		Server:    n.server,
+		Permits:   n.permits,
+		Waits:     n.waits,
 		Typed:     n.Typed,
 		Revoked:   &n.revoked,
 	}

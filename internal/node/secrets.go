@@ -60,5 +60,5 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 		n.follower.SetKeys(keys)
 		return nil
 	}
-	return n.members.Gossip.SetKeys(keys)
+	return n.gossip.SetKeys(keys)
 }

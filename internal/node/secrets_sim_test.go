@@ -49,7 +49,7 @@ func TestSimSecretIsChanged(t *testing.T) {
 				s.Change = nil // it has the old secret
 				late := s.StartOn(s.Host(), "late", s.Addrs(), nil)
 				harness.Eventually(t, "a node with the old secret hears why it is refused", func() bool {
-					return strings.Contains(node.Of(late).Inside().Members.Gossip.Seeds()[0].String(), "another secret")
+					return strings.Contains(node.Of(late).Inside().Gossip.Seeds()[0].String(), "another secret")
 				})
 				if n := len(late.Members()); n != 1 {
 					t.Errorf("it has %d members", n)

@@ -166,7 +166,7 @@ func (s *faultSim) freeze(k *fault) {
 func (s *faultSim) catchUp(a *nodeRun) {
 	s.await(agreeWithin, func() bool {
 		_, stopped := node.Of(a).Inside().Authority.Stops()
-		return !stopped || node.Of(a).Inside().Shut.Load()
+		return !stopped || node.Of(a).Gate.IsShut()
 	})
 	s.kept.wentOn(a)
 }

@@ -49,7 +49,7 @@ func (s *faultSim) living() []*nodeRun {
 
 // up is called with stateMu held.
 func (a *nodeRun) up() bool {
-	return a.killed == harness.ForEver && !a.left && !node.Of(a).Inside().Shut.Load()
+	return a.killed == harness.ForEver && !a.left && !node.Of(a).Gate.IsShut()
 }
 
 func (s *faultSim) isUp(a *nodeRun) bool {

@@ -8,10 +8,7 @@ import (
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/address"
-	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/peers"
-	"github.com/peercache/peercache/internal/node/registry"
-	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/slots"
 )
 
@@ -78,8 +75,8 @@ func (n *Node) open(ctx context.Context) error {
 		return err
 	}
 	peer := at.peerAddr(ln)
-	n.members.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs("", peer) })
-	if n.listener, err = n.peers.Listen(ln, n.members.Reach.OnAccepted); err != nil {
+	n.members.SetPeerAddr(peer)
+	if n.listener, err = n.peers.Listen(ln, n.reach.OnAccepted); err != nil {
 		_ = ln.Close()
 		return err
 	}
@@ -95,7 +92,7 @@ func (n *Node) open(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := n.members.StartGossip(cfg); err != nil {
+	if n.gossip, err = n.members.StartGossip(cfg); err != nil {
 		return err
 	}
 	n.tasks.Go(func(ctx context.Context) { // ends with the node
@@ -103,7 +100,7 @@ func (n *Node) open(ctx context.Context) error {
 			n.cfg.Env.Stall()
 			n.slots.Tick(n.clock.Uptime())
 			n.members.Tick()
-			n.lifecycle.Tick(n.clock.Uptime())
+			n.waves.Tick(n.clock.Uptime())
 			n.events.handedOver(n.slots.HandedOver())
 		})
 	})
@@ -120,7 +117,7 @@ func (c Config) history() *gossip.History {
 
 // join returns when the node serves.
 func (n *Node) join(ctx context.Context) error {
-	join := n.lifecycle.Joiner.Join
+	join := n.joiner.Join
 	if n.cfg.Client {
 		join = n.follower.AwaitTable
 	}
@@ -131,9 +128,3 @@ func (n *Node) join(ctx context.Context) error {
 	close(n.joined)
 	return nil
 }
-
-// These errors are documented in package cluster.
-var (
-	ErrName          = lifecycle.ErrName
-	ErrTooManyCaches = registry.ErrTooManyCaches
-)

@@ -23,7 +23,7 @@ func (n *Node) whileJoinProgresses(ctx context.Context, stuckAt time.Time) (cont
 		var highest uint64
 		for ctx.Err() == nil {
 			left := time.Until(stuckAt) - closeFor
-			if progress := n.lifecycle.Joiner.Progress(); progress > highest {
+			if progress := n.joiner.Progress(); progress > highest {
 				highest = progress
 				left = max(left, StartFor-closeFor)
 				stuckAt = time.Now().Add(left + closeFor)

@@ -298,7 +298,7 @@ func (d *desk) put(key string) {
 // copyFor copies ahead what a node needs to join.
 func (d *desk) copyFor(n *Node) {
 	v := d.order[0].members.View()
-	next := n.members.Rings.InZones(append([]string{n.cfg.Name}, v.Ring.Names()...), nil, n.cfg.Backups)
+	next := n.cfg.Env.Rings.InZones(append([]string{n.cfg.Name}, v.Ring.Names()...), nil, n.cfg.Backups)
 	d.copyTo(v, next)
 }
 
@@ -311,7 +311,7 @@ func (d *desk) copyWithout(n *Node) {
 			names = append(names, o.cfg.Name)
 		}
 	}
-	d.copyTo(v, n.members.Rings.InZones(names, nil, v.Backups))
+	d.copyTo(v, n.cfg.Env.Rings.InZones(names, nil, v.Backups))
 }
 
 func (d *desk) copyTo(v *members.View, next *ring.Ring) {

@@ -42,7 +42,7 @@ func (n *Node) wantsKeys() bool {
 	default:
 		return false
 	}
-	staying := !n.quit.Load() && !n.Gate.Shut.Load()
+	staying := !n.quit.Load() && !n.Gate.IsShut()
 	return staying && n.members.View().Owned > 0 && n.store.Used() <= 0.5
 }
 

@@ -17,6 +17,7 @@ import (
 // nodePackage is what the product's files of a package in internal/node have.
 type nodePackage struct {
 	lines   int
+	files   []*ast.File
 	imports []string       // of other packages there, by name
 	methods map[string]int // by type
 }
@@ -40,6 +41,7 @@ func readNodePackages(t *testing.T) map[string]*nodePackage {
 			all[file.Name.Name] = p
 		}
 		p.lines += files.File(file.Pos()).LineCount()
+		p.files = append(p.files, file)
 		p.add(file)
 	}
 	return all

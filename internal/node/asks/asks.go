@@ -19,8 +19,8 @@ import (
 	"github.com/peercache/peercache/internal/node/members"
 )
 
-// Services is the table of one node. All methods may be called from any goroutine.
-type Services struct {
+// Config is what the package needs of the node.
+type Config struct {
 	HandleTimeout time.Duration
 	Name          string
 
@@ -28,10 +28,17 @@ type Services struct {
 	Gate      *gate.Gate
 	Log       *slog.Logger
 	Members   *members.Members
+}
 
+// Services is the table of one node. All methods may be called from any goroutine.
+type Services struct {
+	cfg     Config
 	handled sync.Map                // by service: the *handler made by Handle
 	atOnce  map[string]quickHandler // by service
 }
+
+// New returns a table without services.
+func New(cfg Config) *Services { return &Services{cfg: cfg} }
 
 // Handle is documented at cluster.Node.Handle.
 func (s *Services) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
@@ -58,18 +65,18 @@ type handler struct {
 
 // Ask is documented at cluster.Node.Ask.
 func (s *Services) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
-	if s.Gate.Shut.Load() {
+	if s.cfg.Gate.IsShut() {
 		return nil, failure.ErrClosed
 	}
-	if err := s.Gate.CheckValue(len(request)); err != nil {
+	if err := s.cfg.Gate.CheckValue(len(request)); err != nil {
 		return nil, err
 	}
-	v := s.Members.View()
+	v := s.cfg.Members.View()
 	i, ok := slices.BinarySearch(v.Ring.Names(), member)
 	if !ok || v.Holders[i].Peer == nil {
 		return nil, fmt.Errorf("%w: no other active member is called %q", failure.ErrUnavailable, member)
 	}
-	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), s.Gate.Timeout(ctx))
+	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), s.cfg.Gate.Timeout(ctx))
 	if err != nil {
 		return nil, failure.CallError(err, member)
 	}
@@ -80,7 +87,7 @@ func (s *Services) Ask(ctx context.Context, member, service, request string) ([]
 func (s *Services) OnAsk(ctx context.Context, body []byte, done func([]byte, error)) error {
 	service, request, err := codec.DecodeAsk(body)
 	if err == nil {
-		err = s.Gate.CheckValue(len(request))
+		err = s.cfg.Gate.CheckValue(len(request))
 	}
 	if err != nil {
 		return err
@@ -90,16 +97,16 @@ func (s *Services) OnAsk(ctx context.Context, body []byte, done func([]byte, err
 	}
 	v, ok := s.handled.Load(service)
 	if !ok {
-		return fmt.Errorf("cluster: %s has no service %q", s.Name, service)
+		return fmt.Errorf("cluster: %s has no service %q", s.cfg.Name, service)
 	}
 	h := v.(*handler)
-	return s.Callbacks.SpawnOneOf(h.running, &h.abandoned, func(_ context.Context, r *callback.Run) {
-		ctx, cancel := context.WithTimeout(ctx, s.HandleTimeout)
+	return s.cfg.Callbacks.SpawnOneOf(h.running, &h.abandoned, func(_ context.Context, r *callback.Run) {
+		ctx, cancel := context.WithTimeout(ctx, s.cfg.HandleTimeout)
 		defer cancel()
 		var answer []byte
 		var err error
-		r.Start(s.HandleTimeout, func() {
-			err = s.Callbacks.Call("the function for "+service, func() (err error) {
+		r.Start(s.cfg.HandleTimeout, func() {
+			err = s.cfg.Callbacks.Call("the function for "+service, func() (err error) {
 				answer, err = h.f(ctx, request)
 				return err
 			})
@@ -107,12 +114,12 @@ func (s *Services) OnAsk(ctx context.Context, body []byte, done func([]byte, err
 		select {
 		case <-r.Returned:
 		case <-r.Overdue.C:
-			s.Log.Warn("cluster: a function of Handle ignores the end of its context, and is abandoned", "service", service)
+			s.cfg.Log.Warn("cluster: a function of Handle ignores the end of its context, and is abandoned", "service", service)
 			done(nil, fmt.Errorf("cluster: the function for %s has not returned in time: %w", service, context.DeadlineExceeded))
 			return
 		}
 		if err == nil {
-			err = s.Gate.CheckValue(len(answer))
+			err = s.cfg.Gate.CheckValue(len(answer))
 		}
 		done(answer, err)
 	})

@@ -110,6 +110,6 @@ func (e *Extensions) cancel(m protocol.Member) (until time.Duration) {
 // Extended says which of this node's near copies are extended: those that it has asked for since a time, until another.
 func (l *Leases) Extended() (since, until time.Duration) {
 	held := &l.Extensions.held
-	until = min(held.Held(), l.Near.Held()) // first, see NearLeases.renew
+	until = min(held.held(), l.Near.held()) // first, see NearLeases.renew
 	return time.Duration(max(held.since.Load(), l.Near.since.Load())), until
 }

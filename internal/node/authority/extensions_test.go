@@ -106,7 +106,7 @@ func searchExtensions() (way string, hits int) {
 		for _, w := range level {
 			for _, n := range w.next() {
 				h := &n.holder.held
-				key := fmt.Sprint(h.Held(), h.since.Load(), h.givers[ownerID], n.holder.epochs[ownerID], n.owner.given[holderID], n.extensionState)
+				key := fmt.Sprint(h.held(), h.since.Load(), h.givers[ownerID], n.holder.epochs[ownerID], n.owner.given[holderID], n.extensionState)
 				if seen[key] {
 					continue
 				}

@@ -41,8 +41,8 @@ func (l *NearLeases) Covers(asked, at time.Duration) bool {
 	return int64(at) < l.until.Load() && int64(asked) >= l.since.Load() // in this order, see renew
 }
 
-// Held returns the end of this node's lease.
-func (l *NearLeases) Held() time.Duration { return time.Duration(l.until.Load()) }
+// held returns the end of this node's lease.
+func (l *NearLeases) held() time.Duration { return time.Duration(l.until.Load()) }
 
 // askedFor is how long a former giver is remembered. One that returns later comes with a table that is taken anew.
 const askedFor = time.Hour
@@ -133,7 +133,7 @@ func (l *NearLeases) renew(now time.Duration) {
 	if until <= now {
 		return
 	}
-	if now >= l.Held() {
+	if now >= l.held() {
 		l.since.Store(max(l.since.Load(), int64(now))) // first, so that a reader that sees the new lease sees this too
 	}
 	l.until.Store(int64(until))

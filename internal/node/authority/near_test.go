@@ -48,7 +48,7 @@ func (w *nearWorld) holderTime() time.Duration { return w.now - w.now/64 + 1 }
 
 func (w *nearWorld) key() string {
 	h, o := w.holder, w.owner
-	return fmt.Sprint(h.Held(), h.since.Load(), h.givers, o.given, o.former, w.now, w.flying, w.asked, w.stale, w.apart, w.removed)
+	return fmt.Sprint(h.held(), h.since.Load(), h.givers, o.given, o.former, w.now, w.flying, w.asked, w.stale, w.apart, w.removed)
 }
 
 // next lists the worlds after one event. The owner gives leases of these lengths.

@@ -18,10 +18,14 @@ import (
 
 // Runner runs them for one node. All methods may be called from any goroutine.
 type Runner struct {
-	Observer Observer
+	observer Observer
+	log      *slog.Logger
+	tasks    *tasks.Group
+}
 
-	Log   *slog.Logger
-	Tasks *tasks.Group
+// New returns a runner. The observer may be nil.
+func New(observer Observer, log *slog.Logger, group *tasks.Group) *Runner {
+	return &Runner{observer: observer, log: log, tasks: group}
 }
 
 // Go cannot stop a function of the application that ignores its context. The node abandons it: it
@@ -70,7 +74,7 @@ func (c *Runner) SpawnOneOf(running chan struct{}, abandoned *atomic.Int64, watc
 	default:
 		return fmt.Errorf("%w: %d of these run already, and %d more have ignored their deadline", failure.ErrOverloaded, cap(running), abandoned.Load())
 	}
-	started := c.Tasks.Go(func(ctx context.Context) { // ends with the run, or soon after its deadline
+	started := c.tasks.Go(func(ctx context.Context) { // ends with the run, or soon after its deadline
 		r := &Run{Returned: make(chan struct{}), free: func() { <-running }}
 		defer r.finish()
 		watch(ctx, r)
@@ -109,7 +113,7 @@ func (c *Runner) Call(name string, f func() error) (err error) {
 		defer func() {
 			if p := recover(); p != nil {
 				err = fmt.Errorf("cluster: %s panicked with a %T", name, p)
-				c.Log.Error("cluster: a function of the application has panicked", "function", name, "type", fmt.Sprintf("%T", p), "stack", string(debug.Stack()))
+				c.log.Error("cluster: a function of the application has panicked", "function", name, "type", fmt.Sprintf("%T", p), "stack", string(debug.Stack()))
 			}
 		}()
 		err = f()

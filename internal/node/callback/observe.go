@@ -36,9 +36,9 @@ func (e Ending) With(err error) {
 
 // Observe tells the Observer, if there is one, that a step begins.
 func (c *Runner) Observe(ctx context.Context, kind StepKind, name, cacheName string) (context.Context, Ending) {
-	if c.Observer == nil {
+	if c.observer == nil {
 		return ctx, nil
 	}
-	ctx, _, end := c.Observer(ctx, Step{Kind: kind, Name: name, Cache: cacheName})
+	ctx, _, end := c.observer(ctx, Step{Kind: kind, Name: name, Cache: cacheName})
 	return ctx, end
 }

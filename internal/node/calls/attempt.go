@@ -56,7 +56,7 @@ func (e *Engine) makeAttempt(ctx context.Context, o *Op, w *protocol.WriteCall, 
 		if !e.readBeforeClaim(ctx, o, a, t, when) {
 			return
 		}
-		when.Now = e.Clock.Uptime()
+		when.Now = e.cfg.Clock.Uptime()
 		if !e.route(o, w, a, t, when.Now) { // the read may have taken long
 			return
 		}
@@ -68,7 +68,7 @@ func (e *Engine) makeAttempt(ctx context.Context, o *Op, w *protocol.WriteCall, 
 
 // route finds the key's owner in the current table. If it returns false, the attempt has ended here.
 func (e *Engine) route(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, now time.Duration) bool {
-	t.view = e.Members.View()
+	t.view = e.cfg.Members.View()
 	cleared, unknown := e.clearedWhileWaiting(o, w, now-o.begun)
 	if cleared {
 		t.err = nil
@@ -85,7 +85,7 @@ func (e *Engine) route(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *atte
 		return false
 	}
 	if o.Namespace.Number == registry.Unlisted {
-		o.Namespace = e.Caches.GetOrUnlisted(o.Namespace.Name)
+		o.Namespace = e.cfg.Caches.GetOrUnlisted(o.Namespace.Name)
 	}
 	t.owner = t.view.Owner(ring.SlotOf(o.Hash))
 	if t.owner == nil {
@@ -97,7 +97,7 @@ func (e *Engine) route(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *atte
 
 // barred returns an error if this node may not make the call at all.
 func (e *Engine) barred(w *protocol.WriteCall, v *members.View) error {
-	if e.Authority.FencedOff() {
+	if e.cfg.Authority.FencedOff() {
 		return failure.ErrFenced
 	}
 	if w != nil && w.Pinned {
@@ -133,13 +133,13 @@ func (e *Engine) begin(ctx context.Context, o *Op, w *protocol.WriteCall, a *pro
 
 // beginRemoteRead queues the request of a read. The slot notes it, so that the answer may become a near copy.
 func (e *Engine) beginRemoteRead(ctx context.Context, o *Op, t *attempt, when gate.Timing) (err error) {
-	t.fill = e.Slots.Begin(o.Ref(), t.owner.ID, o.Want.Near, when.Now)
+	t.fill = e.cfg.Slots.Begin(o.Ref(), t.owner.ID, o.Want.Near, when.Now)
 	t.askedAt = when.Now
 	var room [96]byte // on the stack, and enough for most keys
 	want := o.Want
 	want.Extend = e.wantsExtension(o, when.Now)
 	body := codec.AppendGet(room[:0], o.Namespace.Name, o.Key, &want)
-	t.request, err = t.owner.Peer.Start(ctx, o.Kind, body, nil, when.Left(), when.Patience)
+	t.request, err = t.owner.Peer.Start(ctx, o.Kind, body, nil, when.Left(), when.SlowAfter)
 	return err
 }
 
@@ -181,7 +181,7 @@ func (t *attempt) endsBefore(timer <-chan time.Time) bool {
 // finish waits until the attempt has its answer in *a, or an error in t.err. It does nothing if that is so already.
 func (e *Engine) finish(ctx context.Context, o *Op, a *protocol.Answer, t *attempt, deadline time.Duration) {
 	if t.local != nil {
-		giveUp := func(call protocol.Call) bool { return e.Slots.GiveUp(ring.SlotOf(o.Hash), call) }
+		giveUp := func(call protocol.Call) bool { return e.cfg.Slots.GiveUp(ring.SlotOf(o.Hash), call) }
 		t.err = e.awaitHere(ctx, t.local, t.call, a, deadline, giveUp)
 		e.locals.Put(t.local)
 		t.local = nil
@@ -197,7 +197,7 @@ func (e *Engine) finish(ctx context.Context, o *Op, a *protocol.Answer, t *attem
 	}
 	t.err = err
 	if err != nil && o.Kind == codec.KindGet && server.IsPutOff(err) {
-		t.notePutOff(o, gate.Timing{Now: e.Clock.Uptime(), Deadline: deadline})
+		t.notePutOff(o, gate.Timing{Now: e.cfg.Clock.Uptime(), Deadline: deadline})
 	}
 	if t.offer.Version != 0 && !mayBeExecuted(a, err) {
 		e.withdrawOffer(o, a, t)
@@ -215,7 +215,7 @@ func (e *Engine) takeReply(reply []byte, o *Op, a *protocol.Answer, t *attempt) 
 		e.endRead(&t.fill, a, o.Want.Load)
 	}
 	if a.Status == protocol.Written {
-		e.Clock.Observe(a.Version) // a later deletion needs a higher version, see protocol.Shared.End
+		e.cfg.Clock.Observe(a.Version) // a later deletion needs a higher version, see protocol.Shared.End
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func (e *Engine) takeReply(reply []byte, o *Op, a *protocol.Answer, t *attempt) 
 // has something of that cache, it gets one.
 func (e *Engine) listed(o *Op, a *protocol.Answer) bool {
 	if o.Namespace.Number == registry.Unlisted && (a.Status == protocol.Found || a.Generation.Count > 0) {
-		if ns, err := e.Caches.Add([]byte(o.Namespace.Name)); err == nil {
+		if ns, err := e.cfg.Caches.Add([]byte(o.Namespace.Name)); err == nil {
 			o.Namespace = ns
 		}
 	}
@@ -234,7 +234,7 @@ func (e *Engine) listed(o *Op, a *protocol.Answer) bool {
 // endRead takes the owner's answer to a read. The owner may not have heard yet of a Clear
 // that this node knows. Its value then counts as a miss, or the loader here runs without a turn.
 func (e *Engine) endRead(fill *protocol.Fill, a *protocol.Answer, load bool) {
-	switch hit := e.Slots.End(fill, a); {
+	switch hit := e.cfg.Slots.End(fill, a); {
 	case hit || a.Status != protocol.Found:
 	case load:
 		*a = protocol.Answer{Status: protocol.Unavailable}
@@ -256,8 +256,8 @@ func (e *Engine) Request(ctx context.Context, p *peers.Peer, kind wire.Kind, req
 // table, the two nodes tell each other which members they know.
 func (e *Engine) DecodeAnswer(b []byte, a *protocol.Answer, from protocol.Member) error {
 	digest, err := codec.DecodeAnswer(b, a)
-	if err == nil && a.Status == protocol.NotMine && digest != e.Members.View().Table.Digest {
-		e.Members.ExchangeSoon(from)
+	if err == nil && a.Status == protocol.NotMine && digest != e.cfg.Members.View().Table.Digest {
+		e.cfg.Members.ExchangeSoon(from)
 	}
 	return err
 }

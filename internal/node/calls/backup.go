@@ -23,13 +23,13 @@ import (
 // ReadCopy tries to answer a read without the owner, after the quick look into memory has failed. It waits a moment for a key
 // that is held back. If it reports an answer, that is in *f, or err is ErrNotFound. *f is zero before.
 func (e *Engine) ReadCopy(ctx context.Context, o *Op, f *Found) (answered bool, err error) {
-	a := e.Memory.ReadCopy(o.Ref(), func(now time.Duration) protocol.Answer { return e.awaitCopy(ctx, o.Ref(), now) })
+	a := e.cfg.Memory.ReadCopy(o.Ref(), func(now time.Duration) protocol.Answer { return e.awaitCopy(ctx, o.Ref(), now) })
 	switch {
-	case e.Gate.Shut.Load(): // as in hit
+	case e.cfg.Gate.IsShut(): // as in hit
 	case a.Status == protocol.Missing && o.Want.Bare:
 		return true, failure.ErrNotFound
 	case a.Status == protocol.Found:
-		e.HotKeys.NoteRead(o.Namespace.Name, o.Key)
+		e.cfg.HotKeys.NoteRead(o.Namespace.Name, o.Key)
 		e.takeValue(&a, sourceBackup, f)
 		return true, nil
 	}
@@ -39,28 +39,28 @@ func (e *Engine) ReadCopy(ctx context.Context, o *Op, f *Found) (answered bool, 
 // missesAsBackup reports whether this node is sure, without a wait, that a key has no value.
 func (e *Engine) missesAsBackup(ns *registry.Namespace, hash uint64, key string) bool {
 	ref := cache.Ref{Hash: hash, Cache: ns.Number, Key: key}
-	return e.Memory.ReadCopy(ref, nil).Status == protocol.Missing && !e.Gate.Shut.Load()
+	return e.cfg.Memory.ReadCopy(ref, nil).Status == protocol.Missing && !e.cfg.Gate.IsShut()
 }
 
 // awaitCopy waits until a key is no longer held back. If that takes too long, the answer is zero.
 func (e *Engine) awaitCopy(ctx context.Context, ref cache.Ref, now time.Duration) (a protocol.Answer) {
 	local := e.locals.Get().(server.LocalCall)
 	defer e.locals.Put(local)
-	call := e.Slots.AwaitCopy(slots.Caller{Waiter: local}, ref, now)
-	giveUp := func(call protocol.Call) bool { return e.Slots.GiveUp(ring.SlotOf(ref.Hash), call) }
+	call := e.cfg.Slots.AwaitCopy(slots.Caller{Waiter: local}, ref, now)
+	giveUp := func(call protocol.Call) bool { return e.cfg.Slots.GiveUp(ring.SlotOf(ref.Hash), call) }
 	_ = e.awaitHere(ctx, local, call, &a, now+protocol.ValidateWithin-tickSlack, giveUp) // the owner is asked next
 	return a
 }
 
 // offer lets this node keep the value of a write that it sends, so that the owner need not send it back.
 func (e *Engine) offer(o *Op, w *protocol.WriteCall, owner *peers.Peer, now time.Duration) protocol.Offer {
-	if e.Slots.Access(ring.SlotOf(o.Hash))&slots.Backing == 0 || !knowsOffers(owner) {
+	if e.cfg.Slots.Access(ring.SlotOf(o.Hash))&slots.Backing == 0 || !knowsOffers(owner) {
 		return protocol.Offer{}
 	}
 	write := *w
 	write.Op = codec.OpOf(o.Kind)
 	write.Ref = o.Ref()
-	return e.Slots.Offer(&write, now)
+	return e.cfg.Slots.Offer(&write, now)
 }
 
 // errOfferStored ends an attempt that the owner has not executed, after this node has taken that owner for dead.
@@ -70,8 +70,8 @@ var errOfferStored = fmt.Errorf("the owner was dropped during the call, and the 
 func (e *Engine) withdrawOffer(o *Op, a *protocol.Answer, t *attempt) {
 	offer, undone := t.offer, false
 	t.offer = protocol.Offer{}
-	e.Slots.Visit(ring.SlotOf(o.Hash), func(slot *protocol.Slot, out *protocol.Out) {
-		undone = slot.Withdraw(offer, e.Clock.Uptime(), out)
+	e.cfg.Slots.Visit(ring.SlotOf(o.Hash), func(slot *protocol.Slot, out *protocol.Out) {
+		undone = slot.Withdraw(offer, e.cfg.Clock.Uptime(), out)
 	})
 	if !undone {
 		*a = protocol.Answer{}

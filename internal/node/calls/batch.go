@@ -22,9 +22,9 @@ const (
 	batchBytes  = 1 << 20
 	// besideWrite is about what an owner charges for a write beside its key and value.
 	besideWrite = 512
-	// batchPatience is how long the caller's goroutine waits for all first attempts of a batch. After that
+	// firstAttemptsFor is how long the caller's goroutine waits for all first attempts of a batch. After that
 	// each call has a goroutine, so that an owner that hangs does not delay the retries at others.
-	batchPatience = 50 * time.Millisecond
+	firstAttemptsFor = 50 * time.Millisecond
 )
 
 // Batch is the reads of a GetMany, or some writes of a SetMany or a Delete, all of one cache. The caller's
@@ -40,7 +40,7 @@ type Batch struct {
 
 	waiting *registry.Waiting // counts the batch as one call; nil: it is not counted
 	lent    atomic.Bool       // a call that goes on alone has the batch's place in waiting
-	groups  sync.WaitGroup    // the goroutines of readGroups
+	groups  sync.WaitGroup    // the goroutines that run readGroup
 	alone   errgroup.Group    // the goroutines of calls that go on alone
 	limit   int               // of alone
 }
@@ -98,7 +98,7 @@ func (b *Batch) AddRead(o Op, f *Found, err *error) {
 
 // HasRoomFor reports whether the batch takes a write of the key with that hash. Its writes have different keys.
 func (b *Batch) HasRoomFor(hash uint64) bool {
-	room := min(batchBytes, b.engine.Budget/WriteShare/4) // an owner with the same Memory does not refuse that much
+	room := min(batchBytes, b.engine.cfg.Budget/WriteShare/4) // an owner with the same Memory does not refuse that much
 	return len(b.calls) < BatchWrites && int64(b.bytes) <= room && !slices.Contains(b.hashes, hash)
 }
 
@@ -145,10 +145,10 @@ func (b *Batch) send(ctx context.Context) {
 		c := &b.calls[i]
 		c.ctx = ctx
 		if c.step != "" {
-			c.ctx, c.end = b.engine.Callbacks.Observe(ctx, callback.StepCall, c.step, c.Namespace.Name)
+			c.ctx, c.end = b.engine.cfg.Callbacks.Observe(ctx, callback.StepCall, c.step, c.Namespace.Name)
 		}
 	}
-	when := b.engine.Gate.TimingFromNow(ctx, first.WriteTimeout)
+	when := b.engine.cfg.Gate.TimingFromNow(ctx, first.WriteTimeout)
 	if b.waiting == nil { // too many calls wait, so each must find room for itself
 		for i := range b.calls {
 			b.goOnAlone(&b.calls[i], when)
@@ -194,7 +194,7 @@ func (b *Batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
 			continue
 		}
 		if w == nil {
-			e.HotKeys.NoteRead(c.Namespace.Name, c.Key)
+			e.cfg.HotKeys.NoteRead(c.Namespace.Name, c.Key)
 		}
 		if routed {
 			e.begin(c.ctx, &c.Op, w, &c.Answer, t, when)
@@ -224,24 +224,24 @@ func (b *Batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
 	b.groups.Wait()
 }
 
-// finishFirstAttempts waits for the attempts that have begun, until the batch's patience ends.
+// finishFirstAttempts waits for the attempts that have begun, for firstAttemptsFor at most.
 func (b *Batch) finishFirstAttempts(when gate.Timing) {
 	e := b.engine
-	patience := e.Gate.Timer(min(batchPatience, when.Left()/4))
-	defer e.Gate.StopTimer(patience)
-	patient := true
+	timer := e.timers.start(min(firstAttemptsFor, when.Left()/4))
+	defer e.timers.stop(timer)
+	inTime := true
 	for i := range b.calls {
 		c := &b.calls[i]
 		t := &c.attempt
 		if !t.inBatch {
 			continue
 		}
-		patient = patient && t.endsBefore(patience.C)
-		if patient {
+		inTime = inTime && t.endsBefore(timer.C)
+		if inTime {
 			e.finish(c.ctx, &c.Op, &c.Answer, t, when.Deadline)
 		}
 		switch {
-		case !patient || t.err != nil:
+		case !inTime || t.err != nil:
 			b.goOnAlone(c, when)
 		case c.found == nil && c.Answer.Status == protocol.Written:
 			c.end.With(nil)
@@ -266,7 +266,7 @@ func (b *Batch) goOnAlone(inBatch *batchCall, when gate.Timing) {
 			return nil
 		}
 		if w == nil {
-			*c.err = e.Gate.Check(c.ctx) // it may have waited too long for a goroutine
+			*c.err = e.cfg.Gate.Check(c.ctx) // it may have waited too long for a goroutine
 			if *c.err != nil {
 				return nil
 			}

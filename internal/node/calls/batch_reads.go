@@ -56,12 +56,12 @@ func (b *Batch) readGroup(ctx context.Context, g readGroup, when gate.Timing) {
 // together, because an owner would send small values at once.
 func (b *Batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when gate.Timing) {
 	var past retry.Past
-	_ = b.engine.Gate.Repeat(ctx, when, &past, func(when gate.Timing) gate.Outcome { // the reads that go on alone meet the same error
-		t := attempt{view: b.engine.Members.View(), owner: g.owner, askedAt: when.Now}
+	_ = b.engine.cfg.Gate.Repeat(ctx, when, &past, func(when gate.Timing) gate.Outcome { // the reads that go on alone meet the same error
+		t := attempt{view: b.engine.cfg.Members.View(), owner: g.owner, askedAt: when.Now}
 		if putOff := b.askHedged(ctx, g); !putOff {
 			return gate.Outcome{}
 		}
-		when.Now = b.engine.Clock.Uptime()
+		when.Now = b.engine.cfg.Clock.Uptime()
 		t.notePutOff(&g.calls[0].Op, when)
 		g.calls = slices.DeleteFunc(slices.Clone(g.calls), func(c *batchCall) bool { return c.done }) // backups have answered these
 		if !t.barred && len(g.calls) > 0 {
@@ -87,19 +87,19 @@ type groupAttempt struct {
 }
 
 // beginTogether sends the request of askTogether. finishTogether must follow.
-func (b *Batch) beginTogether(ctx context.Context, g readGroup, patience time.Duration) groupAttempt {
+func (b *Batch) beginTogether(ctx context.Context, g readGroup, slowAfter time.Duration) groupAttempt {
 	e, first := b.engine, g.calls[0]
 	buf := e.buffers.Take()
-	now := e.Clock.Uptime()
+	now := e.cfg.Clock.Uptime()
 	want := first.Want
 	want.Extend = e.wantsExtension(&first.Op, now)
 	*buf = codec.AppendGetMany(*buf, first.Namespace.Name, want, len(g.calls))
 	for _, c := range g.calls {
-		c.attempt.fill = e.Slots.Begin(c.Ref(), g.owner.ID, c.Want.Near, now)
+		c.attempt.fill = e.cfg.Slots.Begin(c.Ref(), g.owner.ID, c.Want.Near, now)
 		*buf = codec.AppendString(*buf, c.Key)
 	}
 	t := groupAttempt{attempt{owner: g.owner}, buf}
-	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, e.Gate.Timeout(ctx), patience)
+	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, e.cfg.Gate.Timeout(ctx), slowAfter)
 	t.sent = t.err == nil
 	t.request.Flush()
 	return t

@@ -69,17 +69,18 @@ type Config struct {
 
 // Engine makes the calls of one node. All methods may be called from any goroutine.
 type Engine struct {
-	Config
+	cfg     Config
 	buffers codec.Buffers
 	many    sync.Pool // of *ManyRead
 	locals  sync.Pool // of server.LocalCall
 	batches sync.Pool // of *batch
+	timers  timerPool
 	flights flights
 }
 
 // New returns an engine.
 func New(cfg Config) *Engine {
-	e := &Engine{Config: cfg}
+	e := &Engine{cfg: cfg}
 	e.locals.New = func() any { return make(server.LocalCall, 1) }
 	return e
 }
@@ -143,12 +144,12 @@ func (e *Engine) SendToOwner(ctx context.Context, o *Op, w *protocol.WriteCall, 
 // sendCounted is SendToOwner for a call that is already counted as waiting.
 func (e *Engine) sendCounted(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer) (*members.Holder, error) {
 	if w == nil {
-		e.HotKeys.NoteRead(o.Namespace.Name, o.Key)
+		e.cfg.HotKeys.NoteRead(o.Namespace.Name, o.Key)
 	}
-	when := e.Gate.TimingFromNow(ctx, o.WriteTimeout)
+	when := e.cfg.Gate.TimingFromNow(ctx, o.WriteTimeout)
 	o.begun = when.Now - o.Followed
 	if o.Followed > 0 {
-		when.Deadline = min(when.Deadline, o.begun+e.RequestTimeout)
+		when.Deadline = min(when.Deadline, o.begun+e.cfg.RequestTimeout)
 		o.Followed = 0
 	}
 	var t attempt
@@ -160,7 +161,7 @@ func (e *Engine) sendCounted(ctx context.Context, o *Op, w *protocol.WriteCall, 
 // It returns the caller's error. A batch may have begun the first attempt in t.
 func (e *Engine) attemptUntilAnswered(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) error {
 	heldBack, unknown := false, false // says the owner's last answer
-	gaveUp := e.Gate.Repeat(ctx, when, &o.past, func(when gate.Timing) gate.Outcome {
+	gaveUp := e.cfg.Gate.Repeat(ctx, when, &o.past, func(when gate.Timing) gate.Outcome {
 		if t.inBatch {
 			t.inBatch = false
 			e.finish(ctx, o, a, t, when.Deadline)
@@ -186,13 +187,13 @@ func (e *Engine) attemptUntilAnswered(ctx context.Context, o *Op, w *protocol.Wr
 	}
 	*a = protocol.Answer{}
 	if gaveUp == nil {
-		gaveUp = e.Gate.Interrupted(ctx)
+		gaveUp = e.cfg.Gate.Interrupted(ctx)
 	}
 	timedOut := errors.Is(cmp.Or(gaveUp, t.err), context.DeadlineExceeded)
 	switch {
-	case errors.Is(t.err, wire.ErrBroken) && e.Gate.Shut.Load(): // a member that hears the goodbye closes the connection
+	case errors.Is(t.err, wire.ErrBroken) && e.cfg.Gate.IsShut(): // a member that hears the goodbye closes the connection
 		return failure.ErrClosed
-	case timedOut && e.Members.InMinority():
+	case timedOut && e.cfg.Members.InMinority():
 		return fmt.Errorf("%w: %w", failure.ErrMinority, failure.ErrTimeout)
 	case timedOut && unknown:
 		return ErrHoldersTimeout
@@ -217,7 +218,7 @@ func (e *Engine) outcomeOf(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *
 		Exists:  a.Exists,
 	}
 	if x.Lasting {
-		x.TimeLeft = deadline-e.Clock.Uptime() > gate.LastRetry+slots.Margin(o.WriteTimeout)
+		x.TimeLeft = deadline-e.cfg.Clock.Uptime() > gate.LastRetry+slots.Margin(o.WriteTimeout)
 	}
 	return gate.Outcome{Attempt: x, View: t.view}
 }

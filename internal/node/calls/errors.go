@@ -22,13 +22,13 @@ func (e *Engine) AnswerError(a *protocol.Answer) error {
 	case protocol.Partial:
 		var names []string
 		for _, id := range a.Unconfirmed {
-			names = append(names, e.Members.NameOf(id))
+			names = append(names, e.cfg.Members.NameOf(id))
 		}
-		return e.Errors.NewPartial(names)
+		return e.cfg.Errors.NewPartial(names)
 	case protocol.Overloaded:
 		return fmt.Errorf("%w: too many calls wait at the owner", failure.ErrOverloaded)
 	case protocol.Failed:
-		return e.Errors.NewLoad(a.Err.Error())
+		return e.cfg.Errors.NewLoad(a.Err.Error())
 	case protocol.Changed:
 		return failure.ErrChanged
 	case protocol.Deleted:

@@ -8,7 +8,6 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -24,7 +23,7 @@ import (
 func (e *Engine) giversOf(o *Op, v *members.View, now time.Duration) []*members.Holder {
 	slot := ring.SlotOf(o.Hash)
 	givers := v.Givers(slot, now)
-	if len(givers) == 0 || o.needsOwner() || e.Slots.Access(slot)&slots.Served != 0 {
+	if len(givers) == 0 || o.needsOwner() || e.cfg.Slots.Access(slot)&slots.Served != 0 {
 		return nil
 	}
 	return givers
@@ -58,7 +57,7 @@ func firstAnswer(ctx context.Context, givers []*members.Holder, backup *members.
 
 // mayMove reports whether the slot of one of these reads may be on its way to its owner.
 func (b *Batch) mayMove(v *members.View, calls []*batchCall) bool {
-	now := b.engine.Clock.Uptime()
+	now := b.engine.cfg.Clock.Uptime()
 	return slices.ContainsFunc(calls, func(c *batchCall) bool { return len(b.engine.giversOf(&c.Op, v, now)) > 0 })
 }
 
@@ -66,7 +65,7 @@ func (b *Batch) mayMove(v *members.View, calls []*batchCall) bool {
 // moving slot also holds up the keys that only this owner has.
 func (b *Batch) askEachAlone(ctx context.Context, calls []*batchCall) []spareRead {
 	spare := make([]spareRead, len(calls))
-	gate.Each(len(calls), func(i int) {
+	tasks.EachKey(len(calls), func(i int) {
 		if ctx.Err() != nil {
 			return
 		}

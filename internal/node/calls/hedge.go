@@ -42,7 +42,7 @@ func (o *Op) hedgesAt(t *attempt) *members.Holder {
 // the backup. If one of these wins, it becomes t.owner.
 func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when gate.Timing) {
 	ns := o.Namespace // the owner's answer may change o
-	when.Patience = hedgeAfter
+	when.SlowAfter = hedgeAfter
 	e.begin(ctx, o, nil, a, t, when)
 	t.request.Flush()
 	if !t.isSlow() {
@@ -69,7 +69,7 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 	answered, grace := t.err == nil && decides(a), time.Duration(0)
 	if t.wasPutOff() {
 		ownerPutOff.Store(true)
-		answered, grace = true, (deadline-e.Clock.Uptime())/2
+		answered, grace = true, (deadline-e.cfg.Clock.Uptime())/2
 	}
 	if !others.end(t.owner.Peer, answered, grace) {
 		return
@@ -82,7 +82,7 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 	t.barred = false
 }
 
-// isSlow waits for an attempt that has begun, until its patience is over. It does not wait for an owner that was slow
+// isSlow waits for an attempt that has begun, for hedgeAfter at most. It does not wait for an owner that was slow
 // the last time, nor for this node, which does not serve the slot yet.
 func (t *attempt) isSlow() bool {
 	if !t.isRemote() || t.owner.Peer.Slow.Load() {
@@ -96,7 +96,7 @@ func (e *Engine) readSpare(ctx context.Context, read Op, h *members.Holder, dead
 	var a protocol.Answer
 	t := attempt{owner: h}
 	for {
-		e.begin(ctx, &read, nil, &a, &t, gate.Timing{Now: e.Clock.Uptime(), Deadline: deadline})
+		e.begin(ctx, &read, nil, &a, &t, gate.Timing{Now: e.cfg.Clock.Uptime(), Deadline: deadline})
 		t.request.Flush()
 		e.finish(ctx, &read, &a, &t, deadline)
 		if !errors.Is(t.err, errPutOff) {
@@ -166,7 +166,7 @@ func decides(a *protocol.Answer) bool {
 
 // askHedged is askTogether, with the help of the backups if the owner is slow.
 func (b *Batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
-	v := b.engine.Members.View()
+	v := b.engine.cfg.Members.View()
 	moves := b.mayMove(v, g.calls)
 	if !v.BackupsRead() && !moves {
 		return b.askTogether(ctx, g)
@@ -192,7 +192,7 @@ func (b *Batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 	t.request.Ctx = others.ctx
 	putOff = b.finishTogether(g, &t)
 	if putOff {
-		others.end(g.owner.Peer, true, b.engine.Gate.Timeout(ctx)/2)
+		others.end(g.owner.Peer, true, b.engine.cfg.Gate.Timeout(ctx)/2)
 	} else {
 		others.end(g.owner.Peer, g.isDone(), 0)
 	}

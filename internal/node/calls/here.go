@@ -3,6 +3,7 @@ package calls
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -17,13 +18,13 @@ import (
 
 // beginHere gives a call to a slot of this node.
 func (e *Engine) beginHere(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
-	if !e.Authority.MayAnswerAt(when.Now) {
+	if !e.cfg.Authority.MayAnswerAt(when.Now) {
 		t.err = errStopped
 		return
 	}
 	if o.Namespace.Number == registry.Unlisted {
-		*a = e.Server.UnheardOf(o.Namespace.Name, o.Key)
-		e.Server.Guard(a)
+		*a = e.cfg.Server.UnheardOf(o.Namespace.Name, o.Key)
+		e.cfg.Server.Guard(a)
 		return
 	}
 	t.local = e.locals.Get().(server.LocalCall)
@@ -31,10 +32,10 @@ func (e *Engine) beginHere(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *
 	deadline := when.Deadline - slots.Margin(when.Left())
 	if w == nil {
 		get := protocol.Get{
-			From: e.ID, Ref: o.Ref(), Near: o.Want.Near, Load: o.Want.Load, Wait: o.Want.Wait, Over: o.Want.Over,
+			From: e.cfg.ID, Ref: o.Ref(), Near: o.Want.Near, Load: o.Want.Load, Wait: o.Want.Wait, Over: o.Want.Over,
 			Bare: o.Want.Bare, Due: o.Want.Due, Deadline: deadline,
 		}
-		t.call = e.Slots.Get(caller, get, when.Now)
+		t.call = e.cfg.Slots.Get(caller, get, when.Now)
 		return
 	}
 	e.stamp(o, w, false)
@@ -43,23 +44,23 @@ func (e *Engine) beginHere(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *
 	write.Ref = o.Ref()
 	write.Ref.Key = strings.Clone(o.Key) // the write may outlive its call
 	write.Deadline = deadline
-	t.call = e.Slots.Write(caller, write, when.Now)
+	t.call = e.cfg.Slots.Write(caller, write, when.Now)
 }
 
 // setAtOnce carries out a plain Set without the engine, if this node owns the key and no other member is
-// concerned. It reports whether it has. The result is in o.answer then.
+// concerned. It reports whether it has. The result is in o.Answer then.
 func (e *Engine) setAtOnce(o *WriteOp, now time.Duration) bool {
-	served := e.Slots.Access(ring.SlotOf(o.Hash))&slots.Served != 0
-	if o.Kind != codec.KindSet || !served || e.Members.View().Ring.Backups() > 0 || !e.Authority.MayAnswerAt(now) {
+	served := e.cfg.Slots.Access(ring.SlotOf(o.Hash))&slots.Served != 0
+	if o.Kind != codec.KindSet || !served || e.cfg.Members.View().Ring.Backups() > 0 || !e.cfg.Authority.MayAnswerAt(now) {
 		return false
 	}
 	o.Write.Ref = o.Ref()
-	version := e.Slots.SetAtOnce(&o.Write, now)
+	version := e.cfg.Slots.SetAtOnce(&o.Write, now)
 	if version == 0 {
 		return false
 	}
 	o.Answer.Status, o.Answer.Version = protocol.Written, version
-	e.Server.Guard(&o.Answer)
+	e.cfg.Server.Guard(&o.Answer)
 	return true
 }
 
@@ -68,7 +69,7 @@ func (e *Engine) setAtOnce(o *WriteOp, now time.Duration) bool {
 func (e *Engine) CallHere(ctx context.Context, a *protocol.Answer, atMost time.Duration, start func(slots.Caller) protocol.Call, giveUp func(protocol.Call) bool) error {
 	local := e.locals.Get().(server.LocalCall)
 	defer e.locals.Put(local)
-	deadline := e.Clock.Uptime() + atMost
+	deadline := e.cfg.Clock.Uptime() + atMost
 	call := start(slots.Caller{Waiter: local})
 	return e.awaitHere(ctx, local, call, a, deadline, giveUp)
 }
@@ -83,15 +84,15 @@ func (e *Engine) awaitHere(ctx context.Context, local server.LocalCall, call pro
 		return nil
 	default:
 	}
-	t := e.Gate.Timer(deadline - e.Clock.Uptime() + tickSlack)
-	defer e.Gate.StopTimer(t)
+	t := e.timers.start(deadline - e.cfg.Clock.Uptime() + tickSlack)
+	defer e.timers.stop(t)
 	var err error
 	select {
 	case *a = <-local:
 		return nil
 	case <-ctx.Done():
 		err = ctx.Err()
-	case <-e.Tasks.Context().Done():
+	case <-e.cfg.Tasks.Context().Done():
 		err = failure.ErrClosed
 	case <-t.C:
 		err = failure.ErrTimeout
@@ -101,4 +102,23 @@ func (e *Engine) awaitHere(ctx context.Context, local server.LocalCall, call pro
 	}
 	*a = <-local
 	return nil
+}
+
+// timerPool keeps stopped timers, so that a call that waits allocates none.
+type timerPool struct{ stopped sync.Pool }
+
+// start returns a timer that fires after d. Give it back with stop.
+func (p *timerPool) start(d time.Duration) *time.Timer {
+	t, ok := p.stopped.Get().(*time.Timer)
+	if !ok {
+		return time.NewTimer(d)
+	}
+	t.Reset(d)
+	return t
+}
+
+func (p *timerPool) stop(t *time.Timer) {
+	if t.Stop() { // with GODEBUG=asynctimerchan=1, one that has fired may still send
+		p.stopped.Put(t)
+	}
 }

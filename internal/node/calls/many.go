@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -63,7 +64,7 @@ func (r *ManyRead) Release() {
 //
 // With a function load, the owners say at once which keys this node is to load. load then gets the keys that were not in memory.
 func (e *Engine) ReadMany(ctx context.Context, ns *registry.Namespace, keys []string, timeout time.Duration, load func(context.Context, *ManyRead, []int)) *ManyRead {
-	r := e.newManyRead(ns, keys, codec.Want{Near: e.NearTTL, Load: load != nil, Bare: load == nil})
+	r := e.newManyRead(ns, keys, codec.Want{Near: e.cfg.NearTTL, Load: load != nil, Bare: load == nil})
 	missing := make([]int, 0, len(keys)) // in this node's memory
 	for i, key := range keys {
 		r.Hashes[i] = ns.Hasher.Hash(key)
@@ -81,7 +82,7 @@ func (e *Engine) ReadMany(ctx context.Context, ns *registry.Namespace, keys []st
 	if len(missing) == 0 {
 		return r
 	}
-	ctx, end := e.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(codec.KindGetMany), ns.Name)
+	ctx, end := e.cfg.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(codec.KindGetMany), ns.Name)
 	r.askWithin(ctx, missing, timeout)
 	if load != nil {
 		load(ctx, r, missing)
@@ -104,9 +105,9 @@ func (r *ManyRead) Op(i int) Op {
 
 // ask asks the owners for keys.
 func (r *ManyRead) ask(ctx context.Context, keys []int) {
-	ctx, cancel := requestctx.WithTimeout(ctx, r.engine.RequestTimeout)
+	ctx, cancel := requestctx.WithTimeout(ctx, r.engine.cfg.RequestTimeout)
 	defer cancel()
-	b := r.engine.NewBatch(gate.KeysAtATime)
+	b := r.engine.NewBatch(tasks.KeysAtATime)
 	for _, i := range keys {
 		if r.Errs[i] == nil { // otherwise the key is bad
 			b.AddRead(r.Op(i), &r.Got[i], &r.Errs[i])

@@ -28,8 +28,8 @@ func (e *Engine) ConfirmMiss(ctx context.Context, of *Op, miss OwnersMiss) error
 
 // dropOwnCopies removes this node's copies of a key that its owner has missed, so that the next Read agrees.
 func (e *Engine) dropOwnCopies(ctx context.Context, of *Op) {
-	e.Store.Drop(of.Ref(), cache.NearOnly)
-	if e.Memory.Find(of.Namespace, of.Hash, of.Key, new(cache.Hit)) == memory.AsBackup {
+	e.cfg.Store.Drop(of.Ref(), cache.NearOnly)
+	if e.cfg.Memory.Find(of.Namespace, of.Hash, of.Key, new(cache.Hit)) == memory.AsBackup {
 		_ = e.dropAtBackup(ctx, of)
 	}
 }

@@ -64,8 +64,8 @@ func knowsOffers(owner *peers.Peer) bool {
 // setAtOlderOwner goes on with a Set whose condition the owner cannot decide. It reads the key, decides
 // here, and sends a write that depends on the read. The read can be repeated while the owner hangs.
 func (e *Engine) setAtOlderOwner(ctx context.Context, o *WriteOp) error {
-	deadline := o.begun + max(e.RequestTimeout, o.WriteTimeout)
-	ctx, cancel := requestctx.WithTimeout(ctx, deadline-e.Clock.Uptime())
+	deadline := o.begun + max(e.cfg.RequestTimeout, o.WriteTimeout)
+	ctx, cancel := requestctx.WithTimeout(ctx, deadline-e.cfg.Clock.Uptime())
 	defer cancel()
 	needsValue := o.Write.If.Kind == protocol.IfPresent
 	for { // the owner's answers set the pace
@@ -73,7 +73,7 @@ func (e *Engine) setAtOlderOwner(ctx context.Context, o *WriteOp) error {
 		_, err := e.ReadWhole(ctx, o.Namespace, o.Hash, o.Key, &f)
 		hasValue := err == nil
 		switch {
-		case gate.ReadsAgain(err, e.Gate.Timeout(ctx) > gate.LastRetry):
+		case retry.ReadsAgain(err, e.cfg.Gate.Timeout(ctx) > gate.LastRetry):
 			continue
 		case errors.Is(err, failure.ErrFenced):
 			return failure.ErrFenced // without ErrNotFound
@@ -106,7 +106,7 @@ func (e *Engine) setAtOlderOwner(ctx context.Context, o *WriteOp) error {
 // of the time. These lose against other writers, are not repeated, and end with their deadline. So
 // if none succeeds, a plain Delete follows.
 func (e *Engine) removeAtOlderOwner(ctx context.Context, del Op) (bool, error) {
-	counting, cancel := requestctx.WithTimeout(ctx, e.Gate.TimeoutWith(ctx, del.WriteTimeout)/2)
+	counting, cancel := requestctx.WithTimeout(ctx, e.cfg.Gate.TimeoutWith(ctx, del.WriteTimeout)/2)
 	defer cancel()
 	for { // the owner's answers set the pace
 		removed, err := e.removeIfUnchanged(counting, del)

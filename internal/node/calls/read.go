@@ -41,8 +41,8 @@ func (s Source) String() string {
 
 // Hit looks into this node's memory for the application, and counts a hit.
 func (e *Engine) Hit(ns *registry.Namespace, hash uint64, key string, f *Found) bool {
-	place := e.Memory.Find(ns, hash, key, &f.Hit)
-	if place == 0 || e.Gate.Shut.Load() { // writes do not wait for the copies of a node that has said goodbye
+	place := e.cfg.Memory.Find(ns, hash, key, &f.Hit)
+	if place == 0 || e.cfg.Gate.IsShut() { // writes do not wait for the copies of a node that has said goodbye
 		return false
 	}
 	if place == memory.AsBackup {
@@ -51,7 +51,7 @@ func (e *Engine) Hit(ns *registry.Namespace, hash uint64, key string, f *Found) 
 	} else {
 		ns.Counts.Hits.Add(f.Kind)
 	}
-	e.HotKeys.NoteRead(ns.Name, key)
+	e.cfg.HotKeys.NoteRead(ns.Name, key)
 	return true
 }
 
@@ -72,7 +72,7 @@ func Counted(ns *registry.Namespace, f *Found, err error) error {
 	return err
 }
 
-// CountedUnless is counted, but leaves out the failure of a read that may be retried.
+// CountedUnless is Counted, but leaves out the failure of a read that may be retried.
 func CountedUnless(retried bool, ns *registry.Namespace, f *Found, err error) error {
 	if retried && err != nil && !failure.IsMiss(err) {
 		return err
@@ -90,14 +90,14 @@ func CountFailedRead(ns *registry.Namespace, err error) {
 // Found is the result of a read.
 type Found struct {
 	cache.Hit
-	Basis   protocol.Basis // if there is no value
-	Deleted bool           // if there is no value: see Item.Deleted
-	Miss    OwnersMiss     // if there is no value
-	Source  Source         // zero: this node's memory
-	Grant   *Grant         // this node is to load the value
-	Loading bool           // another reader does
-	Awaited *TurnID        // the turn of that reader
-	Landing *landing       // if other readers may have the same answer
+	Basis   protocol.Basis    // if there is no value
+	Deleted bool              // if there is no value: see Item.Deleted
+	Miss    OwnersMiss        // if there is no value
+	Source  Source            // zero: this node's memory
+	Grant   *Grant            // this node is to load the value
+	Loading bool              // another reader does
+	Awaited *TurnID           // the turn of that reader
+	Landing *sharedReadResult // if other readers may have the same answer
 
 	IncompleteFrom jsonvalue.Origin // of a decoded value that is incomplete
 	ForUpdate      bool             // set before the read: an update may repeat it, and counts a failure itself
@@ -118,8 +118,8 @@ type TurnID struct {
 
 // Read asks a key's owner for its value. *f is zero before.
 func (e *Engine) Read(ctx context.Context, o *Op, f *Found) error {
-	if place := e.flights.placeOf(o.Hash); o.mayLead() && place.lead(o.Ref(), e.Clock.Uptime()) {
-		defer func() { place.land(f, e.Clock.Uptime()) }()
+	if place := e.flights.placeOf(o.Hash); o.mayLead() && place.lead(o.Ref(), e.cfg.Clock.Uptime()) {
+		defer func() { place.land(f, e.cfg.Clock.Uptime()) }()
 	}
 	var a protocol.Answer
 	h, err := e.SendToOwner(ctx, o, nil, &a)
@@ -152,7 +152,7 @@ func (e *Engine) heard(o *Op, h *members.Holder, a *protocol.Answer, err error, 
 func (e *Engine) takeValue(a *protocol.Answer, from Source, f *Found) {
 	f.Value, f.Version, f.Source = a.Value, a.Version, from
 	if a.Left > 0 {
-		f.Expires = e.Clock.Uptime() + a.Left
+		f.Expires = e.cfg.Clock.Uptime() + a.Left
 	}
 }
 
@@ -170,7 +170,7 @@ func sourceOf(h *members.Holder, a *protocol.Answer) Source {
 // ReadWhole asks a key's owner for its value and its tags. It takes no lease, because the write that
 // follows would have to revoke that. *f is zero before.
 func (e *Engine) ReadWhole(ctx context.Context, ns *registry.Namespace, hash uint64, key string, f *Found) (tags []uint64, err error) {
-	ctx, end := e.Callbacks.Observe(ctx, callback.StepCall, "get", ns.Name)
+	ctx, end := e.cfg.Callbacks.Observe(ctx, callback.StepCall, "get", ns.Name)
 	defer func() { end.With(err) }()
 	var a protocol.Answer
 	o := Reading(ns, hash, key, codec.Want{Near: protocol.NoLease})
@@ -185,8 +185,8 @@ func (e *Engine) ReadOnce(ctx context.Context, o *Op, f *Found, removals *codec.
 		a protocol.Answer
 		t attempt
 	)
-	now := e.Clock.Uptime()
-	e.makeAttempt(ctx, o, nil, &a, &t, gate.Timing{Now: now, Deadline: now + e.RequestTimeout})
+	now := e.cfg.Clock.Uptime()
+	e.makeAttempt(ctx, o, nil, &a, &t, gate.Timing{Now: now, Deadline: now + e.cfg.RequestTimeout})
 	switch {
 	case t.barred:
 		return t.err
@@ -211,12 +211,12 @@ const settledAfter = time.Minute
 // wantsExtension reports whether a read asks for an extended lease. That costs a revoke at the key's next write, so it
 // pays only if this node is likely to read the key again before.
 func (e *Engine) wantsExtension(o *Op, now time.Duration) bool {
-	if !e.ExtendsNear || o.Want.Near <= protocol.NoLease {
+	if !e.cfg.ExtendsNear || o.Want.Near <= protocol.NoLease {
 		return false
 	}
-	if o.Namespace.Counts.IsReadMostly(len(e.Members.View().Table.Active), now) {
+	if o.Namespace.Counts.IsReadMostly(len(e.cfg.Members.View().Table.Active), now) {
 		return true
 	}
-	justEnded := e.Store.NearVersion(o.Ref())
-	return justEnded != 0 && e.Clock.Age(justEnded) >= settledAfter
+	justEnded := e.cfg.Store.NearVersion(o.Ref())
+	return justEnded != 0 && e.cfg.Clock.Age(justEnded) >= settledAfter
 }

@@ -28,19 +28,19 @@ const (
 type flights [256]flight
 
 type flight struct {
-	mu      sync.Mutex // guards what follows; no other lock is taken under it
-	busy    bool
-	ref     cache.Ref // its key is the memory of the caller, which waits
-	began   time.Duration
-	landing *landing // nil while nobody follows
+	mu     sync.Mutex // guards what follows; no other lock is taken under it
+	busy   bool
+	ref    cache.Ref // its key is the memory of the caller, which waits
+	began  time.Duration
+	result *sharedReadResult // nil while nobody follows
 
 	// Following is unlikely to pay after these.
 	wasSlow bool   // the last read here
 	missed  uint64 // the hash of its key, if it brought no value
 }
 
-// landing is the end of a read that others wait for.
-type landing struct {
+// sharedReadResult is the end of a read that others wait for.
+type sharedReadResult struct {
 	done  chan struct{}
 	found Found // zero unless another member has sent a value; set before done is closed
 
@@ -48,7 +48,9 @@ type landing struct {
 }
 
 // Brought reports whether these are the bytes of the answer. l may be nil.
-func (l *landing) Brought(value []byte) bool { return l != nil && bytes.Equal(l.found.Value, value) }
+func (l *sharedReadResult) Brought(value []byte) bool {
+	return l != nil && bytes.Equal(l.found.Value, value)
+}
 
 func (all *flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
 
@@ -68,7 +70,7 @@ func (fl *flight) lead(ref cache.Ref, now time.Duration) bool {
 func (fl *flight) land(f *Found, now time.Duration) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
-	if l := fl.landing; l != nil {
+	if l := fl.result; l != nil {
 		if f.Source.peer != "" {
 			f.Landing = l
 			l.found = *f
@@ -82,24 +84,24 @@ func (fl *flight) land(f *Found, now time.Duration) {
 	}
 	fl.busy = false
 	fl.ref = cache.Ref{}
-	fl.landing = nil
+	fl.result = nil
 }
 
 // follow returns nil unless the key is being read.
-func (fl *flight) follow(ref cache.Ref) (_ *landing, began time.Duration) {
+func (fl *flight) follow(ref cache.Ref) (_ *sharedReadResult, began time.Duration) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	if !fl.busy || fl.ref != ref || fl.wasSlow || fl.missed == ref.Hash {
 		return nil, 0
 	}
-	if fl.landing == nil {
-		fl.landing = &landing{done: make(chan struct{})}
+	if fl.result == nil {
+		fl.result = &sharedReadResult{done: make(chan struct{})}
 	}
-	return fl.landing, fl.began
+	return fl.result, fl.began
 }
 
 // bringsValue waits for the read. It returns false if the timer fires or ctx ends before.
-func (l *landing) bringsValue(ctx context.Context, timer *time.Timer) bool {
+func (l *sharedReadResult) bringsValue(ctx context.Context, timer *time.Timer) bool {
 	select {
 	case <-l.done:
 		return l.found.Source.peer != ""
@@ -122,14 +124,14 @@ func (e *Engine) ReadWithOthers(ctx context.Context, o *Op, f *Found) bool {
 	if earlier == nil {
 		return false
 	}
-	now := e.Clock.Uptime()
-	limit := min(began+followFor-now, e.Gate.Timeout(ctx)/followShare)
+	now := e.cfg.Clock.Uptime()
+	limit := min(began+followFor-now, e.cfg.Gate.Timeout(ctx)/followShare)
 	if limit <= 0 {
 		return false
 	}
-	defer func() { o.Followed = min(e.Clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
-	timer := e.Gate.Timer(limit)
-	defer e.Gate.StopTimer(timer)
+	defer func() { o.Followed = min(e.cfg.Clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
+	timer := e.timers.start(limit)
+	defer e.timers.stop(timer)
 	if !earlier.bringsValue(ctx, timer) {
 		return false
 	}
@@ -142,7 +144,7 @@ func (e *Engine) ReadWithOthers(ctx context.Context, o *Op, f *Found) bool {
 		return false
 	}
 	*f = later.found
-	e.HotKeys.NoteRead(o.Namespace.Name, o.Key)
+	e.cfg.HotKeys.NoteRead(o.Namespace.Name, o.Key)
 	o.Namespace.Counts.FromPeers.Add(1)
 	return true
 }

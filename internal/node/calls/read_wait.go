@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -21,7 +23,7 @@ func (e *Engine) ReadWithin(ctx context.Context, o *Op, f *Found, timeout time.D
 	if err == nil || timeout == 0 {
 		return err
 	}
-	left := min(o.begun+timeout-e.Clock.Uptime(), e.Gate.TimeoutWith(ctx, timeout))
+	left := min(o.begun+timeout-e.cfg.Clock.Uptime(), e.cfg.Gate.TimeoutWith(ctx, timeout))
 	if !waitsOn(err, left) {
 		return err
 	}
@@ -35,19 +37,19 @@ func (e *Engine) ReadWithin(ctx context.Context, o *Op, f *Found, timeout time.D
 // askWithin is ask for a call that may take that long, if that is more than RequestTimeout.
 func (r *ManyRead) askWithin(ctx context.Context, keys []int, timeout time.Duration) {
 	e := r.engine
-	begun := e.Clock.Uptime()
+	begun := e.cfg.Clock.Uptime()
 	r.ask(ctx, keys)
 	if timeout == 0 || r.want.Load { // the loader stands in for a silent owner
 		return
 	}
-	left := min(begun+timeout-e.Clock.Uptime(), e.Gate.TimeoutWith(ctx, timeout))
+	left := min(begun+timeout-e.cfg.Clock.Uptime(), e.cfg.Gate.TimeoutWith(ctx, timeout))
 	isLate := func(i int) bool { return waitsOn(r.Errs[i], left) }
 	if !slices.ContainsFunc(keys, isLate) {
 		return
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, left)
 	defer cancel()
-	b := e.NewBatch(gate.KeysAtATime)
+	b := e.NewBatch(tasks.KeysAtATime)
 	for _, i := range keys {
 		if !isLate(i) {
 			continue
@@ -62,5 +64,5 @@ func (r *ManyRead) askWithin(ctx context.Context, keys []int, timeout time.Durat
 
 // waitsOn reports whether a read that has ended like this goes on for the time that is left.
 func waitsOn(err error, left time.Duration) bool {
-	return gate.ReadsAgain(err, left > gate.LastRetry) || awaitsHolders(err) && left > 0
+	return retry.ReadsAgain(err, left > gate.LastRetry) || awaitsHolders(err) && left > 0
 }

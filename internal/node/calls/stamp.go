@@ -24,7 +24,7 @@ func (e *Engine) stamp(o *Op, w *protocol.WriteCall, remote bool) {
 		return
 	}
 	if o.past == retry.InDoubt {
-		w.Stamp.Within = max(o.WriteTimeout, e.RequestTimeout)
+		w.Stamp.Within = max(o.WriteTimeout, e.cfg.RequestTimeout)
 		return
 	}
 	w.Stamp = protocol.Stamp{}
@@ -33,8 +33,8 @@ func (e *Engine) stamp(o *Op, w *protocol.WriteCall, remote bool) {
 	if !needed || o.past == retry.StampRefused {
 		return
 	}
-	if version, ok := e.Clock.Next(0); ok {
-		w.Stamp = protocol.Stamp{Version: version, Count: e.Caches.Of(o.Namespace.Number).Count}
+	if version, ok := e.cfg.Clock.Next(0); ok {
+		w.Stamp = protocol.Stamp{Version: version, Count: e.cfg.Caches.Of(o.Namespace.Number).Count}
 	}
 }
 
@@ -48,9 +48,9 @@ func (e *Engine) clearedWhileWaiting(o *Op, w *protocol.WriteCall, waited time.D
 	if o.past == retry.InDoubt { // the Set keeps its first stamp, which shows the owner any later clear
 		return false, false
 	}
-	behind := w.Keep > 0 && e.Follower.Behind()
-	lastClear := e.Caches.Of(o.Namespace.Number).Count
-	cleared = lastClear > 0 && e.Clock.Age(lastClear) < min(waited, w.Keep)
+	behind := w.Keep > 0 && e.cfg.Follower.Behind()
+	lastClear := e.cfg.Caches.Of(o.Namespace.Number).Count
+	cleared = lastClear > 0 && e.cfg.Clock.Age(lastClear) < min(waited, w.Keep)
 	return cleared, behind
 }
 

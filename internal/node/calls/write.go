@@ -28,10 +28,10 @@ type WriteOp struct {
 
 // Write brings a write to the key's owner, and returns the caller's error.
 func (e *Engine) Write(ctx context.Context, o *WriteOp) (err error) {
-	ctx, end := e.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.Kind), o.Namespace.Name)
+	ctx, end := e.cfg.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.Kind), o.Namespace.Name)
 	defer func() { end.With(err) }()
 	o.Namespace.Counts.Writes.Add(1)
-	if e.setAtOnce(o, e.Clock.Uptime()) {
+	if e.setAtOnce(o, e.cfg.Clock.Uptime()) {
 		return e.Wrote(o.Namespace, e.AnswerError(&o.Answer))
 	}
 	_, err = e.SendToOwner(ctx, &o.Op, &o.Write, &o.Answer)
@@ -57,7 +57,7 @@ func (e *Engine) concludeWrite(ctx context.Context, o *WriteOp, err error) error
 			e.NoteDeleted(o.Namespace, o.Answer.DeletionKnown)
 		}
 		// The owner may have evicted the value that the caller has read. The next read asks it.
-		e.Store.Drop(o.Ref(), cache.NearOnly)
+		e.cfg.Store.Drop(o.Ref(), cache.NearOnly)
 	case protocol.Full:
 		o.Namespace.Counts.Full.Add(1)
 	}
@@ -74,7 +74,7 @@ func (e *Engine) NoteDeleted(ns *registry.Namespace, certain bool) {
 		return
 	}
 	if count := ns.Counts.RefusedInDoubt.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
-		e.Log.Warn("cluster: a write was refused, because a recent deletion of its key cannot be ruled out", "cache", ns.Name, "count", count)
+		e.cfg.Log.Warn("cluster: a write was refused, because a recent deletion of its key cannot be ruled out", "cache", ns.Name, "count", count)
 	}
 }
 
@@ -83,7 +83,7 @@ func (e *Engine) Wrote(ns *registry.Namespace, err error) error {
 	if err == nil {
 		return nil
 	}
-	_, partial := e.Errors.AsPartial(err)
+	_, partial := e.cfg.Errors.AsPartial(err)
 	switch {
 	case errors.Is(err, failure.ErrNotFound), errors.Is(err, failure.ErrChanged), errors.Is(err, failure.ErrDeleted), errors.Is(err, context.Canceled):
 	case partial:
@@ -102,9 +102,9 @@ func (e *Engine) DeleteAll(ctx context.Context, ns *registry.Namespace, keys []s
 	if len(keys) == 1 && gate.CheckKey(keys[0]) == nil {
 		return e.Write(ctx, &WriteOp{Op: Deleting(ns, ns.Hasher.Hash(keys[0]), keys[0], writeTimeout)})
 	}
-	ctx, end := e.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(codec.KindDelete), ns.Name)
+	ctx, end := e.cfg.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(codec.KindDelete), ns.Name)
 	defer func() { end.With(err) }()
-	ctx, cancel := requestctx.WithTimeout(ctx, e.Gate.TimeoutWith(ctx, writeTimeout))
+	ctx, cancel := requestctx.WithTimeout(ctx, e.cfg.Gate.TimeoutWith(ctx, writeTimeout))
 	defer cancel()
 	errs := make([]error, len(keys))
 	b := e.NewBatch(BatchWrites)
@@ -123,22 +123,22 @@ func (e *Engine) DeleteAll(ctx context.Context, ns *registry.Namespace, keys []s
 		})
 	}
 	b.Run(ctx)
-	return e.Errors.JoinPartial(keys, errs)
+	return e.cfg.Errors.JoinPartial(keys, errs)
 }
 
 // DeleteAgain carries on a deletion whose caller has got a PartialError, after this node
 // lost the slot. It ends when the new owner has the deletion, or has refused it for its condition.
 func (e *Engine) DeleteAgain(ref cache.Ref, only protocol.Condition) {
-	e.Tasks.Go(func(ctx context.Context) {
-		o := Deleting(e.Caches.Numbered(ref.Cache), ref.Hash, ref.Key, 0)
+	e.cfg.Tasks.Go(func(ctx context.Context) {
+		o := Deleting(e.cfg.Caches.Numbered(ref.Cache), ref.Hash, ref.Key, 0)
 		forever := gate.Timing{Deadline: math.MaxInt64}
-		_ = e.Gate.Repeat(ctx, forever, new(retry.Past), func(gate.Timing) gate.Outcome { // gives up only when the node ends
+		_ = e.cfg.Gate.Repeat(ctx, forever, new(retry.Past), func(gate.Timing) gate.Outcome { // gives up only when the node ends
 			var a protocol.Answer
 			_, err := e.SendToOwner(ctx, &o, &protocol.WriteCall{If: only}, &a)
 			if errors.Is(err, failure.ErrChanged) {
 				return gate.Outcome{}
 			}
-			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Background, Err: err, Status: a.Status}, View: e.Members.View()}
+			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Background, Err: err, Status: a.Status}, View: e.cfg.Members.View()}
 		})
 	})
 }
@@ -146,7 +146,7 @@ func (e *Engine) DeleteAgain(ref cache.Ref, only protocol.Condition) {
 // Bound makes the value of a write end after ttl from now, however long the write takes.
 func (e *Engine) Bound(o *WriteOp, ttl time.Duration) {
 	o.Write.TTL, o.Write.Bounded = ttl, true
-	o.ends = e.Clock.Uptime() + ttl
+	o.ends = e.cfg.Clock.Uptime() + ttl
 }
 
 // LeftUntil returns the time to live of a value with that end, or 0 if it has none.
@@ -162,12 +162,12 @@ var ErrUncounted = fmt.Errorf("%w: the key is deleted, but it is not known wheth
 // Remove sends a Delete that reports. A repeated one that finds no value proves nothing, because the
 // first attempt may have removed it.
 func (e *Engine) Remove(ctx context.Context, o *WriteOp) (bool, error) {
-	deadline := e.Clock.Uptime() + e.Gate.TimeoutWith(ctx, o.WriteTimeout)
+	deadline := e.cfg.Clock.Uptime() + e.cfg.Gate.TimeoutWith(ctx, o.WriteTimeout)
 	o.Write.Reports = true
 	_, err := e.SendToOwner(ctx, &o.Op, &o.Write, &o.Answer)
 	removed, known := o.Answer.Removed()
 	if errors.Is(err, errNoReports) {
-		ctx, cancel := requestctx.WithTimeout(ctx, deadline-e.Clock.Uptime())
+		ctx, cancel := requestctx.WithTimeout(ctx, deadline-e.cfg.Clock.Uptime())
 		defer cancel()
 		removed, err = e.removeAtOlderOwner(ctx, o.Op)
 		known = true

@@ -117,7 +117,7 @@ func TestSimHundredClientsComeAndGo(t *testing.T) {
 		}
 		for _, n := range nodes {
 			missing := members.Query(node.Of(n).Parts().Members, func(r *roster.Roster) int { return len(r.Missing.List(node.Of(n).Parts().Clock.Uptime())) })
-			if st := n.Stats(); len(n.Members()) != 4 || len(st.Peers) != 3 || len(node.Of(n).Parts().Members.Gossip.Members()) != 3 || missing > 0 || st.Malformed > 0 || n.Ready() != nil {
+			if st := n.Stats(); len(n.Members()) != 4 || len(st.Peers) != 3 || len(node.Of(n).Parts().Gossip.Members()) != 3 || missing > 0 || st.Malformed > 0 || n.Ready() != nil {
 				t.Errorf("%s: members %v, %d missing, %d malformed, ready: %v", n.Name(), n.Members(), missing, st.Malformed, n.Ready())
 			}
 		}
@@ -197,7 +197,7 @@ func TestSimClientInFailover(t *testing.T) {
 				c, _ := cluster.NewCache(client.Node, "c", o)
 				s.Fill(50)
 				victim := nodes[slices.IndexFunc(nodes, func(n *harness.SimNode) bool {
-					return node.Of(n).Typed.ID == node.Of(client).Typed.Follower.Coordinator().ID
+					return node.Of(n).Parts().ID == node.Of(client).Parts().Follower.Coordinator().ID
 				})]
 				key := s.OwnedBy(victim, "c", 1)[0]
 				if err := c.Set(ctx, key, []byte("v")); err != nil {

@@ -34,14 +34,14 @@ var errTooManyClients = fmt.Errorf("cluster: the member has %d clients, which is
 
 // Clients answers the clients that follow this member, and keeps their connections. Its own mu guards them.
 type Clients struct {
-	Config
+	cfg Config
 
 	mu    sync.Mutex          // guards conns
 	conns map[*wire.Conn]bool // true while a request is open
 }
 
 // NewClients returns a member's side, without clients.
-func NewClients(cfg Config) *Clients { return &Clients{Config: cfg, conns: make(map[*wire.Conn]bool)} }
+func NewClients(cfg Config) *Clients { return &Clients{cfg: cfg, conns: make(map[*wire.Conn]bool)} }
 
 // Count counts the clients that are connected to this member.
 func (cl *Clients) Count() int {
@@ -66,7 +66,7 @@ func (cl *Clients) admit(c *wire.Conn) (held bool, err error) {
 		if len(cl.conns) >= maxClients {
 			return false, errTooManyClients
 		}
-		cl.Tasks.Go(func(ctx context.Context) { // ends with the connection
+		cl.cfg.Tasks.Go(func(ctx context.Context) { // ends with the connection
 			select {
 			case <-c.Done():
 			case <-ctx.Done():
@@ -92,31 +92,31 @@ func (cl *Clients) answered(c *wire.Conn) {
 func (cl *Clients) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) {
 	d := codec.NewDecoder(body)
 	had := marks{outline: d.Uint64(), clears: d.Uint64()}
-	clock := cl.Clock.Present() // the stamps of an older client have moved this clock to its own
+	clock := cl.cfg.Clock.Present() // the stamps of an older client have moved this clock to its own
 	if compat.ForPeer(c.PeerVersion()).HasClientClock() && d.More() {
 		clock = d.Uvarint()
 	}
-	if cl.Members.Differences.CompareOpened("", &d); d.Failed() {
+	if cl.cfg.Differences.CompareOpened("", &d); d.Failed() {
 		done(nil, codec.ErrMalformed)
 		return
 	}
-	cl.Clock.ExpectFrom(clock)
+	cl.cfg.Clock.ExpectFrom(clock)
 	held, err := cl.admit(c)
 	if err != nil {
-		cl.Log.Warn("cluster: a client is refused", "limit", maxClients)
+		cl.cfg.Log.Warn("cluster: a client is refused", "limit", maxClients)
 		done(nil, err)
-		cl.Tasks.Go(func(context.Context) { c.Close() }) // ends within 2 s
+		cl.cfg.Tasks.Go(func(context.Context) { c.Close() }) // ends within 2 s
 		return
 	}
-	v := cl.Members.View()
-	if !held || had.outline != outlineMark(v) || had.clears != cl.Caches.ClearsDigest() {
+	v := cl.cfg.Members.View()
+	if !held || had.outline != outlineMark(v) || had.clears != cl.cfg.Caches.ClearsDigest() {
 		if held {
 			cl.answered(c)
 		}
 		done(cl.tableFor(had), nil)
 		return
 	}
-	cl.Tasks.Go(func(ctx context.Context) { // ends after holdFor
+	cl.cfg.Tasks.Go(func(ctx context.Context) { // ends after holdFor
 		select {
 		case <-v.Replaced:
 		case <-time.After(holdFor):
@@ -148,16 +148,16 @@ func outlineMark(v *members.View) uint64 {
 
 // tableFor encodes the answer to a client.
 func (cl *Clients) tableFor(had marks) []byte {
-	v := cl.Members.View()
-	now := marks{outline: outlineMark(v), clears: cl.Caches.ClearsDigest()}
+	v := cl.cfg.Members.View()
+	now := marks{outline: outlineMark(v), clears: cl.cfg.Caches.ClearsDigest()}
 	hasOutline, hasClears := now.outline != had.outline, now.clears != had.clears
-	flags := codec.Flags(v.Has(cl.ID), cl.Authority.MayAnswer(), hasOutline, hasClears)
-	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), cl.Clock.Present())
+	flags := codec.Flags(v.Has(cl.cfg.ID), cl.cfg.Authority.MayAnswer(), hasOutline, hasClears)
+	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), cl.cfg.Clock.Present())
 	if hasOutline {
 		b = appendOutline(b, v.Outline)
 	}
 	if hasClears {
-		b = codec.AppendGenerations(b, cl.Caches.List(), cl.Caches)
+		b = codec.AppendGenerations(b, cl.cfg.Caches.List(), cl.cfg.Caches)
 	}
 	return b
 }
@@ -184,7 +184,7 @@ func (f *Follower) decodeReport(b []byte, last report) (r report, clock uint64, 
 		r.Outline = decodeOutline(&d)
 	}
 	if hasClears {
-		r.generations = codec.DecodeGenerations(&d, f.Caches)
+		r.generations = codec.DecodeGenerations(&d, f.cfg.Caches)
 	}
 	return r, clock, d.Err()
 }

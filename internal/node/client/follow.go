@@ -51,13 +51,14 @@ type Config struct {
 	JoinWait   time.Duration
 	MinMembers int
 
-	Log       *slog.Logger
-	Tasks     *tasks.Group
-	Clock     *hlc.Clock
-	Authority *authority.Authority
-	Caches    *registry.Registry
-	Peers     *peers.Peers
-	Members   *members.Members
+	Log         *slog.Logger
+	Tasks       *tasks.Group
+	Clock       *hlc.Clock
+	Authority   *authority.Authority
+	Caches      *registry.Registry
+	Peers       *peers.Peers
+	Members     *members.Members
+	Differences *members.Differences
 
 	// Stall lets a test hold up a goroutine, as if the process were stopped.
 	Stall func()
@@ -65,7 +66,7 @@ type Config struct {
 
 // Follower finds the members for a client, and follows their table. Its own mu guards it.
 type Follower struct {
-	Config
+	cfg    Config
 	logged members.LoggedOnce
 
 	// mu guards what follows. It is taken before the roster's lock, and never held across the network.
@@ -78,7 +79,7 @@ type Follower struct {
 }
 
 // NewFollower returns a Follower that knows no member.
-func NewFollower(cfg Config) *Follower { return &Follower{Config: cfg, lost: make(chan struct{}, 1)} }
+func NewFollower(cfg Config) *Follower { return &Follower{cfg: cfg, lost: make(chan struct{}, 1)} }
 
 // source is a member that the client asks.
 type source struct {
@@ -91,18 +92,18 @@ type source struct {
 // Follow makes this node a client, which looks for members at the seeds in cfg. dial may be nil.
 func (f *Follower) Follow(cfg gossip.Config, dial dialFunc) error {
 	cfg.Foreign = func(label string) string { return peers.Foreign(cfg.Label, label) }
-	if _, err := gossip.Survey(f.Tasks.Context(), cfg, dial); err != nil {
+	if _, err := gossip.Survey(f.cfg.Tasks.Context(), cfg, dial); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
 	f.seeds, f.dial = cfg, dial
-	f.Tasks.Go(f.seek) // ends with the node
+	f.cfg.Tasks.Go(f.seek) // ends with the node
 	return nil
 }
 
 // ask keeps a request for the table open at one member. It ends when that is no peer any more.
 func (f *Follower) ask(ctx context.Context, p *peers.Peer, s *source) {
 	var last report
-	for ctx.Err() == nil && f.Peers.Get(p.ID) == p {
+	for ctx.Err() == nil && f.cfg.Peers.Get(p.ID) == p {
 		next, err := f.askOnce(ctx, p, last)
 		last = next
 		f.reported(s, next, err)
@@ -117,7 +118,7 @@ func (f *Follower) ask(ctx context.Context, p *peers.Peer, s *source) {
 }
 
 func (f *Follower) askOnce(ctx context.Context, p *peers.Peer, last report) (report, error) {
-	f.Stall()
+	f.cfg.Stall()
 	v, err := p.Speaks()
 	if err != nil {
 		return report{}, cmp.Or(p.Err(), err)
@@ -127,21 +128,21 @@ func (f *Follower) askOnce(ctx context.Context, p *peers.Peer, last report) (rep
 	}
 	request := last.append(nil)
 	if compat.ForPeer(v).HasClientClock() {
-		request = binary.AppendUvarint(request, hlc.At(f.Clock.Wall()))
+		request = binary.AppendUvarint(request, hlc.At(f.cfg.Clock.Wall()))
 	}
-	last.at = f.Clock.Uptime()
+	last.at = f.cfg.Clock.Uptime()
 	defer time.AfterFunc(overdueAfter, p.NoteOverdue).Stop()
-	b, err := p.Poll(ctx, codec.KindTable, f.Members.Differences.AppendReserves(request), reportFor)
+	b, err := p.Poll(ctx, codec.KindTable, f.cfg.Differences.AppendReserves(request), reportFor)
 	if err != nil {
 		return report{}, err
 	}
 	next, clock, err := f.decodeReport(b, last)
 	if err != nil {
-		f.Peers.NoteMalformed(p.ID, err)
+		f.cfg.Peers.NoteMalformed(p.ID, err)
 		return report{}, err
 	}
-	f.Clock.Observe(clock)
-	f.Clock.NoteLead(clock)
+	f.cfg.Clock.Observe(clock)
+	f.cfg.Clock.NoteLead(clock)
 	return next, nil
 }
 
@@ -159,12 +160,12 @@ func (f *Follower) reported(s *source, r report, err error) {
 		s.err = err
 	}
 	if r.seated && (r.clears != old.clears || !old.seated) {
-		f.Caches.MergeAll(r.generations)
+		f.cfg.Caches.MergeAll(r.generations)
 	}
 	if r.outline != old.outline || r.seated != old.seated || r.serves != old.serves {
 		f.choose(false)
 	}
-	f.Members.NoteProgress()
+	f.cfg.Members.NoteProgress()
 }
 
 // choose adopts the table that most members have. The caller holds the follower's lock.
@@ -182,17 +183,17 @@ func (f *Follower) choose(newCandidates bool) {
 		return
 	}
 	if best.outline != f.adopted.outline {
-		f.Caches.Replace(best.generations) // a member that is gone may have been the only one to know of a clear
+		f.cfg.Caches.Replace(best.generations) // a member that is gone may have been the only one to know of a clear
 	}
 	f.adopted = best
 	f.remember(best.Records)
-	f.Members.Update(func(r *roster.Roster, now time.Duration) { r.Adopt(now, best.Outline, f.candidates) })
+	f.cfg.Members.Adopt(best.Outline, f.candidates)
 	sources := make(map[*peers.Peer]*source)
-	for _, p := range f.Peers.All() {
+	for _, p := range f.cfg.Peers.All() {
 		if sources[p] = f.sources[p]; sources[p] == nil {
-			s := &source{wake: make(chan struct{}, 1), connects: f.Clock.Uptime()}
+			s := &source{wake: make(chan struct{}, 1), connects: f.cfg.Clock.Uptime()}
 			sources[p] = s
-			f.Tasks.Go(func(ctx context.Context) { f.ask(ctx, p, s) })
+			f.cfg.Tasks.Go(func(ctx context.Context) { f.ask(ctx, p, s) })
 		}
 	}
 	f.sources = sources
@@ -247,7 +248,7 @@ func (f *Follower) Coordinator() (chosen *peers.Peer) {
 		if !s.serves || !p.Connected() {
 			continue
 		}
-		active := slices.Contains(f.Members.View().Table.Active, p.ID)
+		active := slices.Contains(f.cfg.Members.View().Table.Active, p.ID)
 		if r := []int64{int64(one(s.digest == f.adopted.digest)), int64(one(active)), int64(s.at)}; slices.Compare(r, rank) > 0 {
 			chosen, rank = p, r
 		}
@@ -264,7 +265,7 @@ func (f *Follower) Behind() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range f.sources {
-		if s.serves && f.Clock.Uptime() < s.at+reportFor {
+		if s.serves && f.cfg.Clock.Uptime() < s.at+reportFor {
 			return false
 		}
 	}

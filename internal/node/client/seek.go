@@ -96,7 +96,7 @@ func (f *Follower) survey(ctx context.Context) {
 	f.mu.Unlock()
 	answers, err := gossip.Survey(ctx, cfg, f.dial)
 	if err != nil { // Follow has checked all but the addresses that members have told
-		f.Log.Warn("cluster: the address of a member cannot be used", "err", err)
+		f.cfg.Log.Warn("cluster: the address of a member cannot be used", "err", err)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.known = nil
@@ -108,12 +108,12 @@ func (f *Follower) survey(ctx context.Context) {
 		if slices.Contains(join, seed.Entry) {
 			outcomes = append(outcomes, seed)
 		} else if seed.Refused() && f.logged.First("refused at "+seed.Addr) {
-			f.Log.Warn("cluster: the node at a lost member's address is refused: "+seed.Err.Error(), "addr", seed.Addr)
+			f.cfg.Log.Warn("cluster: the node at a lost member's address is refused: "+seed.Err.Error(), "addr", seed.Addr)
 		}
 		before := len(named)
 		if named = f.appendNamed(named, list); len(named) > before {
 			f.consider(named, nil)
-			for end := f.Clock.Uptime() + candidatesFor; !f.served() && f.Clock.Uptime() < end && ctx.Err() == nil; {
+			for end := f.cfg.Clock.Uptime() + candidatesFor; !f.served() && f.cfg.Clock.Uptime() < end && ctx.Err() == nil; {
 				tasks.Sleep(ctx, 5*time.Millisecond)
 			}
 		}
@@ -132,7 +132,7 @@ func (f *Follower) appendNamed(named []roster.Record, list []gossip.Member) []ro
 		d := codec.NewDecoder(member.Meta)
 		rec := roster.DecodeRecord(&d)
 		usable := d.Err() == nil && rec.ID != 0 && rec.State != roster.Left && rec.Peer != "" && len(named) < gossip.MaxMembers
-		if usable && !slices.ContainsFunc(named, func(o roster.Record) bool { return o.ID == rec.ID }) && f.Members.Believes(&rec) {
+		if usable && !slices.ContainsFunc(named, func(o roster.Record) bool { return o.ID == rec.ID }) && f.cfg.Members.Believes(&rec) {
 			named = append(named, rec)
 		}
 	}
@@ -156,18 +156,18 @@ func (f *Follower) consider(named []roster.Record, outcomes []gossip.Seed) {
 	}
 	f.candidates = named
 	f.choose(true)
-	f.Members.NoteProgress()
+	f.cfg.Members.NoteProgress()
 }
 
 // AwaitTable returns when a client has a table, and has had the time to connect to its members.
 func (f *Follower) AwaitTable(ctx context.Context) error {
-	start := f.Clock.Uptime()
+	start := f.cfg.Clock.Uptime()
 	var ready, hopeless bool
-	f.Members.Until(ctx, func() bool {
+	f.cfg.Members.Until(ctx, func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		now := f.Clock.Uptime()
-		ready, hopeless = f.ready(now), f.hopeless(now >= start+f.JoinWait)
+		now := f.cfg.Clock.Uptime()
+		ready, hopeless = f.ready(now), f.hopeless(now >= start+f.cfg.JoinWait)
 		return ready || hopeless
 	})
 	if ready {
@@ -256,8 +256,8 @@ func (f *Follower) Unserved() error {
 
 // Shortage returns an error if no member serves this client, or there are too few.
 func (f *Follower) Shortage() error {
-	if err := f.Unserved(); err != nil || f.Members.Active() >= f.MinMembers {
+	if err := f.Unserved(); err != nil || f.cfg.Members.Active() >= f.cfg.MinMembers {
 		return err
 	}
-	return fmt.Errorf("cluster: %d of %d members (MinMembers)", f.Members.Active(), f.MinMembers)
+	return fmt.Errorf("cluster: %d of %d members (MinMembers)", f.cfg.Members.Active(), f.cfg.MinMembers)
 }

@@ -71,7 +71,7 @@ func (c *coder) found(a *protocol.Answer, tagged bool) {
 	if tagged {
 		c.tags(&a.Tags)
 	}
-	a.Value = c.Rest()
+	a.Value = c.remaining()
 }
 
 func (c *coder) answer(a *protocol.Answer, digest *uint64) {

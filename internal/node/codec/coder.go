@@ -109,7 +109,7 @@ func (c *coder) rest(x *[]byte) {
 	if c.writes {
 		c.b = append(c.b, *x...)
 	} else {
-		*x = c.Rest()
+		*x = c.remaining()
 	}
 }
 
@@ -198,7 +198,7 @@ func (c *coder) tags(l *[]uint64) { fixedList(c, l, MaxTags) }
 // failure encodes the text of an error.
 func (c *coder) failure(err *error) {
 	if !c.writes {
-		*err = remoteError(c.Rest())
+		*err = remoteError(c.remaining())
 	} else if *err != nil {
 		c.b = append(c.b, (*err).Error()...)
 	}

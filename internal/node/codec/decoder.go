@@ -40,8 +40,8 @@ func (d *Decoder) Err() error {
 // More reports whether bytes are left.
 func (d *Decoder) More() bool { return len(d.b) > 0 }
 
-// Rest reads all that is left. Like Next and Bytes, it does not copy.
-func (d *Decoder) Rest() []byte { return d.Next(len(d.b)) }
+// remaining reads all that is left. Like Next and Bytes, it does not copy.
+func (d *Decoder) remaining() []byte { return d.Next(len(d.b)) }
 
 // Next reads n bytes.
 func (d *Decoder) Next(n int) []byte {

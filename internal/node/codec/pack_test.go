@@ -108,7 +108,7 @@ func FuzzSteps(f *testing.F) {
 	f.Fuzz(func(t *testing.T, last, next []byte) {
 		d := NewDecoder(appendSteps(nil, last, next))
 		if got := followSteps(&d, nil, last); !bytes.Equal(got, next) || d.Failed() || d.More() {
-			t.Errorf("the steps give %v and %v, and leave %v", got, d.Err(), d.Rest())
+			t.Errorf("the steps give %v and %v, and leave %v", got, d.Err(), d.remaining())
 		}
 	})
 }

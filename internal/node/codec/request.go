@@ -56,7 +56,7 @@ func (g *Get) decodeHead(c *coder) {
 func DecodeGet(b []byte) (g Get, err error) {
 	c := reader(b, nil)
 	g.decodeHead(&c)
-	g.Key = c.Rest()
+	g.Key = c.remaining()
 	c.check(validKey(g.Key))
 	return g, c.Err()
 }
@@ -101,7 +101,7 @@ func AppendAsk(b []byte, service, request string) []byte {
 // DecodeAsk reads what AppendAsk has appended.
 func DecodeAsk(b []byte) (service, request string, err error) {
 	d := NewDecoder(b)
-	service, request = d.String(), string(d.Rest())
+	service, request = d.String(), string(d.remaining())
 	return service, request, d.Err()
 }
 

@@ -22,6 +22,6 @@ func DecodeTraced(b []byte) (kind wire.Kind, trace string, body []byte, err erro
 	if !Known(kind) || kind == KindBatch || kind == KindTraced || len(name) > MaxTrace {
 		d.Fail()
 	}
-	body = d.Rest()
+	body = d.remaining()
 	return kind, string(name), body, d.Err()
 }

@@ -19,7 +19,7 @@ const slotsAtATime = 1024
 func (c *Contents) Copy(ctx context.Context, from *peers.Peer, slots []int, goOn func(arrived []int) bool) error {
 	// Two rows, so that one piece travels while another is worked on.
 	half, first := len(slots)/2, make(chan error, 1)
-	if !c.Go(func(context.Context) { first <- c.copyRow(ctx, from, slots[:half], goOn) }) { // waited for
+	if !c.cfg.Go(func(context.Context) { first <- c.copyRow(ctx, from, slots[:half], goOn) }) { // waited for
 		return context.Canceled
 	}
 	err := c.copyRow(ctx, from, slots[half:], goOn)
@@ -35,14 +35,14 @@ func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int, g
 		}
 		var piece codec.CopyPiece
 		c.work(func(*worker) {
-			if piece, err = codec.DecodeCopyPiece(b, ask, c.Caches); err == nil {
+			if piece, err = codec.DecodeCopyPiece(b, ask, c.cfg.Caches); err == nil {
 				c.stage(piece.Items)
 			}
 		})
 		if err != nil {
 			return fmt.Errorf("cluster: a copy from %s: %w", from.Name, err)
 		}
-		c.Ahead.Add(uint64(len(piece.Items)))
+		c.ahead.Add(uint64(len(piece.Items)))
 		if !goOn(slots[:piece.Done]) {
 			return nil
 		}
@@ -54,9 +54,9 @@ func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int, g
 
 // stage keeps entries for slots that this node is going to hold.
 func (c *Contents) stage(items []protocol.Item) {
-	now := c.Now()
+	now := c.cfg.Now()
 	for i := range items {
-		c.Slots.Look(ring.SlotOf(items[i].Ref.Hash), func(s *protocol.Slot) { s.Staged(items[i:i+1], now) })
+		c.cfg.Slots.Look(ring.SlotOf(items[i].Ref.Hash), func(s *protocol.Slot) { s.Staged(items[i:i+1], now) })
 	}
 }
 
@@ -75,8 +75,8 @@ func (c *Contents) OnCopy(dst []byte, from protocol.Member, body []byte) (reply 
 			}
 		}
 		piece.Items = w.piece
-		c.Ahead.Add(uint64(len(piece.Items)))
-		reply = codec.AppendCopyPiece(dst, piece, c.Caches)
+		c.ahead.Add(uint64(len(piece.Items)))
+		reply = codec.AppendCopyPiece(dst, piece, c.cfg.Caches)
 	})
 	return reply, nil
 }

@@ -37,9 +37,9 @@ type Config struct {
 
 // Contents copies a node's entries. All methods may be called from any goroutine.
 type Contents struct {
-	Config
-	Ahead   atomic.Uint64 // entries copied before a table changed, to this node and from it
-	Fetched atomic.Uint64 // pieces that this node has fetched afterwards
+	cfg     Config
+	ahead   atomic.Uint64
+	fetched atomic.Uint64
 	workers chan *worker
 	fetches chan struct{} // has room for each slot that is being fetched
 
@@ -57,7 +57,7 @@ type worker struct {
 
 // New returns a node's contents.
 func New(cfg Config) *Contents {
-	c := &Contents{Config: cfg, workers: make(chan *worker, max(1, runtime.GOMAXPROCS(0)/2)), fetches: make(chan struct{}, fetchesAtATime)}
+	c := &Contents{cfg: cfg, workers: make(chan *worker, max(1, runtime.GOMAXPROCS(0)/2)), fetches: make(chan struct{}, fetchesAtATime)}
 	c.givers = make(map[protocol.Member]*giver)
 	for range cap(c.workers) {
 		c.workers <- new(worker)
@@ -84,3 +84,9 @@ func (c *Contents) Free() {
 		c.workers <- new(worker)
 	}
 }
+
+// Ahead counts the entries that were copied before a table changed, to this node and from it.
+func (c *Contents) Ahead() uint64 { return c.ahead.Load() }
+
+// Fetched counts the pieces that this node has fetched after a table changed.
+func (c *Contents) Fetched() uint64 { return c.fetched.Load() }

@@ -32,7 +32,7 @@ func (c *Contents) fetch(ctx context.Context, f protocol.Fetch) {
 		err := c.tryFetch(ctx, f)
 		<-c.fetches // while this slot waits, others may be fetched
 		if err != nil {
-			c.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
+			c.cfg.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
 		}
 		return err == nil
 	})
@@ -40,8 +40,8 @@ func (c *Contents) fetch(ctx context.Context, f protocol.Fetch) {
 
 func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 	wanted, takesOver := false, false
-	c.Slots.Look(f.Slot, func(s *protocol.Slot) { wanted, takesOver = s.Wants(f), !f.All && s.Owner() != f.From })
-	from := c.Peers.Get(f.From)
+	c.cfg.Slots.Look(f.Slot, func(s *protocol.Slot) { wanted, takesOver = s.Wants(f), !f.All && s.Owner() != f.From })
+	from := c.cfg.Peers.Get(f.From)
 	if from == nil || !wanted {
 		return nil
 	}
@@ -51,18 +51,18 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 		ask.Have = c.staged(f.Slot, coming)
 	}
 	for {
-		asked := c.Now()
+		asked := c.cfg.Now()
 		piece, next, err := c.fetchPiece(ctx, from, &ask, coming)
 		if err != nil {
 			return err
 		}
-		c.Fetched.Add(1)
-		c.adjustWindow(f.From, c.Now()-asked)
+		c.fetched.Add(1)
+		c.adjustWindow(f.From, c.cfg.Now()-asked)
 		if !f.All {
 			c.addPiece(coming, &piece)
 		}
-		c.Slots.Visit(f.Slot, func(s *protocol.Slot, out *protocol.Out) {
-			wanted = s.Fetched(f, &piece, c.Now(), out)
+		c.cfg.Slots.Visit(f.Slot, func(s *protocol.Slot, out *protocol.Out) {
+			wanted = s.Fetched(f, &piece, c.cfg.Now(), out)
 			if wanted && piece.Last && takesOver {
 				c.countUnfit(coming)
 			}
@@ -77,9 +77,9 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 // staged names the entries of a slot that were copied ahead.
 func (c *Contents) staged(slot int, coming arrivals) []codec.EntryID {
 	var items []cache.Item
-	c.Slots.Look(slot, func(*protocol.Slot) { items = c.Store.AppendSlot(nil, slot, cache.StagedOnly) })
+	c.cfg.Slots.Look(slot, func(*protocol.Slot) { items = c.cfg.Store.AppendSlot(nil, slot, cache.StagedOnly) })
 	if len(items) > maxHave { // too many to compare: all are fetched again
-		c.Store.DropSlot(slot, cache.StagedOnly)
+		c.cfg.Store.DropSlot(slot, cache.StagedOnly)
 		return nil
 	}
 	for i := range items {
@@ -89,12 +89,12 @@ func (c *Contents) staged(slot int, coming arrivals) []codec.EntryID {
 }
 
 func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.Fetch, coming arrivals) (piece protocol.Piece, next uint64, err error) {
-	ask.Clears = c.Caches.Digest()
+	ask.Clears = c.cfg.Caches.Digest()
 	b, err := from.CallForPiece(ctx, codec.KindFetch, codec.Append(nil, *ask), pieceFor)
 	if err != nil {
 		return piece, 0, err
 	}
-	got, err := codec.DecodeFetchPiece(b, c.Caches)
+	got, err := codec.DecodeFetchPiece(b, c.cfg.Caches)
 	if err != nil {
 		return piece, 0, err
 	}
@@ -109,7 +109,7 @@ func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.
 		}
 	}
 	for _, g := range got.Generations { // the giver may have cleared a cache since its grant
-		c.Caches.Merge(g.Scope, g.Generation)
+		c.cfg.Caches.Merge(g.Scope, g.Generation)
 	}
 	return piece, got.Next, nil
 }
@@ -135,19 +135,19 @@ func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err er
 		size := 0
 		next, done := w.cut(items, f.From, &size, pieceBytes)
 		// The floor and the generations are read after the entries were listed.
-		piece := codec.FetchPiece{Last: done, Next: next, Floor: c.Store.Floors(f.Slot), Deletions: c.Store.ForgottenDeletions(f.Slot), Items: w.piece}
-		if c.Caches.Digest() != f.Clears {
-			piece.Generations = c.Caches.List()
+		piece := codec.FetchPiece{Last: done, Next: next, Floor: c.cfg.Store.Floors(f.Slot), Deletions: c.cfg.Store.ForgottenDeletions(f.Slot), Items: w.piece}
+		if c.cfg.Caches.Digest() != f.Clears {
+			piece.Generations = c.cfg.Caches.List()
 		}
 		if f.From == 0 { // the first piece says what is gone
 			piece.Gone = slices.Collect(maps.Keys(have))
 		}
-		c.Slots.Look(f.Slot, func(s *protocol.Slot) { // last, so that it covers all that was read
+		c.cfg.Slots.Look(f.Slot, func(s *protocol.Slot) { // last, so that it covers all that was read
 			if s.Replaced(f.Term) {
 				piece = codec.FetchPiece{Last: true, Replaced: true}
 			}
 		})
-		reply = codec.AppendFetchPiece(nil, &piece, c.Caches)
+		reply = codec.AppendFetchPiece(nil, &piece, c.cfg.Caches)
 	})
 	return reply, nil
 }

@@ -66,7 +66,7 @@ func (c *Contents) fillWindow(g *giver) {
 // startFetch starts a fetch that waits. The caller holds mu.
 func (c *Contents) startFetch(g *giver, f protocol.Fetch) {
 	delete(g.waiting, f)
-	started := c.Go(func(ctx context.Context) { // ends with the fetch
+	started := c.cfg.Go(func(ctx context.Context) { // ends with the fetch
 		c.fetch(ctx, f)
 		c.endFetch(f.From)
 	})

@@ -22,12 +22,12 @@ const (
 // the list is empty if this node does not serve the slot.
 func (c *Contents) list(w *worker, slot int, copier protocol.Member) []protocol.Item {
 	w.held = w.held[:0]
-	c.Slots.Look(slot, func(s *protocol.Slot) {
+	c.cfg.Slots.Look(slot, func(s *protocol.Slot) {
 		if copier == 0 || s.AddStager(copier) {
-			w.held = c.Store.AppendSlot(w.held, slot, cache.OwnedOnly)
+			w.held = c.cfg.Store.AppendSlot(w.held, slot, cache.OwnedOnly)
 		}
 	})
-	now := c.Now()
+	now := c.cfg.Now()
 	w.items = w.items[:0]
 	for i := range w.held {
 		w.items = append(w.items, protocol.ItemOf(w.held[i], now))

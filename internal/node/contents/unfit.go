@@ -23,7 +23,7 @@ func (c *Contents) addPiece(a arrivals, p *protocol.Piece) {
 		it := &p.Items[i]
 		e := cache.Entry{Version: it.Version, Generation: it.Count, Tombstone: it.Tombstone, Tags: it.Tags}
 		if it.Left != 0 {
-			e.Expires = c.Now() + it.Left
+			e.Expires = c.cfg.Now() + it.Left
 		}
 		a.add(cache.Item{Ref: it.Ref, Entry: e})
 	}
@@ -37,14 +37,14 @@ func (a arrivals) add(it cache.Item) {
 // countUnfit counts the values that the slot lacks, unless they have ended. The slot's lock is held.
 func (c *Contents) countUnfit(a arrivals) {
 	for _, it := range a {
-		if _, has := c.Store.Peek(it.Ref, cache.Owned); has || it.Entry.Tombstone {
+		if _, has := c.cfg.Store.Peek(it.Ref, cache.Owned); has || it.Entry.Tombstone {
 			continue
 		}
 		e, number := &it.Entry, it.Ref.Cache
-		expired := e.Expires != 0 && e.Expires <= c.Now()
-		cleared := e.Generation < c.Caches.Of(number).Count || c.Store.InvalidatedIn(number, e.Tags, e.Version)
+		expired := e.Expires != 0 && e.Expires <= c.cfg.Now()
+		cleared := e.Generation < c.cfg.Caches.Of(number).Count || c.cfg.Store.InvalidatedIn(number, e.Tags, e.Version)
 		if !expired && !cleared {
-			c.Store.CountEviction(number)
+			c.cfg.Store.CountEviction(number)
 		}
 	}
 }

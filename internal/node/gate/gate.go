@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,8 +18,8 @@ import (
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// Gate checks and paces the calls of one node. All methods may be called from any goroutine.
-type Gate struct {
+// Config is what the package needs of the node.
+type Config struct {
 	Fence          int
 	OwnMaxValue    int
 	RequestTimeout time.Duration
@@ -30,17 +28,28 @@ type Gate struct {
 	Clock     *hlc.Clock
 	Members   *members.Members
 	Tasks     *tasks.Group
-
-	Shut   atomic.Bool // calls are refused
-	timers sync.Pool   // of *time.Timer, stopped
 }
+
+// Gate checks and paces the calls of one node. All methods may be called from any goroutine.
+type Gate struct {
+	cfg  Config
+	shut atomic.Bool // calls are refused
+}
+
+// New returns an open gate.
+func New(cfg Config) *Gate { return &Gate{cfg: cfg} }
+
+// Shut makes the gate refuse all further calls.
+func (g *Gate) Shut() { g.shut.Store(true) }
+
+func (g *Gate) IsShut() bool { return g.shut.Load() }
 
 // MaxKey is the length of the longest key.
 const MaxKey = codec.MaxKey
 
 // Check returns an error for a call that cannot be made.
 func (g *Gate) Check(ctx context.Context, keys ...string) error {
-	if g.Shut.Load() {
+	if g.shut.Load() {
 		return failure.ErrClosed
 	}
 	for _, key := range keys {
@@ -66,7 +75,7 @@ func CheckKey(key string) error {
 }
 
 // MaxValue is documented at cluster.Node.MaxValue.
-func (g *Gate) MaxValue() int { return min(g.OwnMaxValue, g.Members.View().MaxValue) }
+func (g *Gate) MaxValue() int { return min(g.cfg.OwnMaxValue, g.cfg.Members.View().MaxValue) }
 
 // CheckValue refuses a value that not all members keep.
 func (g *Gate) CheckValue(size int) error {
@@ -91,7 +100,7 @@ const MaxTTL = 100 * 365 * 24 * time.Hour
 
 // QuorumError says why this node lacks its quorum.
 func (g *Gate) QuorumError() error {
-	if g.Fence > 0 {
+	if g.cfg.Fence > 0 {
 		return failure.ErrFenced
 	}
 	return failure.ErrMinority
@@ -101,27 +110,11 @@ func (g *Gate) QuorumError() error {
 func (g *Gate) AwaitQuorum(ctx context.Context) error {
 	ctx, cancel := requestctx.WithTimeout(ctx, g.Timeout(ctx))
 	defer cancel()
-	for g.Authority.LacksQuorum() {
-		if g.Authority.FencedOff() || ctx.Err() != nil || g.Tasks.Context().Err() != nil {
+	for g.cfg.Authority.LacksQuorum() {
+		if g.cfg.Authority.FencedOff() || ctx.Err() != nil || g.cfg.Tasks.Context().Err() != nil {
 			return g.QuorumError()
 		}
-		g.Await(ctx, g.Members.View(), FirstRetry)
+		g.Await(ctx, g.cfg.Members.View(), FirstRetry)
 	}
 	return nil
-}
-
-// LacksUnit reports whether a duration looks like a number of seconds or milliseconds that was
-// written without a unit, and so counts as nanoseconds. That is so for anything below a millisecond.
-// Longer times are whole hours, like 2592000 for 30 days, and do not come out as whole milliseconds.
-func LacksUnit(d time.Duration) bool {
-	return d > 0 && (d < time.Millisecond || d < time.Second && d%3600 == 0 && d%time.Millisecond != 0)
-}
-
-// WarnOfUnit logs a warning if the duration of a setting seems to lack its unit. attrs are added to
-// the line.
-func WarnOfUnit(log *slog.Logger, setting string, d time.Duration, attrs ...any) {
-	if LacksUnit(d) {
-		log.Warn("cluster: "+setting+" is very short: a time.Duration counts nanoseconds, so multiply the number by a unit, like time.Second",
-			append([]any{"duration", d, "nanoseconds", int64(d)}, attrs...)...)
-	}
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
@@ -22,14 +20,14 @@ const (
 // Timing is when an attempt begins, and when its call must end. Both are on the node's clock.
 type Timing struct {
 	Now, Deadline time.Duration
-	Patience      time.Duration // after which a hedged read counts as slow; 0: it is not hedged
+	SlowAfter     time.Duration // after which a hedged read counts as slow; 0: it is not hedged
 }
 
 func (t Timing) Left() time.Duration { return t.Deadline - t.Now }
 
 // TimingFromNow returns the timing of a call that begins now.
 func (g *Gate) TimingFromNow(ctx context.Context, writeTimeout time.Duration) Timing {
-	now := g.Clock.Uptime()
+	now := g.cfg.Clock.Uptime()
 	return Timing{Now: now, Deadline: now + g.TimeoutWith(ctx, writeTimeout)}
 }
 
@@ -38,7 +36,7 @@ func (g *Gate) Timeout(ctx context.Context) time.Duration { return g.TimeoutWith
 
 // TimeoutWith is how long a call may take that has a WriteTimeout, or 0 for none.
 func (g *Gate) TimeoutWith(ctx context.Context, writeTimeout time.Duration) time.Duration {
-	t := max(g.RequestTimeout, writeTimeout)
+	t := max(g.cfg.RequestTimeout, writeTimeout)
 	if d, ok := ctx.Deadline(); ok {
 		t = min(t, time.Until(d))
 	}
@@ -55,7 +53,7 @@ type Outcome struct {
 // a client's clears, and deletions that go on in the background. Only retry.Attempt.Again decides whether
 // another attempt follows. The loop keeps *past up to date.
 //
-// repeat returns nil after a final attempt, even a failed one. Otherwise it returns why it gave up:
+// Repeat returns nil after a final attempt, even a failed one. Otherwise it returns why it gave up:
 // the error of ctx, ErrClosed or ErrTimeout.
 func (g *Gate) Repeat(ctx context.Context, when Timing, past *retry.Past, attempt func(Timing) Outcome) error {
 	for pause := backoff.New(FirstRetry, LastRetry); ; {
@@ -66,21 +64,15 @@ func (g *Gate) Repeat(ctx context.Context, when Timing, past *retry.Past, attemp
 		if !again {
 			return nil
 		}
-		g.Await(ctx, last.View, min(pause.Next(), when.Deadline-g.Clock.Uptime()))
+		g.Await(ctx, last.View, min(pause.Next(), when.Deadline-g.cfg.Clock.Uptime()))
 		if err := g.Interrupted(ctx); err != nil {
 			return err
 		}
-		when.Now = g.Clock.Uptime()
+		when.Now = g.cfg.Clock.Uptime()
 		if when.Now >= when.Deadline {
 			return failure.ErrTimeout
 		}
 	}
-}
-
-// ReadsAgain reports whether the read before a write is made again. timeLeft is about the write.
-func ReadsAgain(err error, timeLeft bool) bool {
-	again, _ := retry.Attempt{Call: retry.Preparation, Err: err, TimeLeft: timeLeft}.Again()
-	return again
 }
 
 // Interrupted returns the error of ctx if that has ended, or else ErrClosed if the node has.
@@ -88,7 +80,7 @@ func (g *Gate) Interrupted(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if g.Tasks.Context().Err() != nil {
+	if g.cfg.Tasks.Context().Err() != nil {
 		return failure.ErrClosed
 	}
 	return nil
@@ -102,50 +94,17 @@ func (g *Gate) Await(ctx context.Context, v *members.View, atMost time.Duration)
 	case <-v.Replaced:
 	case <-t.C:
 	case <-ctx.Done():
-	case <-g.Tasks.Context().Done():
+	case <-g.cfg.Tasks.Context().Done():
 	}
 }
 
 // WriteTimeout returns a time that outlasts a failover among the present members.
-func (g *Gate) WriteTimeout() time.Duration { return g.Members.View().Times.WriteTimeout() }
+func (g *Gate) WriteTimeout() time.Duration { return g.cfg.Members.View().Times.WriteTimeout() }
 
 // Ended returns the error of a call whose context, or node, has ended.
 func (g *Gate) Ended(ctx context.Context) error {
-	if g.Tasks.Context().Err() != nil {
+	if g.cfg.Tasks.Context().Err() != nil {
 		return failure.ErrClosed
 	}
 	return fmt.Errorf("%w: %w", failure.ErrUnavailable, ctx.Err())
-}
-
-// Timer returns a timer that fires after d. Give it back with StopTimer.
-func (g *Gate) Timer(d time.Duration) *time.Timer {
-	t, ok := g.timers.Get().(*time.Timer)
-	if !ok {
-		return time.NewTimer(d)
-	}
-	t.Reset(d)
-	return t
-}
-
-func (g *Gate) StopTimer(t *time.Timer) {
-	if t.Stop() { // with GODEBUG=asynctimerchan=1, one that has fired may still send
-		g.timers.Put(t)
-	}
-}
-
-// KeysAtATime is how many keys of one call are worked on at the same time, where each needs a
-// request or a function of the application.
-const KeysAtATime = 64
-
-// Each calls f for the indexes of a list, for some of them at the same time.
-func Each(count int, f func(i int)) {
-	var g errgroup.Group // ends with the calls of f, which have a deadline
-	g.SetLimit(KeysAtATime)
-	for i := range count {
-		g.Go(func() error {
-			f(i)
-			return nil
-		})
-	}
-	_ = g.Wait()
 }

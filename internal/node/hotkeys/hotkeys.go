@@ -16,10 +16,13 @@ import (
 
 // Counter counts the reads of one node. All methods may be called from any goroutine.
 type Counter struct {
-	Clock *hlc.Clock
+	clock *hlc.Clock
 
 	hot atomic.Pointer[tally] // nil while nobody asks for HotKeys
 }
+
+// New returns a counter that is idle.
+func New(clock *hlc.Clock) *Counter { return &Counter{clock: clock} }
 
 // HotKey is documented at cluster.HotKey.
 type HotKey struct {
@@ -48,7 +51,7 @@ func (c *Counter) Free() { c.hot.Store(nil) }
 
 // List is documented at cluster.Node.HotKeys.
 func (c *Counter) List() []HotKey {
-	now := c.Clock.Uptime()
+	now := c.clock.Uptime()
 	t := c.hot.Load()
 	if t == nil {
 		t = &tally{counts: make(map[HotKey]float64), since: now, second: now}
@@ -74,7 +77,7 @@ func (c *Counter) tallyRead(t *tally, cacheName, key string) {
 	if cacheName == registry.MarksCache { // the node reads it, and not the application
 		return
 	}
-	now := c.Clock.Uptime()
+	now := c.clock.Uptime()
 	if int64(now) > t.until.Load() {
 		c.hot.CompareAndSwap(t, nil)
 		return

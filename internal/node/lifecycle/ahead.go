@@ -25,7 +25,7 @@ const mostFruitless = 3 // attempts to copy from one owner
 
 // copier copies ahead. It remembers the slots that it has, so a change of the next ring only costs the difference.
 type copier struct {
-	*Config
+	cfg    *Config
 	pieces atomic.Uint64             // that have arrived
 	latest atomic.Pointer[ring.Ring] // for which it has copied last
 
@@ -47,7 +47,7 @@ type copyJob struct {
 func (c *copier) follow(v *members.View, next *ring.Ring) (done bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.usedAt = c.Clock.Uptime()
+	c.usedAt = c.cfg.Clock.Uptime()
 	if last := c.job; last != nil {
 		if last.present == v.Ring && last.next == next && !last.stopped.Load() {
 			return last.done.Load()
@@ -60,7 +60,7 @@ func (c *copier) follow(v *members.View, next *ring.Ring) (done bool) {
 	c.dropExcept(next)
 	job := &copyJob{present: v.Ring, next: next}
 	c.job = job
-	c.Tasks.Go(func(ctx context.Context) { // ends with the copying
+	c.cfg.Tasks.Go(func(ctx context.Context) { // ends with the copying
 		c.copyFor(ctx, v, next, &job.stopped)
 		job.done.Store(true)
 	})
@@ -89,7 +89,7 @@ func (c *copier) copyFor(ctx context.Context, v *members.View, next *ring.Ring, 
 		fruitless := 0
 		for slots := from[p]; wanted(); {
 			c.awaitPeer(ctx, p)
-			err := c.Contents.Copy(ctx, p, slots, func(arrived []int) bool {
+			err := c.cfg.Contents.Copy(ctx, p, slots, func(arrived []int) bool {
 				c.note(p.ID, arrived)
 				return wanted()
 			})
@@ -101,7 +101,7 @@ func (c *copier) copyFor(ctx context.Context, v *members.View, next *ring.Ring, 
 				fruitless++
 			}
 			if fruitless == mostFruitless || fruitless > 0 && stopped == nil {
-				c.Log.Debug("cluster: copying ahead failed: the rest comes with the slots", "member", p.Name, "err", err)
+				c.cfg.Log.Debug("cluster: copying ahead failed: the rest comes with the slots", "member", p.Name, "err", err)
 				return
 			}
 			slots = rest
@@ -112,12 +112,12 @@ func (c *copier) copyFor(ctx context.Context, v *members.View, next *ring.Ring, 
 // markExtras tells the slots which of them are copied for an extra backup, for which nothing may be evicted.
 func (c *copier) markExtras(next *ring.Ring) {
 	for slot := range cache.Slots {
-		if !next.Holds(c.Name, slot) {
+		if !next.Holds(c.cfg.Name, slot) {
 			continue
 		}
 		h, ok := next.Extra(slot)
-		extra := ok && next.Names()[h] == c.Name
-		c.Slots.Visit(slot, func(s *protocol.Slot, _ *protocol.Out) { s.ExpectExtra(extra) })
+		extra := ok && next.Names()[h] == c.cfg.Name
+		c.cfg.Slots.Visit(slot, func(s *protocol.Slot, _ *protocol.Out) { s.ExpectExtra(extra) })
 	}
 }
 
@@ -125,7 +125,7 @@ func (c *copier) count(calls int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running += calls
-	c.usedAt = c.Clock.Uptime()
+	c.usedAt = c.cfg.Clock.Uptime()
 	if c.copied == nil {
 		c.copied = make(map[int]protocol.Member)
 	}
@@ -150,7 +150,7 @@ func (c *copier) lacking(v *members.View, next *ring.Ring) map[*peers.Peer][]int
 		switch {
 		case owner == nil || v.Holds(slot):
 			delete(c.copied, slot)
-		case next.Holds(c.Name, slot) && c.copied[slot] != owner.ID:
+		case next.Holds(c.cfg.Name, slot) && c.copied[slot] != owner.ID:
 			from[owner.Peer] = append(from[owner.Peer], slot)
 		}
 	}
@@ -160,9 +160,9 @@ func (c *copier) lacking(v *members.View, next *ring.Ring) map[*peers.Peer][]int
 // dropExcept frees the memory of the slots that were copied for another ring than next. The caller holds mu.
 func (c *copier) dropExcept(next *ring.Ring) {
 	for slot := range c.copied {
-		if !next.Holds(c.Name, slot) {
+		if !next.Holds(c.cfg.Name, slot) {
 			delete(c.copied, slot)
-			c.Slots.Look(slot, (*protocol.Slot).DropStaged)
+			c.cfg.Slots.Look(slot, (*protocol.Slot).DropStaged)
 		}
 	}
 }
@@ -177,7 +177,7 @@ func (c *copier) tick(now time.Duration) {
 	c.copied = nil
 	c.job = nil
 	for slot := range cache.Slots {
-		c.Slots.Look(slot, (*protocol.Slot).DropStaged)
+		c.cfg.Slots.Look(slot, (*protocol.Slot).DropStaged)
 	}
 }
 
@@ -194,5 +194,5 @@ func (c *copier) awaited(v *members.View) map[*peers.Peer][]int {
 func (c *copier) awaitPeer(ctx context.Context, p *peers.Peer) {
 	ctx, cancel := context.WithTimeout(ctx, peers.DialFor)
 	defer cancel()
-	c.Members.Until(ctx, func() bool { return p.Connected() || c.Peers.Get(p.ID) != p })
+	c.cfg.Members.Until(ctx, func() bool { return p.Connected() || c.cfg.Peers.Get(p.ID) != p })
 }

@@ -16,21 +16,21 @@ import (
 // copyForJoin copies what this node will hold when it has joined. It returns false if the
 // members have changed meanwhile: then it has to be done again.
 func (j *Joiner) copyForJoin(ctx context.Context) bool {
-	v, self := j.Members.View(), j.Members.Self()
-	j.ahead.copyFor(ctx, v, j.Members.Next.RingWith(v, &self), nil)
-	return j.Members.View().Ring == v.Ring
+	v, self := j.cfg.Members.View(), j.cfg.Members.Self()
+	j.ahead.copyFor(ctx, v, j.cfg.NextRings.RingWith(v, &self), nil)
+	return j.cfg.Members.View().Ring == v.Ring
 }
 
 // prepareAlone lets the other members copy what they will hold when this node has left.
 func (w *Waves) prepareAlone(ctx context.Context) {
-	tasks.Each(slices.Values(w.Members.View().Holders), func(h members.Holder) {
+	tasks.Each(slices.Values(w.cfg.Members.View().Holders), func(h members.Holder) {
 		p := h.Peer
 		if p == nil {
 			return
 		}
 		w.ahead.awaitPeer(ctx, p)
 		if _, err := p.Call(ctx, codec.KindPrepare, nil, LeaveFor); err != nil && ctx.Err() == nil {
-			w.Log.Debug("cluster: a member has not prepared for this one to leave: the rest goes with the switch", "member", p.Name, "err", err)
+			w.cfg.Log.Debug("cluster: a member has not prepared for this one to leave: the rest goes with the switch", "member", p.Name, "err", err)
 		}
 	})
 }
@@ -39,12 +39,12 @@ func (w *Waves) prepareAlone(ctx context.Context) {
 // Its goroutine ends then.
 func (w *Waves) OnPrepare(from protocol.Member, timeout time.Duration, done func()) {
 	w.restarts.noteLeaving(from)
-	started := w.Tasks.Single(task{"prepare", from}, func(ctx context.Context) {
+	started := w.cfg.Tasks.Single(task{"prepare", from}, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, min(timeout, LeaveFor))
 		defer cancel()
-		v := w.Members.View()
-		if p := w.Peers.Get(from); p != nil {
-			w.ahead.copyFor(ctx, v, w.Members.Next.RingWithout(v, p.Name), nil)
+		v := w.cfg.Members.View()
+		if p := w.cfg.Peers.Get(from); p != nil {
+			w.ahead.copyFor(ctx, v, w.cfg.NextRings.RingWithout(v, p.Name), nil)
 		}
 		done()
 	})

@@ -24,7 +24,7 @@ import (
 // Restarts starts and stops a node with a data folder. Its restart.Machine decides, and it adds the lock, the clock, the
 // requests and the files. The roster's lock guards all but saving and dropping.
 type Restarts struct {
-	*Config
+	cfg    *Config
 	joiner *Joiner
 	leaver *Leaver
 
@@ -47,29 +47,29 @@ func NextRun(folder *datadir.Folder) (number, run uint64) {
 
 // open makes the machine.
 func (rs *Restarts) open() {
-	cfg := restart.Config{DataWait: rs.DataWait, DataTrust: rs.DataTrust, Lineage: 1 + rand.Uint64N(math.MaxUint64)}
-	if rs.Folder != nil {
-		cfg.Found, cfg.Fault = rs.Folder.Found()
-		cfg.OverridesAside = rs.Folder.NamesAside()
-		rs.Clock.Observe(cfg.Found.Clock) // so its deletions are newer than the entries of a late file
+	cfg := restart.Config{DataWait: rs.cfg.DataWait, DataTrust: rs.cfg.DataTrust, Lineage: 1 + rand.Uint64N(math.MaxUint64)}
+	if rs.cfg.Folder != nil {
+		cfg.Found, cfg.Fault = rs.cfg.Folder.Found()
+		cfg.OverridesAside = rs.cfg.Folder.NamesAside()
+		rs.cfg.Clock.Observe(cfg.Found.Clock) // so its deletions are newer than the entries of a late file
 	}
-	rs.machine = members.Query(rs.Members, func(r *roster.Roster) *restart.Machine { return restart.New(cfg, r) })
+	rs.machine = rs.cfg.Steps.NewRestart(cfg)
 }
 
 // present returns the machine, which knows the time then. The roster's lock is held.
 func (rs *Restarts) present() *restart.Machine {
 	now := &rs.machine.Now
-	now.Uptime, now.Version, now.Present = rs.Clock.Uptime(), rs.Clock.Now(), rs.Clock.Present()
-	now.MayAnswer, now.WithoutCopy = rs.Authority.MayAnswer(), rs.Slots.LostAllCopies()
-	if rs.Folder != nil {
-		now.Age = rs.Folder.Age()
+	now.Uptime, now.Version, now.Present = rs.cfg.Clock.Uptime(), rs.cfg.Clock.Now(), rs.cfg.Clock.Present()
+	now.MayAnswer, now.WithoutCopy = rs.cfg.Authority.MayAnswer(), rs.cfg.Slots.LostAllCopies()
+	if rs.cfg.Folder != nil {
+		now.Age = rs.cfg.Folder.Age()
 	}
 	return rs.machine
 }
 
 // tell gives the machine an event under the roster's lock, and then carries out the effects.
 func (rs *Restarts) tell(event func(*restart.Machine)) {
-	rs.carryOut(members.Query(rs.Members, func(*roster.Roster) restart.Effects {
+	rs.carryOut(rs.cfg.Steps.TellRestart(func() restart.Effects {
 		event(rs.present())
 		return rs.machine.Effects()
 	}))
@@ -86,10 +86,10 @@ func (rs *Restarts) carryOut(e restart.Effects) {
 	for _, missed := range e.Missed {
 		memory := rs.memory()
 		count := memory.DropMissed(missed)
-		rs.Leases.Extensions.CancelAll()
+		rs.cfg.Extensions.CancelAll()
 		if count > 0 {
-			rs.Slots.NoteDroppedInDoubt(count)
-			rs.Log.Info("cluster: restored entries are dropped: other nodes have listed their tags meanwhile, as to end a user's sessions", "entries", count)
+			rs.cfg.Slots.NoteDroppedInDoubt(count)
+			rs.cfg.Log.Info("cluster: restored entries are dropped: other nodes have listed their tags meanwhile, as to end a user's sessions", "entries", count)
 		}
 	}
 	rs.DropUpTo(e.DropUpTo)
@@ -108,9 +108,9 @@ func (rs *Restarts) DropUpTo(version uint64) {
 		return
 	}
 	const why = "a node has served apart since the stop and has lost its memory, or the folder is a copy"
-	rs.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
-	rs.Slots.NoteDroppedInDoubt(count)
-	if rs.Folder != nil {
+	rs.cfg.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
+	rs.cfg.Slots.NoteDroppedInDoubt(count)
+	if rs.cfg.Folder != nil {
 		rs.tell(func(m *restart.Machine) { m.Dropped(why) })
 	}
 }
@@ -119,18 +119,18 @@ func (rs *Restarts) DropUpTo(version uint64) {
 func (rs *Restarts) dropOnce(version uint64) (count int) {
 	rs.dropping.Lock()
 	defer rs.dropping.Unlock()
-	if version <= rs.Store.DroppedUpTo() {
+	if version <= rs.cfg.Store.DroppedUpTo() {
 		return 0
 	}
-	rs.Clock.Observe(version) // or the store would refuse this node's next writes
-	count = rs.Store.DropUpTo(version)
-	rs.Leases.Extensions.CancelAll()
+	rs.cfg.Clock.Observe(version) // or the store would refuse this node's next writes
+	count = rs.cfg.Store.DropUpTo(version)
+	rs.cfg.Extensions.CancelAll()
 	return count
 }
 
 // memory returns the parts of the node that a folder saves.
 func (rs *Restarts) memory() datadir.Memory {
-	return datadir.Memory{Store: rs.Store, Caches: rs.Caches, Slots: rs.Slots, Clock: rs.Clock, Ends: rs.Ends}
+	return datadir.Memory{Store: rs.cfg.Store, Caches: rs.cfg.Caches, Slots: rs.cfg.Slots, Clock: rs.cfg.Clock, Ends: rs.cfg.Ends}
 }
 
 // Outcome returns what has become of the file. It is empty without a folder.
@@ -138,7 +138,7 @@ func (rs *Restarts) Outcome() restart.Outcome { return ask(rs, (*restart.Machine
 
 // OnEffects is members.Config.OnEffects.
 func (rs *Restarts) OnEffects(e *roster.Effects) (keepUntil time.Duration) {
-	if rs.Folder == nil {
+	if rs.cfg.Folder == nil {
 		return 0
 	}
 	keepUntil, abandons := rs.present().Changed(e)
@@ -153,7 +153,7 @@ func (rs *Restarts) OnEffects(e *roster.Effects) (keepUntil time.Duration) {
 
 // OnTick is members.Config.OnTick.
 func (rs *Restarts) OnTick() {
-	if rs.Folder != nil {
+	if rs.cfg.Folder != nil {
 		rs.present().Track()
 	}
 }
@@ -162,7 +162,7 @@ func (rs *Restarts) OnTick() {
 func (rs *Restarts) dropUnmerged() {
 	if count := rs.unmerged.DropUnmerged(); count > 0 {
 		const why = "a node that has served since the stop went away during the merge"
-		rs.Log.Warn("cluster: restored entries are dropped: "+why, "slots", count)
+		rs.cfg.Log.Warn("cluster: restored entries are dropped: "+why, "slots", count)
 		rs.machine.Dropped(why)
 	}
 	rs.unmerged = nil
@@ -170,13 +170,13 @@ func (rs *Restarts) dropUnmerged() {
 
 // NoteListing is restart.Machine.Listed.
 func (rs *Restarts) NoteListing(x *codec.ListTagged, found []uint64) bool {
-	return rs.Folder == nil || x.OnlyShown || ask(rs, func(m *restart.Machine) bool { return m.Listed(x, found) })
+	return rs.cfg.Folder == nil || x.OnlyShown || ask(rs, func(m *restart.Machine) bool { return m.Listed(x, found) })
 }
 
 // OthersMayHaveSaved reports whether no member is active, and the last ones save their entries. Their files would miss a
 // clear that this node confirms.
 func (rs *Restarts) OthersMayHaveSaved() bool {
-	return rs.Folder != nil && len(rs.Members.View().Table.Active) == 0
+	return rs.cfg.Folder != nil && len(rs.cfg.Members.View().Table.Active) == 0
 }
 
 var errNoFolder = errors.New("cluster: this node has no data folder")
@@ -187,18 +187,18 @@ func (rs *Restarts) OnFolder(from protocol.Member, body []byte) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	if rs.Folder == nil {
+	if rs.cfg.Folder == nil {
 		return nil, errNoFolder
 	}
 	mine := ask(rs, func(m *restart.Machine) datadir.Status { return m.Asked(theirs) })
-	rs.Members.NoteProgress()
+	rs.cfg.Members.NoteProgress()
 	return rs.encodeStatus(mine, theirs.KnowsEnds), nil
 }
 
 // encodeStatus encodes this node's status. A node before protocol 5.5 gets the ended sessions as listings.
 func (rs *Restarts) encodeStatus(s datadir.Status, knowsEnds bool) []byte {
 	if !knowsEnds {
-		s.Listed = s.Listed.WithEnds(rs.Ends.Since(0), s.Era)
+		s.Listed = s.Listed.WithEnds(rs.cfg.Ends.Since(0), s.Era)
 	}
 	return s.Append(nil)
 }
@@ -219,7 +219,7 @@ func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
 		return false
 	}
 	rs.tell(func(m *restart.Machine) { m.Heard(theirs) })
-	rs.Members.NoteProgress()
+	rs.cfg.Members.NoteProgress()
 	return true
 }
 
@@ -227,8 +227,8 @@ func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
 func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protocol.Member]bool) {
 	var mu sync.Mutex // guards answered
 	answered = make(map[protocol.Member]bool)
-	tasks.Each(slices.Values(members.Query(rs.Members, (*roster.Roster).Others)), func(o roster.Record) {
-		if p := rs.Peers.Get(o.ID); p != nil && o.Folder != 0 && rs.swapStatus(ctx, p) {
+	tasks.Each(slices.Values(rs.cfg.Members.Others()), func(o roster.Record) {
+		if p := rs.cfg.Peers.Get(o.ID); p != nil && o.Folder != 0 && rs.swapStatus(ctx, p) {
 			mu.Lock()
 			defer mu.Unlock()
 			answered[o.ID] = true
@@ -239,13 +239,13 @@ func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protoco
 
 // OnJoined swaps statuses with a member, and tries until it has answered or is gone. The goroutine ends then.
 func (rs *Restarts) OnJoined(o *roster.Record) {
-	if rs.Folder == nil || !restart.KeepsHistory(o) {
+	if rs.cfg.Folder == nil || !restart.KeepsHistory(o) {
 		return
 	}
 	id := o.ID
-	rs.Tasks.Go(func(ctx context.Context) {
+	rs.cfg.Tasks.Go(func(ctx context.Context) {
 		tasks.Retry(ctx, 10*time.Millisecond, time.Second, func() bool {
-			p := rs.Peers.Get(id)
+			p := rs.cfg.Peers.Get(id)
 			return p == nil || rs.swapStatus(ctx, p)
 		})
 	})

@@ -22,8 +22,8 @@ func TestDropOfRestoredEntriesCancelsExtensions(t *testing.T) {
 		"before the stop": {DropUpTo: 1},
 		"missed":          {Missed: []*datadir.Missed{{}}},
 	} {
-		rs := &Restarts{Config: &Config{Store: store, Clock: hlc.New(1), Leases: new(authority.Leases)}}
-		extensions, readers := &rs.Leases.Extensions, []protocol.Member{2, 3}
+		rs := &Restarts{cfg: &Config{Store: store, Clock: hlc.New(1), Extensions: new(authority.Extensions)}}
+		extensions, readers := rs.cfg.Extensions, []protocol.Member{2, 3}
 		for _, reader := range readers {
 			extensions.Give(reader, 0)
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/restart"
-	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -24,7 +23,7 @@ import (
 
 // HandOver is Leaver.HandOver for a node with a data folder. ctx must have a deadline.
 func (rs *Restarts) HandOver(ctx context.Context) error {
-	if rs.Members.QuitJoining() {
+	if rs.cfg.Steps.QuitJoining() {
 		return nil
 	}
 	rs.linger(ctx)
@@ -41,12 +40,12 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 			rs.leaver.prepareOthers(preparing)
 		})
 	}
-	rs.Members.Until(preparing, allLeave)
+	rs.cfg.Members.Until(preparing, allLeave)
 	cancel()
 	prepared.Wait()
 	rs.leaver.awaitHeir(awaiting)
 
-	rs.Members.Update(func(*roster.Roster, time.Duration) { rs.present().Leave() })
+	rs.cfg.Steps.AdvanceRestart(func() { rs.present().Leave() })
 	return rs.leaver.turnLeaving(ctx, awaiting)
 }
 
@@ -59,7 +58,7 @@ func (rs *Restarts) linger(ctx context.Context) {
 	for range restart.Waits {
 		limit := ask(rs, func(m *restart.Machine) time.Duration { return m.NextWait(timeLeft(ctx)) })
 		waiting, cancel := context.WithTimeout(ctx, limit)
-		rs.Members.Until(waiting, isOver)
+		rs.cfg.Members.Until(waiting, isOver)
 		cancel()
 	}
 }
@@ -92,11 +91,11 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 	}
 	if farewell.Last && !errors.Is(handover, errAwaited) {
 		handover = nil
-	} else if handover == nil && node.HasServed() && rs.Slots.Held() > 0 {
+	} else if handover == nil && node.HasServed() && rs.cfg.Slots.Held() > 0 {
 		handover = errNotLast
 	}
-	saved, err := rs.Folder.Leave(farewell.Needs, farewell.History, memory)
-	rs.Folder.Close()
+	saved, err := rs.cfg.Folder.Leave(farewell.Needs, farewell.History, memory)
+	rs.cfg.Folder.Close()
 	if err != nil {
 		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", node.DataDir, err)
 	}
@@ -118,8 +117,8 @@ func (rs *Restarts) Saving() bool { return rs.saving.Load() }
 
 // farewell returns what this node knows at the end of its run.
 func (rs *Restarts) farewell(ctx context.Context) restart.Farewell {
-	rs.Members.Until(ctx, func() bool { return !rs.Authority.Behind() })
-	rs.Members.HearGoodbyes()
+	rs.cfg.Members.Until(ctx, func() bool { return !rs.cfg.Authority.Behind() })
+	rs.cfg.Members.HearGoodbyes()
 	return ask(rs, func(m *restart.Machine) restart.Farewell {
 		if rs.takingOver {
 			rs.logUnfit()
@@ -127,7 +126,7 @@ func (rs *Restarts) farewell(ctx context.Context) restart.Farewell {
 		if m.AbandonMerge() {
 			rs.dropUnmerged()
 		}
-		return m.Farewell(rs.Authority.Behind(), rs.Slots.Held() > 0)
+		return m.Farewell(rs.cfg.Authority.Behind(), rs.cfg.Slots.Held() > 0)
 	})
 }
 
@@ -139,15 +138,15 @@ func (rs *Restarts) logSaved(saved datadir.Result, needs []datadir.Need) {
 		}
 	}
 	slices.Sort(all)
-	rs.Log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
+	rs.cfg.Log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
 	if len(lost) > 0 {
-		rs.Log.Warn("cluster: the file will be used only together with the files of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
+		rs.cfg.Log.Warn("cluster: the file will be used only together with the files of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
 	}
 }
 
 // noteLeaving notes that a member has begun to leave.
 func (rs *Restarts) noteLeaving(id protocol.Member) {
-	if rs.Folder == nil {
+	if rs.cfg.Folder == nil {
 		return
 	}
 	rs.tell(func(m *restart.Machine) {
@@ -156,17 +155,19 @@ func (rs *Restarts) noteLeaving(id protocol.Member) {
 			rs.takingOver, rs.unfitBefore = true, rs.unfit()
 		}
 	})
-	rs.Members.NoteProgress()
+	rs.cfg.Members.NoteProgress()
 }
 
 // unfit counts the entries for which this node has had no room, and a few that have ended during a take.
-func (rs *Restarts) unfit() uint64 { return rs.Store.Stats().Owned.Evictions + rs.Slots.Lacked() }
+func (rs *Restarts) unfit() uint64 {
+	return rs.cfg.Store.Stats().Owned.Evictions + rs.cfg.Slots.Lacked()
+}
 
 // logUnfit says what a handover to this node has cost, once no member hands over any more, or at the end. The roster's lock is held.
 func (rs *Restarts) logUnfit() {
 	rs.takingOver = false
-	st := rs.Store.Stats()
+	st := rs.cfg.Store.Stats()
 	if count := rs.unfit() - rs.unfitBefore; count > 0 && st.Bytes > st.Budget/2 {
-		rs.Log.Warn("cluster: Memory is full: entries were dropped while members handed theirs over", "entries", count)
+		rs.cfg.Log.Warn("cluster: Memory is full: entries were dropped while members handed theirs over", "entries", count)
 	}
 }

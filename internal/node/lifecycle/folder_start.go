@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/datadir"
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/restart"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -34,7 +33,7 @@ func (rs *Restarts) expectsOthers() bool { return ask(rs, (*restart.Machine).Exp
 // openWithFolder returns when the node may turn active, and its folder is void. If it has yet to prepare for joining a
 // cluster that serves, it returns again instead.
 func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) {
-	if rs.Folder == nil {
+	if rs.cfg.Folder == nil {
 		return false, nil
 	}
 	r := &opener{Restarts: rs}
@@ -43,7 +42,7 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 	for ctx.Err() == nil {
 		rs.tell((*restart.Machine).BeginRound)
 		answered := rs.swapStatusWithAll(ctx)
-		wrongAge, early := rs.Folder.CheckAge()
+		wrongAge, early := rs.cfg.Folder.CheckAge()
 		d := ask(rs, func(m *restart.Machine) restart.Decision { return m.Decide(answered, wrongAge, early) })
 		switch d.Step {
 		case restart.Wait:
@@ -52,11 +51,11 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 			r.dropImage()
 		case restart.Renumber:
 			r.dropImage()
-			rs.Members.Update(func(*roster.Roster, time.Duration) { rs.present().Renumber(datadir.Renumbered(rs.Name)) })
-			rs.Log.Warn("cluster: another node has a copy of this data folder, so the folder gets a new number: leave it out of images and backups")
+			rs.cfg.Steps.AdvanceRestart(func() { rs.present().Renumber(datadir.Renumbered(rs.cfg.Name)) })
+			rs.cfg.Log.Warn("cluster: another node has a copy of this data folder, so the folder gets a new number: leave it out of images and backups")
 		case restart.Load:
 			r.report(restart.Waiting{})
-			image, fault := rs.Folder.Load(ctx, rs.memory())
+			image, fault := rs.cfg.Folder.Load(ctx, rs.memory())
 			r.image = image
 			rs.tell(func(m *restart.Machine) { m.Loaded(fault) })
 		case restart.Prepare:
@@ -82,8 +81,8 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 // exchangeWithAll learns the members and the clears, and reports whether all have answered.
 func (r *opener) exchangeWithAll(ctx context.Context) bool {
 	var failed atomic.Bool
-	tasks.Each(slices.Values(members.Query(r.Members, (*roster.Roster).Others)), func(o roster.Record) {
-		if p := r.Peers.Get(o.ID); p != nil && r.Members.Exchange(ctx, p) != nil {
+	tasks.Each(slices.Values(r.cfg.Members.Others()), func(o roster.Record) {
+		if p := r.cfg.Peers.Get(o.ID); p != nil && r.cfg.Members.Exchange(ctx, p) != nil {
 			failed.Store(true)
 		}
 	})
@@ -102,9 +101,9 @@ func (r *opener) wait(ctx context.Context, w restart.Waiting) {
 	if w.Clock || len(w.Nodes) > 0 { // otherwise it is short, and the last reason may be back in the next round
 		r.report(w)
 	}
-	if now := r.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
+	if now := r.cfg.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
 		r.searched = now
-		r.Members.Gossip.Search()
+		r.cfg.Discovery.Search()
 	}
 	tasks.Sleep(ctx, askEvery)
 }
@@ -116,7 +115,7 @@ func (r *opener) report(w restart.Waiting) {
 	}
 	r.waiting = w
 	if !w.Clock && len(w.Nodes) == 0 {
-		r.Waits(restart.Waiting{})
+		r.cfg.Waits(restart.Waiting{})
 		return
 	}
 	args := []any{"for", w.Left.Round(time.Second)}
@@ -127,30 +126,30 @@ func (r *opener) report(w restart.Waiting) {
 		}
 		args = append(args, "file", w.File, "then", then)
 	}
-	r.Waits(w)
+	r.cfg.Waits(w)
 	if w.Clock {
-		r.Log.Warn("cluster: waiting for the clock to be set: the saved file is from the future", args...)
+		r.cfg.Log.Warn("cluster: waiting for the clock to be set: the saved file is from the future", args...)
 		return
 	}
-	r.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
+	r.cfg.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
 }
 
 // open voids the folder, gives the slots their copies if there are any, and says what has become of the file.
 func (r *opener) open(ctx context.Context, d restart.Decision) error {
 	if len(d.Without) > 0 {
-		r.Log.Warn("cluster: using the file without nodes that stopped with this one: their files are merged if they come", "nodes", strings.Join(d.Without, ","))
+		r.cfg.Log.Warn("cluster: using the file without nodes that stopped with this one: their files are merged if they come", "nodes", strings.Join(d.Without, ","))
 	}
 	usesAside, unreadable := r.loadAside(ctx)
 	fault := ask(r.Restarts, func(m *restart.Machine) *datadir.Fault { return m.Opening(d, usesAside, unreadable) })
 	if fault != nil && usesAside {
-		r.Log.Warn("cluster: the entries of the last run are not restored: "+fault.Why, "cause", string(fault.Cause))
+		r.cfg.Log.Warn("cluster: the entries of the last run are not restored: "+fault.Why, "cause", string(fault.Cause))
 	} else if fault != nil {
-		r.Log.Warn("cluster: starting without saved entries: "+fault.Why, "cause", string(fault.Cause))
+		r.cfg.Log.Warn("cluster: starting without saved entries: "+fault.Why, "cause", string(fault.Cause))
 	}
 	r.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it counts a run
 
 	last := ask(r.Restarts, (*restart.Machine).Note)
-	if err := r.Folder.Void(&last, d.Unused); err != nil {
+	if err := r.cfg.Folder.Void(&last, d.Unused); err != nil {
 		return fmt.Errorf("cluster: DataDir cannot be marked as used: %w", err)
 	}
 	if r.image != nil {
@@ -162,32 +161,32 @@ func (r *opener) open(ctx context.Context, d restart.Decision) error {
 
 // loadAside adds the entries of the file that was set aside, if the override names it.
 func (r *opener) loadAside(ctx context.Context) (loaded bool, unreadable *datadir.Fault) {
-	if !r.Folder.NamesAside() {
+	if !r.cfg.Folder.NamesAside() {
 		return false, nil
 	}
-	name, _ := r.Folder.Aside()
+	name, _ := r.cfg.Folder.Aside()
 	image := r.image
 	if image == nil {
 		image = datadir.NewImage(r.memory())
 	}
-	if fault := r.Folder.LoadAside(ctx, image); fault != nil {
-		r.Log.Error("cluster: DataOverride has no effect: "+fault.Why, "file", name)
+	if fault := r.cfg.Folder.LoadAside(ctx, image); fault != nil {
+		r.cfg.Log.Error("cluster: DataOverride has no effect: "+fault.Why, "file", name)
 		if r.image == nil {
 			image.Drop()
 		}
 		return false, fault
 	}
 	r.image = image
-	r.Log.Warn("cluster: the file that was set aside is used, so values that were deleted since may be back", "file", name)
+	r.cfg.Log.Warn("cluster: the file that was set aside is used, so values that were deleted since may be back", "file", name)
 	return true, nil
 }
 
 // restore gives the slots their copies.
 func (r *opener) restore(usesAside bool) {
 	values := r.image.Restore()
-	r.Log.Info("cluster: entries are restored from the data folder", "entries", values)
+	r.cfg.Log.Info("cluster: entries are restored from the data folder", "entries", values)
 	if r.image.TooLarge > 0 {
-		r.Log.Warn("cluster: saved values are over MaxValue, and are dropped", "entries", r.image.TooLarge)
+		r.cfg.Log.Warn("cluster: saved values are over MaxValue, and are dropped", "entries", r.image.TooLarge)
 	}
 	r.tell(func(m *restart.Machine) {
 		if m.Restored(values, usesAside) {
@@ -201,24 +200,24 @@ const asideAtLeast = 10 * time.Minute
 
 // keepAside notes the name of the file that is set aside, if there is one, and removes that file when it expires.
 func (rs *Restarts) keepAside() {
-	name, left := rs.Folder.Aside()
+	name, left := rs.cfg.Folder.Aside()
 	if name == "" {
 		return
 	}
 	rs.tell(func(m *restart.Machine) { m.SetAside(name) })
 	left = max(left, asideAtLeast)
-	rs.Log.Warn("cluster: an unused file is set aside: a later start with -data-override (Config.DataOverride) and its name "+
+	rs.cfg.Log.Warn("cluster: an unused file is set aside: a later start with -data-override (Config.DataOverride) and its name "+
 		"brings its entries back, once, and may undo deletions since then", "file", name, "for", left.Round(time.Minute))
-	rs.Tasks.Go(func(ctx context.Context) { // ends with the file
+	rs.cfg.Tasks.Go(func(ctx context.Context) { // ends with the file
 		for left > 0 && ctx.Err() == nil {
 			tasks.Sleep(ctx, left)
-			_, left = rs.Folder.Aside()
+			_, left = rs.cfg.Folder.Aside()
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		if err := rs.Folder.RemoveAside(); err != nil {
-			rs.Log.Warn("cluster: an expired file cannot be removed from DataDir", "file", name, "err", err)
+		if err := rs.cfg.Folder.RemoveAside(); err != nil {
+			rs.cfg.Log.Warn("cluster: an expired file cannot be removed from DataDir", "file", name, "err", err)
 			return
 		}
 		rs.tell(func(m *restart.Machine) { m.SetAside("") })

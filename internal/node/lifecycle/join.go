@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/compat"
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
@@ -17,7 +16,7 @@ import (
 
 // Joiner finds the members for a node that starts, and makes it one of them. It needs no lock: its state is atomic.
 type Joiner struct {
-	*Config
+	cfg      *Config
 	restarts *Restarts
 	waves    *Waves
 	ahead    *copier
@@ -31,7 +30,7 @@ type Joiner struct {
 // If several nodes start together and find none, one of them starts alone, and the others
 // join it.
 func (j *Joiner) Join(ctx context.Context) error {
-	if j.Seeks && !j.findMembers(ctx) {
+	if j.cfg.Seeks && !j.findMembers(ctx) {
 		return j.notJoined(ctx)
 	}
 	j.warnOfHangUps()
@@ -43,19 +42,19 @@ func (j *Joiner) Join(ctx context.Context) error {
 		return j.notJoined(ctx)
 	}
 	j.knowsClears.Store(true)
-	j.Members.Pinger.OutliveAnswers(ctx)
+	j.cfg.Pinger.OutliveAnswers(ctx)
 	if again, err := j.restarts.openWithFolder(ctx); err != nil {
 		return err
 	} else if again {
 		return j.Join(ctx)
 	}
-	j.Members.Advance(roster.Active)
-	j.Members.Until(ctx, func() bool {
-		return slices.Contains(j.Members.View().Table.Members, j.ID) || j.Members.Self().State == roster.Left
+	j.cfg.Steps.Advance(roster.Active)
+	j.cfg.Members.Until(ctx, func() bool {
+		return slices.Contains(j.cfg.Members.View().Table.Members, j.cfg.ID) || j.cfg.Members.Self().State == roster.Left
 	})
-	j.Members.Until(ctx, j.restarts.hasMerged)
-	j.Members.Until(ctx, func() bool { return j.Slots.Served() >= j.Members.View().Owned })
-	if ctx.Err() != nil || j.Members.Self().State == roster.Left {
+	j.cfg.Members.Until(ctx, j.restarts.hasMerged)
+	j.cfg.Members.Until(ctx, func() bool { return j.cfg.Slots.Served() >= j.cfg.Members.View().Owned })
+	if ctx.Err() != nil || j.cfg.Members.Self().State == roster.Left {
 		return j.notJoined(ctx)
 	}
 	return nil
@@ -63,13 +62,14 @@ func (j *Joiner) Join(ctx context.Context) error {
 
 // prepare copies what this node will hold, if possible in a wave.
 func (j *Joiner) prepare(ctx context.Context) error {
-	if !j.restarts.hasFile() && j.mayTurnActive() && j.waves.await(ctx, roster.Active, leaderFor, j.mayTurnActive) {
-		return members.Query(j.Members, (*roster.Roster).Disagreement)
+	mayTurnActive := j.cfg.Steps.MayTurnActive // otherwise this node would hold up its wave
+	if !j.restarts.hasFile() && mayTurnActive() && j.waves.await(ctx, roster.Active, leaderFor, mayTurnActive) {
+		return j.cfg.Steps.Disagreement()
 	}
-	j.Log.Debug("cluster: joining without a wave")
+	j.cfg.Log.Debug("cluster: joining without a wave")
 	j.ahead.stop()
-	for ctx.Err() == nil && j.Members.Self().State == roster.Joining {
-		if err := members.Query(j.Members, (*roster.Roster).Disagreement); err != nil {
+	for ctx.Err() == nil && j.cfg.Members.Self().State == roster.Joining {
+		if err := j.cfg.Steps.Disagreement(); err != nil {
 			return err
 		}
 		if j.restarts.hasFile() || j.copyForJoin(ctx) { // the entries of a file need that room
@@ -79,19 +79,11 @@ func (j *Joiner) prepare(ctx context.Context) error {
 	return nil
 }
 
-// mayTurnActive reports whether only the copying keeps this node from that. Otherwise it would hold up its wave.
-func (j *Joiner) mayTurnActive() bool {
-	isNamesake := func(o roster.Record) bool { return o.Name == j.Name && o.InTable() }
-	return members.Query(j.Members, func(r *roster.Roster) bool {
-		return r.Self().State == roster.Joining && r.Disagreement() == nil && !slices.ContainsFunc(r.Others(), isNamesake)
-	})
-}
-
 // AwaitClears waits until this node knows the earlier clears of the cluster. It returns false if ctx
 // ends first.
 func (j *Joiner) AwaitClears(ctx context.Context) bool {
-	knows := func() bool { return j.knowsClears.Load() || j.Members.HasExchanged() }
-	j.Members.Until(ctx, knows)
+	knows := func() bool { return j.knowsClears.Load() || j.cfg.Members.HasExchanged() }
+	j.cfg.Members.Until(ctx, knows)
 	return knows()
 }
 
@@ -99,53 +91,53 @@ func (j *Joiner) AwaitClears(ctx context.Context) bool {
 // this node may start alone. It returns false if a seed refuses this node and no other can let it in, and at the end of
 // ctx.
 func (j *Joiner) findMembers(ctx context.Context) bool {
-	start, told := j.Clock.Uptime(), false
-	hangUpsUntil := max(j.JoinWait, hangUpWait)
+	start, told := j.cfg.Clock.Uptime(), false
+	hangUpsUntil := max(j.cfg.JoinWait, hangUpWait)
 	for ctx.Err() == nil {
 		alone, lowest := j.alone()
-		waited := j.Clock.Uptime() - start
+		waited := j.cfg.Clock.Uptime() - start
 		switch {
 		case j.needsBind():
 			return false
 		case !alone:
-			tells := func(p *peers.Peer) bool { return p != nil && j.Members.Exchange(ctx, p) == nil }
+			tells := func(p *peers.Peer) bool { return p != nil && j.cfg.Members.Exchange(ctx, p) == nil }
 			if slices.ContainsFunc(j.sponsors(), tells) {
 				return true
 			}
-		case waited < j.JoinWait || len(j.unreachable()) > 0:
+		case waited < j.cfg.JoinWait || len(j.unreachable()) > 0:
 		default:
 			refused, absent := j.askedSeeds()
-			if refused && absent && !j.Members.GossipListsMember() {
+			if refused && absent && !j.cfg.Members.GossipListsMember() {
 				return false
 			}
-			wait := j.JoinWait
+			wait := j.cfg.JoinWait
 			if len(j.hangUps()) > 0 {
 				wait = hangUpsUntil
 			}
-			if lowest != j.ID && !j.restarts.expectsOthers() { // that node starts first
-				wait += j.JoinWait * time.Duration(min(1+len(j.Peers.All())/3, 8)) // which takes longer among many
+			if lowest != j.cfg.ID && !j.restarts.expectsOthers() { // that node starts first
+				wait += j.cfg.JoinWait * time.Duration(min(1+len(j.cfg.Peers.All())/3, 8)) // which takes longer among many
 			}
-			if absent && waited >= wait && !j.Members.GossipListsMember() {
+			if absent && waited >= wait && !j.cfg.Members.GossipListsMember() {
 				if j.namesPeerPort(ctx) {
 					hangUpsUntil = waited + hangUpWait
 					told = told || j.logNotJoined()
 					continue
 				}
-				if why := j.seedResults(false); len(why) > 0 && len(j.Peers.All()) == 0 && !j.restarts.expectsOthers() {
-					j.Log.Warn("cluster: starting alone: " + joinReasons(why))
+				if why := j.seedResults(false); len(why) > 0 && len(j.cfg.Peers.All()) == 0 && !j.restarts.expectsOthers() {
+					j.cfg.Log.Warn("cluster: starting alone: " + joinReasons(why))
 				}
 				return true
 			}
 			told = told || !absent && j.logNotJoined()
 		}
-		j.Members.Pause(ctx, 20*time.Millisecond)
+		j.cfg.Members.Pause(ctx, 20*time.Millisecond)
 	}
 	return false
 }
 
 // sponsors lists the members that let this node join: the active ones, or else the leavers that wait for a successor.
 func (j *Joiner) sponsors() (list []*peers.Peer) {
-	v := j.Members.View()
+	v := j.cfg.Members.View()
 	for _, h := range v.Holders {
 		list = append(list, h.Peer)
 	}
@@ -154,7 +146,7 @@ func (j *Joiner) sponsors() (list []*peers.Peer) {
 	}
 	for _, rec := range v.Records() {
 		if rec.State == roster.Leaving && rec.Folder == 0 && compat.ForPeer(rec.Speaks).HasWaves() {
-			list = append(list, j.Peers.Get(rec.ID))
+			list = append(list, j.cfg.Peers.Get(rec.ID))
 		}
 	}
 	return list
@@ -163,8 +155,8 @@ func (j *Joiner) sponsors() (list []*peers.Peer) {
 // alone reports whether no other member is active or leaving, and returns the lowest
 // incarnation of all members.
 func (j *Joiner) alone() (yes bool, lowest protocol.Member) {
-	yes, lowest = true, j.ID
-	for _, o := range members.Query(j.Members, (*roster.Roster).Others) {
+	yes, lowest = true, j.cfg.ID
+	for _, o := range j.cfg.Members.Others() {
 		yes = yes && !o.InTable()
 		lowest = min(lowest, o.ID)
 	}
@@ -189,11 +181,11 @@ const nameFor = 3 * time.Second
 // nameIsFree waits until no other living member has this node's name. It returns false if
 // one still answers after nameFor, and at the end of ctx.
 func (j *Joiner) nameIsFree(ctx context.Context) bool {
-	for start := j.Clock.Uptime(); ctx.Err() == nil; j.Members.Pause(ctx, 100*time.Millisecond) {
+	for start := j.cfg.Clock.Uptime(); ctx.Err() == nil; j.cfg.Members.Pause(ctx, 100*time.Millisecond) {
 		free := true
-		for _, o := range members.Query(j.Members, (*roster.Roster).Others) {
-			p := j.Peers.Get(o.ID)
-			if p == nil || o.Name != j.Name || !o.InTable() {
+		for _, o := range j.cfg.Members.Others() {
+			p := j.cfg.Peers.Get(o.ID)
+			if p == nil || o.Name != j.cfg.Name || !o.InTable() {
 				continue
 			}
 			free = false
@@ -202,10 +194,10 @@ func (j *Joiner) nameIsFree(ctx context.Context) bool {
 			}
 			err := fmt.Errorf("%w: %q is that of a living node at %s", ErrName, o.Name, p.Addr)
 			if j.nameTaken.Swap(&err) == nil {
-				j.Log.Error("cluster: not joining", "err", err)
+				j.cfg.Log.Error("cluster: not joining", "err", err)
 			}
 			// The connection alone proves nothing: its host may have just lost its power.
-			if j.Clock.Uptime()-start >= nameFor && j.Peers.Reach(ctx, p.ID, p.Addr, peers.DialFor) == nil {
+			if j.cfg.Clock.Uptime()-start >= nameFor && j.cfg.Peers.Reach(ctx, p.ID, p.Addr, peers.DialFor) == nil {
 				return false
 			}
 		}

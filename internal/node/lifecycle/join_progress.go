@@ -14,21 +14,21 @@ import (
 // Progress returns a number that reaches a new height whenever the join gets on. A new connection counts, a piece of a
 // copy, a slot that is served, and an order of the leader, whose waves all end.
 func (j *Joiner) Progress() uint64 {
-	count := j.Slots.Served()
-	for _, p := range j.Peers.All() {
+	count := j.cfg.Slots.Served()
+	for _, p := range j.cfg.Peers.All() {
 		if p.Connected() {
 			count++
 		}
 	}
-	return j.ahead.pieces.Load() + j.waves.joinOrders.Load() + j.Contents.Fetched.Load() + uint64(count)
+	return j.ahead.pieces.Load() + j.waves.joinOrders.Load() + j.cfg.Contents.Fetched() + uint64(count)
 }
 
 // slowPart says what this node is waiting for. It is empty if the node knows no other.
 func (j *Joiner) slowPart() string {
-	v := j.Members.View()
-	switch state := j.Members.Self().State; {
-	case state == roster.Active && v.Has(j.ID):
-		text := fmt.Sprintf("it has taken over %d of its %d slots", j.Slots.Served(), v.Owned)
+	v := j.cfg.Members.View()
+	switch state := j.cfg.Members.Self().State; {
+	case state == roster.Active && v.Has(j.cfg.ID):
+		text := fmt.Sprintf("it has taken over %d of its %d slots", j.cfg.Slots.Served(), v.Owned)
 		if givers := j.lateGivers(); len(givers) > 0 {
 			text += ", and waits for " + j.namesOf(givers)
 		}
@@ -56,7 +56,7 @@ func (j *Joiner) slowPart() string {
 func (j *Joiner) lateGivers() []protocol.Member {
 	late := make(map[protocol.Member]bool)
 	for slot := range cache.Slots {
-		j.Slots.Look(slot, func(s *protocol.Slot) {
+		j.cfg.Slots.Look(slot, func(s *protocol.Slot) {
 			for _, id := range s.TakeWaitsFor() {
 				late[id] = true
 			}
@@ -70,7 +70,7 @@ func (j *Joiner) namesOf(ids []protocol.Member) string {
 	const most = 5
 	var names []string
 	for _, id := range ids {
-		names = append(names, j.Members.NameOf(id))
+		names = append(names, j.cfg.Members.NameOf(id))
 	}
 	slices.Sort(names)
 	if len(names) > most {

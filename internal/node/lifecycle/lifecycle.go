@@ -1,8 +1,8 @@
 // Package lifecycle takes a node into the cluster and out of it again: joins, leaves, waves and restarts. It owns this
 // node's steps, the entries that are copied ahead of them, and the use of the data folder.
 //
-// It may call members, waves, restart, datadir and the parts in Config. The roster is not its own: it asks with members.Query, and
-// tells with Members.Update. Package members calls back only through the three functions of members.Config that Restarts has.
+// It may call members, waves, restart, datadir and the parts in Config. The roster is not its own: it asks and
+// tells members.Steps. Package members calls back only through the three functions of members.Config that Restarts has.
 //
 // A node that starts is joining. Its Joiner finds an active member (join.go, seeds.go). It copies its
 // future slots while their owners go on serving (ahead.go). Then it turns active. That changes
@@ -48,47 +48,44 @@ type Config struct {
 	Folder              *datadir.Folder // nil without one
 	DataWait, DataTrust time.Duration
 	Waits               func(restart.Waiting) // is told what the node waits for at its start
+	AddressError        func() error          // why the others do not reach this node
 
-	Log       *slog.Logger
-	Tasks     *tasks.Group
-	Clock     *hlc.Clock
-	Authority *authority.Authority
-	Leases    *authority.Leases
-	Store     *cache.Store
-	Caches    *registry.Registry
-	Ends      *ends.Table
-	Slots     *slots.Slots
-	Peers     *peers.Peers
-	Contents  *contents.Contents
-	Members   *members.Members
+	Log        *slog.Logger
+	Tasks      *tasks.Group
+	Clock      *hlc.Clock
+	Authority  *authority.Authority
+	Extensions *authority.Extensions
+	Store      *cache.Store
+	Caches     *registry.Registry
+	Ends       *ends.Table
+	Slots      *slots.Slots
+	Peers      *peers.Peers
+	Contents   *contents.Contents
+	Members    *members.Members
+	Steps      *members.Steps
+	Discovery  *members.Discovery
+	Meetings   *members.Meetings
+	NextRings  *members.NextRings
+	Pinger     *members.Pinger
 
 	// Stall lets a test hold up a goroutine, as if the process were stopped.
 	Stall func()
 }
 
-// Lifecycle has the parts. Any goroutine may call their methods, and each says which lock guards it.
-type Lifecycle struct {
-	Joiner   Joiner
-	Leaver   Leaver
-	Waves    Waves
-	Restarts Restarts
-	ahead    copier
-}
-
-// New connects the parts. It starts nothing.
-func New(cfg Config) *Lifecycle {
-	l := &Lifecycle{ahead: copier{Config: &cfg}}
-	l.Joiner = Joiner{Config: &cfg, restarts: &l.Restarts, waves: &l.Waves, ahead: &l.ahead}
-	l.Leaver = Leaver{Config: &cfg, waves: &l.Waves}
-	l.Waves = Waves{Config: &cfg, restarts: &l.Restarts, ahead: &l.ahead, released: make(chan struct{}, 1)}
-	l.Waves.leader = leader{Config: &cfg, waves: &l.Waves}
-	l.Restarts = Restarts{Config: &cfg, joiner: &l.Joiner, leaver: &l.Leaver}
-	l.Restarts.open()
-	return l
+// New connects the parts, and starts nothing. Any goroutine may call their methods, and each says which lock guards it.
+func New(cfg Config) (*Joiner, *Leaver, *Waves, *Restarts) {
+	ahead := &copier{cfg: &cfg}
+	rs := &Restarts{cfg: &cfg}
+	w := &Waves{cfg: &cfg, restarts: rs, ahead: ahead, released: make(chan struct{}, 1)}
+	w.leader = leader{cfg: &cfg, waves: w}
+	rs.joiner = &Joiner{cfg: &cfg, restarts: rs, waves: w, ahead: ahead}
+	rs.leaver = &Leaver{cfg: &cfg, waves: w}
+	rs.open()
+	return rs.joiner, rs.leaver, w, rs
 }
 
 // Tick frees the entries that were copied for a table that has not come.
-func (l *Lifecycle) Tick(now time.Duration) { l.ahead.tick(now) }
+func (w *Waves) Tick(now time.Duration) { w.ahead.tick(now) }
 
 // task is a key for tasks.Group.Single: work that runs once at a time for each member.
 type task struct {

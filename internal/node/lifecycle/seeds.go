@@ -9,9 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/gossip"
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
-	"github.com/peercache/peercache/internal/node/roster"
 )
 
 // A seed is an address that cluster.Config.Join or Discover leads to.
@@ -21,7 +19,7 @@ import (
 // that has entries. So may one whose name could not be looked up. One that hangs up counts as absent.
 func (j *Joiner) askedSeeds() (refused, absent bool) {
 	absent = true
-	for _, s := range j.Members.Gossip.Seeds() {
+	for _, s := range j.cfg.Discovery.Seeds() {
 		refused = refused || s.Refused()
 		absent = absent && s.Tried && (!s.MayRun || s.HungUp || s.Refused())
 	}
@@ -34,13 +32,13 @@ const hangUpWait = 5 * time.Second
 
 // hangUps returns the seeds that accept a connection and hang up.
 func (j *Joiner) hangUps() []gossip.Seed {
-	return slices.DeleteFunc(j.Members.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.HungUp })
+	return slices.DeleteFunc(j.cfg.Discovery.Seeds(), func(s gossip.Seed) bool { return !s.HungUp })
 }
 
 // namesPeerPort reports whether a seed hangs up because it is the Peer port of a node that runs.
 func (j *Joiner) namesPeerPort(ctx context.Context) bool {
 	return slices.ContainsFunc(j.hangUps(), func(s gossip.Seed) bool {
-		return errors.Is(j.Peers.ReachDirectly(ctx, j.ID, s.Addr, peers.DialFor), peers.ErrReplaced)
+		return errors.Is(j.cfg.Peers.ReachDirectly(ctx, j.cfg.ID, s.Addr, peers.DialFor), peers.ErrReplaced)
 	})
 }
 
@@ -51,20 +49,20 @@ func (j *Joiner) warnOfHangUps() {
 		list = append(list, s.String())
 	}
 	if len(list) > 0 {
-		j.Log.Warn("cluster: starting without the seeds that hang up, and still looking for them: " + strings.Join(list, "; "))
+		j.cfg.Log.Warn("cluster: starting without the seeds that hang up, and still looking for them: " + strings.Join(list, "; "))
 	}
 }
 
 // needsBind reports whether a seed is on another host. It could not reach this one,
 // which listens on loopback.
 func (j *Joiner) needsBind() bool {
-	return slices.ContainsFunc(j.Members.Gossip.Seeds(), func(s gossip.Seed) bool { return errors.Is(s.Err, gossip.ErrLoopback) })
+	return slices.ContainsFunc(j.cfg.Discovery.Seeds(), func(s gossip.Seed) bool { return errors.Is(s.Err, gossip.ErrLoopback) })
 }
 
 // unreachable says which members gossip lists although they refuse this node's connections.
 func (j *Joiner) unreachable() []string {
 	var list []string
-	for _, o := range members.Query(j.Members, (*roster.Roster).Unreachable) {
+	for _, o := range j.cfg.Steps.Unreachable() {
 		list = append(list, o.Name+" refuses connections at "+o.Peer)
 	}
 	return list
@@ -74,7 +72,7 @@ func (j *Joiner) unreachable() []string {
 // only for those that failed. Those that keep a node from starting come first.
 func (j *Joiner) seedResults(all bool) []string {
 	var first, list []string
-	for _, s := range j.Members.Gossip.Seeds() {
+	for _, s := range j.cfg.Discovery.Seeds() {
 		switch {
 		case s.Self:
 		case s.MayRun:
@@ -91,12 +89,12 @@ func (j *Joiner) seedResults(all bool) []string {
 // Isolation says why this node reaches none of the addresses that it is given. It is empty if the node has
 // another member, or looks for none.
 func (j *Joiner) Isolation() string {
-	if j.Client || j.Members.Active() > 1 {
+	if j.cfg.Client || j.cfg.Members.Active() > 1 {
 		return ""
 	}
 	var why []string
 	discoversItself, hasOthers := false, false
-	for _, s := range j.Members.Gossip.Seeds() {
+	for _, s := range j.cfg.Discovery.Seeds() {
 		discoversItself = discoversItself || s.Self && s.Entry == gossip.DiscoverEntry
 		hasOthers = hasOthers || !s.Self
 		if s.Err != nil {
@@ -104,17 +102,17 @@ func (j *Joiner) Isolation() string {
 		}
 	}
 	if discoversItself && !hasOthers {
-		return "Discover returns only this node's address, " + j.Members.Gossip.Addr() + ": if other replicas have the same one, set Advertise"
+		return "Discover returns only this node's address, " + j.cfg.Discovery.Addr() + ": if other replicas have the same one, set Advertise"
 	}
 	return joinReasons(why)
 }
 
 // Unfound says for each entry of cluster.Config.Join that leads to no node how the attempt ended.
 func (j *Joiner) Unfound() (list []string) {
-	if j.Client {
+	if j.cfg.Client {
 		return nil
 	}
-	seeds := j.Members.Gossip.Seeds()
+	seeds := j.cfg.Discovery.Seeds()
 	for _, s := range seeds {
 		if !slices.ContainsFunc(seeds, func(o gossip.Seed) bool { return o.Entry == s.Entry && o.Err == nil }) {
 			list = append(list, s.String())
@@ -126,10 +124,10 @@ func (j *Joiner) Unfound() (list []string) {
 // logNotJoined logs why this node has not joined yet, once every seed was tried. It reports
 // whether it did.
 func (j *Joiner) logNotJoined() bool {
-	if slices.ContainsFunc(j.Members.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.Tried }) {
+	if slices.ContainsFunc(j.cfg.Discovery.Seeds(), func(s gossip.Seed) bool { return !s.Tried }) {
 		return false
 	}
-	j.Log.Warn("cluster: not joined yet, still trying: " + joinReasons(j.seedResults(true)))
+	j.cfg.Log.Warn("cluster: not joined yet, still trying: " + joinReasons(j.seedResults(true)))
 	return true
 }
 
@@ -153,12 +151,12 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 		why = append([]string{slow}, j.seedResults(false)...)
 	}
 	why = append(why, j.unreachable()...)
-	for _, p := range j.Peers.All() {
+	for _, p := range j.cfg.Peers.All() {
 		if err := p.Err(); err != nil {
 			why = append(why, fmt.Sprintf("%s (%s): %v", p.Name, p.Addr, err))
 		}
 	}
-	if err := j.Members.Reach.AddressError(); err != nil {
+	if err := j.cfg.AddressError(); err != nil {
 		why = []string{strings.TrimPrefix(err.Error(), "cluster: ")}
 	}
 	text := "cluster: the node cannot join: " + joinReasons(why)
@@ -170,18 +168,18 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 
 // Shortage returns an error if this node, which is no client, has too few members. Call it only after Join.
 func (j *Joiner) Shortage() error {
-	if answering := j.Authority.Answering(j.Clock.Uptime()); answering < j.Fence {
-		return fmt.Errorf("cluster: below the fence: %d of %d members answer", answering, j.Fence)
+	if answering := j.cfg.Authority.Answering(j.cfg.Clock.Uptime()); answering < j.cfg.Fence {
+		return fmt.Errorf("cluster: below the fence: %d of %d members answer", answering, j.cfg.Fence)
 	}
-	members := j.Members.Active()
-	for _, s := range j.Members.Gossip.Seeds() {
+	members := j.cfg.Members.Active()
+	for _, s := range j.cfg.Discovery.Seeds() {
 		if s.Refused() && members == 1 {
 			return fmt.Errorf("cluster: %s refused this node: %s", s.Entry, strings.TrimPrefix(s.Err.Error(), "it has "))
 		}
 	}
-	if members >= j.MinMembers {
+	if members >= j.cfg.MinMembers {
 		return nil
 	}
-	lack := fmt.Sprintf("cluster: %d of %d members (MinMembers)", members, j.MinMembers)
+	lack := fmt.Sprintf("cluster: %d of %d members (MinMembers)", members, j.cfg.MinMembers)
 	return errors.New(joinReasons(append([]string{lack}, j.seedResults(false)...)))
 }

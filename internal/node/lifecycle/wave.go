@@ -18,7 +18,7 @@ import (
 
 // Waves is this node's part in the joins and leaves that happen together, see package waves. Its own state is atomic.
 type Waves struct {
-	*Config
+	cfg      *Config
 	restarts *Restarts
 	ahead    *copier
 	leader   leader
@@ -33,8 +33,8 @@ const leaderFor = 10 * time.Second
 
 // await returns true when this node's wave has copied ahead, and the node is to make its step. It returns false if the node
 // has to prepare alone, and as soon as mayStep does.
-func (w *Waves) await(ctx context.Context, to roster.State, patience time.Duration, mayStep func() bool) bool {
-	self := w.Members.Self()
+func (w *Waves) await(ctx context.Context, to roster.State, leaderTimeout time.Duration, mayStep func() bool) bool {
+	self := w.cfg.Members.Self()
 	if !compat.ForPeer(self.Speaks).HasWaves() {
 		return false
 	}
@@ -47,15 +47,15 @@ func (w *Waves) await(ctx context.Context, to roster.State, patience time.Durati
 	w.noteOrder()
 	step := waves.Step{ID: self.ID, To: to, Name: self.Name, Zone: self.Zone, Backups: self.Backups}
 	if to == roster.Leaving {
-		step.Within = max(patience/2, time.Millisecond)
+		step.Within = max(leaderTimeout/2, time.Millisecond)
 	}
-	w.Tasks.Go(func(context.Context) { w.stayEnlisted(ctx, step) }) // ends with this call
+	w.cfg.Tasks.Go(func(context.Context) { w.stayEnlisted(ctx, step) }) // ends with this call
 
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(leaderTimeout)
 	defer timer.Stop()
 	for {
-		v := w.Members.View()
-		left := time.Duration(w.orderedAt.Load()) + patience - w.Clock.Uptime()
+		v := w.cfg.Members.View()
+		left := time.Duration(w.orderedAt.Load()) + leaderTimeout - w.cfg.Clock.Uptime()
 		if left <= 0 || v.WaveLeader() == 0 || ctx.Err() != nil || !mayStep() {
 			return false
 		}
@@ -70,24 +70,24 @@ func (w *Waves) await(ctx context.Context, to roster.State, patience time.Durati
 	}
 }
 
-func (w *Waves) noteOrder() { w.orderedAt.Store(int64(w.Clock.Uptime())) }
+func (w *Waves) noteOrder() { w.orderedAt.Store(int64(w.cfg.Clock.Uptime())) }
 
 // stayEnlisted tells the leader of this node's step, again and again, and each new leader at once.
 func (w *Waves) stayEnlisted(ctx context.Context, step waves.Step) {
-	began := w.Clock.Uptime()
+	began := w.cfg.Clock.Uptime()
 	comparedAt := began
 	var knows protocol.Member
 	var renewAt time.Duration
 	for ctx.Err() == nil {
-		leader := w.Members.View().WaveLeader()
-		now := w.Clock.Uptime()
+		leader := w.cfg.Members.View().WaveLeader()
+		now := w.cfg.Clock.Uptime()
 		isDue := leader != knows || now >= renewAt
 		if isDue && w.ask(ctx, leader, waves.Order{Op: waves.Enlist, Steps: []waves.Step{step}}) {
 			knows = leader
 			renewAt = now + waves.RenewEvery
 		} else if isDue && now >= comparedAt+waves.RenewEvery { // the two may know different members
 			comparedAt = now
-			w.Members.ExchangeSoon(leader)
+			w.cfg.Members.ExchangeSoon(leader)
 		}
 		tasks.Sleep(ctx, pollPause(now-began))
 	}
@@ -95,21 +95,21 @@ func (w *Waves) stayEnlisted(ctx context.Context, step waves.Step) {
 
 // awaitTable returns when the table no longer waits for the rest of a wave. When ctx ends, it ends that wait on all nodes.
 func (w *Waves) awaitTable(ctx context.Context) {
-	isOver := func() bool { return !members.Query(w.Members, (*roster.Roster).AwaitsWave) }
-	w.Members.Until(ctx, isOver)
+	isOver := func() bool { return !w.cfg.Steps.AwaitsWave() }
+	w.cfg.Members.Until(ctx, isOver)
 	if !isOver() {
-		w.obey(w.ID, waves.Order{Op: waves.GiveUp})
-		w.Tasks.Go(func(ctx context.Context) { // ends with the answers
-			w.askAll(ctx, w.Members.View().Table.Reach, waves.Order{Op: waves.GiveUp})
+		w.obey(w.cfg.ID, waves.Order{Op: waves.GiveUp})
+		w.cfg.Tasks.Go(func(ctx context.Context) { // ends with the answers
+			w.askAll(ctx, w.cfg.Members.View().Table.Reach, waves.Order{Op: waves.GiveUp})
 		})
 	}
 }
 
 // awaitSettled waits until the active members have finished their takes, or the table has changed anyway.
 func (w *Waves) awaitSettled(ctx context.Context) {
-	v := w.Members.View()
+	v := w.cfg.Members.View()
 	busy := slices.Clone(v.Table.Active)
-	for v.WaveLeader() != 0 && ctx.Err() == nil && w.Members.View().Table.Digest == v.Table.Digest {
+	for v.WaveLeader() != 0 && ctx.Err() == nil && w.cfg.Members.View().Table.Digest == v.Table.Digest {
 		yes := w.askAll(ctx, busy, waves.Order{Op: waves.Settled, Table: v.Table.Digest})
 		busy = slices.DeleteFunc(busy, func(id protocol.Member) bool { return yes[id] })
 		if len(busy) == 0 {
@@ -133,10 +133,10 @@ func (w *Waves) askAll(ctx context.Context, nodes []protocol.Member, order waves
 }
 
 func (w *Waves) ask(ctx context.Context, id protocol.Member, order waves.Order) (yes bool) {
-	if id == w.ID {
+	if id == w.cfg.ID {
 		return w.obey(id, order)
 	}
-	p := w.Peers.Get(id)
+	p := w.cfg.Peers.Get(id)
 	if p == nil || !p.Connected() {
 		return false
 	}
@@ -150,23 +150,23 @@ func (w *Waves) OnOrder(from protocol.Member, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	yes := !w.Client && w.Peers.Get(from) != nil && w.obey(from, order)
+	yes := !w.cfg.Client && w.cfg.Peers.Get(from) != nil && w.obey(from, order)
 	return []byte{codec.Flags(yes)}, nil
 }
 
 func (w *Waves) obey(from protocol.Member, order waves.Order) (yes bool) {
-	v := w.Members.View()
+	v := w.cfg.Members.View()
 	switch order.Op {
 	case waves.Enlist:
 		return len(order.Steps) == 1 && order.Has(from) && w.leader.enlist(order.Steps[0])
 	case waves.Expect:
-		w.Members.Update(func(r *roster.Roster, now time.Duration) { r.ExpectWave(now, order.States()) })
+		w.cfg.Steps.ExpectWave(order.States())
 	case waves.GiveUp:
-		w.Members.Update(func(r *roster.Roster, _ time.Duration) { r.GiveUpWave() })
+		w.cfg.Steps.GiveUpWave()
 	case waves.Go:
 		tasks.Signal(w.released)
 	case waves.Settled:
-		return order.Table == v.Table.Digest && w.Slots.SafeCount() == v.Owned
+		return order.Table == v.Table.Digest && w.cfg.Slots.SafeCount() == v.Owned
 	default:
 		return w.prepare(v, from, order)
 	}
@@ -176,33 +176,33 @@ func (w *Waves) obey(from protocol.Member, order waves.Order) (yes bool) {
 // prepare carries out an order to gather or to copy.
 func (w *Waves) prepare(v *members.View, leader protocol.Member, order waves.Order) (ready bool) {
 	if order.Table != v.Table.MembersDigest {
-		w.Members.ExchangeSoon(leader)
+		w.cfg.Members.ExchangeSoon(leader)
 		return false
 	}
-	joins := !v.Has(w.ID)
-	if joins || order.Has(w.ID) { // a leaver has a deadline, so it waits only for its own wave
+	joins := !v.Has(w.cfg.ID)
+	if joins || order.Has(w.cfg.ID) { // a leaver has a deadline, so it waits only for its own wave
 		w.noteOrder()
 	}
 	if joins {
 		w.joinOrders.Add(1)
-		w.Members.Update(func(r *roster.Roster, _ time.Duration) { r.PrepareWave(order.States()) })
+		w.cfg.Steps.PrepareWave(order.States())
 	}
-	if order.Op == waves.Gather || joins && !order.Has(w.ID) {
+	if order.Op == waves.Gather || joins && !order.Has(w.cfg.ID) {
 		w.ahead.stop()
-		return w.Slots.Served() == v.Owned
+		return w.cfg.Slots.Served() == v.Owned
 	}
 	for _, s := range order.Steps {
-		if !s.Joins() && s.ID != w.ID {
+		if !s.Joins() && s.ID != w.cfg.ID {
 			w.restarts.noteLeaving(s.ID)
 		}
 	}
-	copied := w.ahead.follow(v, w.Members.Next.RingAfter(v, order.Steps))
-	return copied && (!joins || w.Members.Pinger.EarlierAnswersLeft() <= 0 && w.hasDialedAll())
+	copied := w.ahead.follow(v, w.cfg.NextRings.RingAfter(v, order.Steps))
+	return copied && (!joins || w.cfg.Pinger.EarlierAnswersLeft() <= 0 && w.hasDialedAll())
 }
 
 // hasDialedAll reports whether the first dial to each node has ended. Otherwise these would all run during the takes.
 func (w *Waves) hasDialedAll() bool {
-	for _, p := range w.Peers.All() {
+	for _, p := range w.cfg.Peers.All() {
 		if p.Dials() {
 			return false
 		}

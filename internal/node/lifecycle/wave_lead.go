@@ -15,7 +15,7 @@ import (
 
 // leader runs the waves while this node is the first active member of its table.
 type leader struct {
-	*Config
+	cfg   *Config
 	waves *Waves
 
 	mu      sync.Mutex // guards what follows; no other lock is taken under it
@@ -25,23 +25,23 @@ type leader struct {
 
 // enlist puts a node on the list for a wave. It returns false if this node does not lead, or does not know the other yet.
 func (l *leader) enlist(step waves.Step) bool {
-	v := l.Members.View()
-	if v.WaveLeader() != l.ID || !slices.Contains(v.Table.Reach, step.ID) {
+	v := l.cfg.Members.View()
+	if v.WaveLeader() != l.cfg.ID || !slices.Contains(v.Table.Reach, step.ID) {
 		return false
 	}
 	l.mu.Lock()
-	l.planner.Enlist(l.Clock.Uptime(), step)
+	l.planner.Enlist(l.cfg.Clock.Uptime(), step)
 	running := l.running
 	l.running = true
 	l.mu.Unlock()
-	return running || l.Tasks.Go(l.run) // ends when no node waits
+	return running || l.cfg.Tasks.Go(l.run) // ends when no node waits
 }
 
 func (l *leader) run(ctx context.Context) {
-	began := l.Clock.Uptime()
+	began := l.cfg.Clock.Uptime()
 	for ctx.Err() == nil {
-		l.Stall()
-		v := l.Members.View()
+		l.cfg.Stall()
+		v := l.cfg.Members.View()
 		order, nodes := l.next(v)
 		if nodes == nil {
 			return
@@ -49,9 +49,9 @@ func (l *leader) run(ctx context.Context) {
 		yes := l.poll(ctx, v, nodes, order)
 		if l.report(v, order, yes) {
 			l.launch(ctx, order)
-			began = l.Clock.Uptime()
+			began = l.cfg.Clock.Uptime()
 		}
-		tasks.Sleep(ctx, pollPause(l.Clock.Uptime()-began)*time.Duration(1+len(nodes)/16))
+		tasks.Sleep(ctx, pollPause(l.cfg.Clock.Uptime()-began)*time.Duration(1+len(nodes)/16))
 	}
 }
 
@@ -59,10 +59,10 @@ func (l *leader) run(ctx context.Context) {
 func (l *leader) next(v *members.View) (waves.Order, []protocol.Member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if v.WaveLeader() != l.ID {
+	if v.WaveLeader() != l.cfg.ID {
 		l.planner = waves.Planner{}
 	}
-	order, more := l.planner.Next(l.Clock.Uptime(), v.Table)
+	order, more := l.planner.Next(l.cfg.Clock.Uptime(), v.Table)
 	if !more {
 		l.running = false
 		return order, nil
@@ -80,19 +80,19 @@ func (l *leader) poll(ctx context.Context, v *members.View, nodes []protocol.Mem
 		if v.Has(id) || order.Has(id) {
 			needed = append(needed, id)
 		} else {
-			l.Tasks.Single(task{"order", id}, func(ctx context.Context) { l.waves.ask(ctx, id, order) })
+			l.cfg.Tasks.Single(task{"order", id}, func(ctx context.Context) { l.waves.ask(ctx, id, order) })
 		}
 	}
 	return l.waves.askAll(ctx, needed, order)
 }
 
 func (l *leader) report(v *members.View, order waves.Order, yes map[protocol.Member]bool) (goes bool) {
-	if l.Members.View().Table.Digest != v.Table.Digest {
+	if l.cfg.Members.View().Table.Digest != v.Table.Digest {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.planner.Report(l.Clock.Uptime(), v.Table, order, yes)
+	return l.planner.Report(l.cfg.Clock.Uptime(), v.Table, order, yes)
 }
 
 // launch lets the nodes of a wave make their steps, and returns when the table has changed.
@@ -101,18 +101,18 @@ func (l *leader) launch(ctx context.Context, order waves.Order) {
 	for _, s := range order.Steps {
 		movers = append(movers, s.ID)
 	}
-	l.Log.Debug("cluster: a wave has copied ahead", "nodes", len(movers))
+	l.cfg.Log.Debug("cluster: a wave has copied ahead", "nodes", len(movers))
 	if len(movers) > 1 {
 		order.Op = waves.Expect
 		telling, cancel := context.WithTimeout(ctx, roster.WaveWait(len(movers))/3)
-		l.waves.askAll(telling, l.Members.View().Table.Reach, order)
+		l.waves.askAll(telling, l.cfg.Members.View().Table.Reach, order)
 		cancel()
 	}
 	l.waves.askAll(ctx, movers, waves.Order{Op: waves.Go})
 
 	ctx, cancel := context.WithTimeout(ctx, roster.WaveWait(len(movers)))
 	defer cancel()
-	for v := l.Members.View(); ctx.Err() == nil && order.IsPending(v.Table); v = l.Members.View() {
+	for v := l.cfg.Members.View(); ctx.Err() == nil && order.IsPending(v.Table); v = l.cfg.Members.View() {
 		select {
 		case <-v.Replaced:
 		case <-ctx.Done():

@@ -39,17 +39,17 @@ func (ls *Lister) NewAuditor() *auditor {
 // last results stay, and the next call tries again.
 func (a *auditor) Audit(ctx context.Context) {
 	ls := a.lister
-	store := ls.Store.Stats()
+	store := ls.cfg.Store.Stats()
 	isFilled := store.Bytes > store.Budget/2
 	a.wasFilled = a.wasFilled || isFilled
-	if ls.Clock.Uptime() < a.next {
+	if ls.cfg.Clock.Uptime() < a.next {
 		return
 	}
-	c := comparison{lister: ls, view: ls.Members.View()}
+	c := comparison{lister: ls, view: ls.cfg.Members.View()}
 	mayHaveDropped := a.wasFilled && a.table != c.view.Table.Digest // the store does not count dropped copies
 	var evictions []uint64
-	for _, ns := range ls.Caches.All() {
-		evicted := ls.Store.Usage(ns.Number).Evictions
+	for _, ns := range ls.cfg.Caches.All() {
+		evicted := ls.cfg.Store.Usage(ns.Number).Evictions
 		mayLack := mayHaveDropped || ns.CopiesMissing(evicted) > 0
 		if mayLack && a.admit(ns) {
 			c.caches = append(c.caches, ns)
@@ -60,7 +60,7 @@ func (a *auditor) Audit(ctx context.Context) {
 		return
 	}
 	missing, err := c.run(ctx)
-	a.next = ls.Clock.Uptime() + min(auditPauses*c.took, maxAuditPause)
+	a.next = ls.cfg.Clock.Uptime() + min(auditPauses*c.took, maxAuditPause)
 	if err != nil {
 		return
 	}
@@ -76,9 +76,9 @@ func (a *auditor) Audit(ctx context.Context) {
 // note keeps the result for a cache, and logs when a protected one begins to lack copies.
 func (a *auditor) note(ns *registry.Namespace, missing int, evictions uint64) {
 	ns.NoteAudit(missing, evictions)
-	lacks := missing > 0 && a.lister.Caches.Protected(ns)
+	lacks := missing > 0 && a.lister.cfg.Caches.Protected(ns)
 	if lacks && !a.lacking[ns.Number] {
-		a.lister.Log.Warn("cluster: no room for all copies of a protected cache, so a crash of another node could lose entries: raise -memory (Config.Memory)",
+		a.lister.cfg.Log.Warn("cluster: no room for all copies of a protected cache, so a crash of another node could lose entries: raise -memory (Config.Memory)",
 			"cache", ns.Name, "missing", missing)
 	}
 	a.lacking[ns.Number] = lacks
@@ -86,7 +86,7 @@ func (a *auditor) note(ns *registry.Namespace, missing int, evictions uint64) {
 
 // admit reports whether a cache may be compared.
 func (a *auditor) admit(ns *registry.Namespace) bool {
-	if a.lister.Caches.Protected(ns) {
+	if a.lister.cfg.Caches.Protected(ns) {
 		return true
 	}
 	if len(a.admitted) < maxAudited {
@@ -97,5 +97,5 @@ func (a *auditor) admit(ns *registry.Namespace) bool {
 
 // isSettled reports whether this node serves all its slots, and their backups are made.
 func (ls *Lister) isSettled(v *members.View) bool {
-	return ls.Authority.MayAnswer() && ls.Members.BackedUp(v) == v.Owned
+	return ls.cfg.Authority.MayAnswer() && ls.cfg.Members.BackedUp(v) == v.Owned
 }

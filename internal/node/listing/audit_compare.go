@@ -85,8 +85,8 @@ func (c *comparison) confirm(ctx context.Context, before slotKeys) (slotKeys, er
 
 // pass compares slots with each of their other holders. It returns those in which this node has fewer keys.
 func (c *comparison) pass(ctx context.Context, slots []int, sweep bool) (slotKeys, error) {
-	began := c.lister.Clock.Uptime()
-	defer func() { c.took += c.lister.Clock.Uptime() - began }()
+	began := c.lister.cfg.Clock.Uptime()
+	defer func() { c.took += c.lister.cfg.Clock.Uptime() - began }()
 	shared := make(map[string][]int) // by holder
 	for _, slot := range slots {
 		for _, h := range c.view.Ring.Holders(slot) {
@@ -117,7 +117,7 @@ func (c *comparison) pass(ctx context.Context, slots []int, sweep bool) (slotKey
 // after the holder, so that writes in between make no difference.
 func (c *comparison) compareWith(ctx context.Context, holder string, q *slotKeysRequest, lacking slotKeys) error {
 	before := c.lister.countSlotKeys(q)
-	answer, err := c.lister.Asks.Ask(ctx, holder, slotKeysService, string(q.encode()))
+	answer, err := c.lister.cfg.Asks.Ask(ctx, holder, slotKeysService, string(q.encode()))
 	if err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ func (ls *Lister) onSlotKeys(_ context.Context, request string) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	if v := ls.Members.View(); v.Table.Digest != q.table || !ls.isSettled(v) {
+	if v := ls.cfg.Members.View(); v.Table.Digest != q.table || !ls.isSettled(v) {
 		return nil, errUnsettled
 	}
 	counts := ls.countSlotKeys(&q)
@@ -204,7 +204,7 @@ func (ls *Lister) countSlotKeys(q *slotKeysRequest) slotKeys {
 	numbers := make([]uint32, len(q.caches))
 	for i, name := range q.caches {
 		numbers[i] = cache.MaxCaches // which the store ignores
-		if ns := ls.Caches.Get(name); ns != nil {
+		if ns := ls.cfg.Caches.Get(name); ns != nil {
 			numbers[i] = ns.Number
 		}
 	}
@@ -212,7 +212,7 @@ func (ls *Lister) countSlotKeys(q *slotKeysRequest) slotKeys {
 	tallies := make([]cache.Tally, len(numbers))
 	for _, slot := range q.slots {
 		clear(tallies)
-		ls.Store.Tally(tallies, slot, numbers, q.sweep)
+		ls.cfg.Store.Tally(tallies, slot, numbers, q.sweep)
 		counts := make([]int, len(tallies))
 		for i, t := range tallies {
 			counts[i] = t.Keys

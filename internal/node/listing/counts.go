@@ -34,7 +34,7 @@ type KeyCount struct {
 
 // CountKeys is documented at cluster.Node.CountKeys.
 func (ls *Lister) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
-	if err := ls.Gate.Check(ctx); err != nil {
+	if err := ls.cfg.Gate.Check(ctx); err != nil {
 		return nil, err
 	}
 	if len(caches) > codec.MaxTallied {
@@ -44,17 +44,17 @@ func (ls *Lister) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, 
 	for _, name := range caches {
 		ask.Caches = append(ask.Caches, []byte(name))
 	}
-	ctx, cancel := requestctx.WithTimeout(ctx, ls.Gate.Timeout(ctx))
+	ctx, cancel := requestctx.WithTimeout(ctx, ls.cfg.Gate.Timeout(ctx))
 	defer cancel()
 	var (
 		counts []KeyCount
 		err    error
 	)
-	_ = ls.Gate.Repeat(ctx, ls.Gate.TimingFromNow(ctx, 0), new(retry.Past), func(gate.Timing) gate.Outcome { // the last attempt's error says more
-		if err != nil && ls.Gate.Shut.Load() {
+	_ = ls.cfg.Gate.Repeat(ctx, ls.cfg.Gate.TimingFromNow(ctx, 0), new(retry.Past), func(gate.Timing) gate.Outcome { // the last attempt's error says more
+		if err != nil && ls.cfg.Gate.IsShut() {
 			return gate.Outcome{}
 		}
-		v := ls.Members.View()
+		v := ls.cfg.Members.View()
 		counts, err = ls.countInTable(ctx, v, ask)
 		if !errors.Is(err, failure.ErrUnavailable) { // the members have answered
 			return gate.Outcome{}
@@ -72,7 +72,7 @@ func (ls *Lister) countInTable(ctx context.Context, v *members.View, ask codec.T
 		err error
 	}
 	c := census{table: v.Table.MembersDigest, caches: len(ask.Caches)}
-	if c.add(ls.ID, ls.tally(ctx, ask)); c.slots() == cache.Slots {
+	if c.add(ls.cfg.ID, ls.tally(ctx, ask)); c.slots() == cache.Slots {
 		return c.sums(), nil
 	}
 	answers, asked, request := make(chan answer, len(v.Holders)), 0, string(codec.Append(nil, ask))
@@ -89,7 +89,7 @@ func (ls *Lister) countInTable(ctx context.Context, v *members.View, ask codec.T
 		asked++
 		go func() { // ends with ctx
 			a := answer{from: h.ID}
-			b, err := ls.Asks.Ask(ctx, h.Name, tallyService, request)
+			b, err := ls.cfg.Asks.Ask(ctx, h.Name, tallyService, request)
 			if a.err = err; err == nil {
 				a.Tallied, a.err = codec.Decode[codec.Tallied](b)
 			}
@@ -165,12 +165,12 @@ func (ls *Lister) onTally(ctx context.Context, request string) ([]byte, error) {
 // tally counts the slots that this node serves or takes, or could answer reads of as their backup. It returns no
 // part if one of them has changed hands meanwhile, or if the node may have missed writes.
 func (ls *Lister) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
-	v := ls.Members.View()
+	v := ls.cfg.Members.View()
 	atKeepers, keepersSums := ls.tallyAtKeepers(ctx, v, ask)
 	numbers := ls.cacheNumbers(ask)
 	sums, counted, examined := make([][]cache.Tally, len(v.Holders)), make([]int, len(v.Holders)), 0
 	for slot := range cache.Slots {
-		holders, access, role := v.Ring.Holders(slot), ls.Slots.Access(slot), slots.Backing
+		holders, access, role := v.Ring.Holders(slot), ls.cfg.Slots.Access(slot), slots.Backing
 		if len(holders) == 0 {
 			continue
 		}
@@ -189,25 +189,25 @@ func (ls *Lister) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
 		if access&role == 0 && !takes || v.Holders[holders[v.Ring.Backups()]].Peer != nil && role == slots.Backing {
 			continue
 		}
-		if access&slots.Writing != 0 && len(ls.Slots.Offered(slot)) > 0 {
+		if access&slots.Writing != 0 && len(ls.cfg.Slots.Offered(slot)) > 0 {
 			continue
 		}
-		if ls.Server.AwaitsHolders(slot) {
+		if ls.cfg.Server.AwaitsHolders(slot) {
 			continue
 		}
 		if counted[owner]++; sums[owner] == nil {
 			sums[owner] = make([]cache.Tally, len(numbers))
 		}
-		if examined += ls.Store.Tally(sums[owner], slot, numbers, examined < tallySweep); !takes && !ls.Slots.Unchanged(slot, access) {
+		if examined += ls.cfg.Store.Tally(sums[owner], slot, numbers, examined < tallySweep); !takes && !ls.cfg.Slots.Unchanged(slot, access) {
 			return codec.Tallied{}
 		}
 	}
-	if keepersSums != nil && ls.Members.View() != v || !slices.Equal(numbers, ls.cacheNumbers(ask)) { // a cache's name may come with a slot
+	if keepersSums != nil && ls.cfg.Members.View() != v || !slices.Equal(numbers, ls.cacheNumbers(ask)) { // a cache's name may come with a slot
 		return codec.Tallied{}
 	}
 	t := codec.Tallied{Table: v.Table.MembersDigest}
 	for owner, sum := range sums {
-		if sum == nil || !ls.Authority.MayAnswer() {
+		if sum == nil || !ls.cfg.Authority.MayAnswer() {
 			continue
 		}
 		t.Parts = append(t.Parts, codec.TalliedPart{Owner: v.Holders[owner].ID, Slots: counted[owner], Caches: keyCounts(sum)})
@@ -220,7 +220,7 @@ func (ls *Lister) cacheNumbers(ask codec.Tally) []uint32 {
 	numbers := make([]uint32, len(ask.Caches))
 	for i, name := range ask.Caches {
 		numbers[i] = cache.MaxCaches
-		if ns := ls.Caches.Get(string(name)); ns != nil {
+		if ns := ls.cfg.Caches.Get(string(name)); ns != nil {
 			numbers[i] = ns.Number
 		}
 	}

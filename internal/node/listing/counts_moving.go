@@ -21,24 +21,24 @@ const tallyCopiesService = "\x00tally-copies"
 
 // tallyAtKeepers returns the slots of this node that others have counted, and the sums of these.
 func (ls *Lister) tallyAtKeepers(ctx context.Context, v *members.View, ask codec.Tally) (counted map[int]bool, sums []cache.Tally) {
-	if ls.Slots.Served() == v.Owned {
+	if ls.cfg.Slots.Served() == v.Owned {
 		return nil, nil
 	}
 	byKeeper := make(map[protocol.Member][]int)
 	for slot := range cache.Slots {
-		if keeper := ls.Slots.Keeper(slot); keeper != 0 && keeper != ls.ID {
+		if keeper := ls.cfg.Slots.Keeper(slot); keeper != 0 && keeper != ls.cfg.ID {
 			byKeeper[keeper] = append(byKeeper[keeper], slot)
 		}
 	}
 	var mu sync.Mutex // guards the results
 	counted, sums = make(map[int]bool), make([]cache.Tally, len(ask.Caches))
 	tasks.Each(maps.Keys(byKeeper), func(keeper protocol.Member) {
-		p := ls.Peers.Get(keeper)
+		p := ls.cfg.Peers.Get(keeper)
 		if p == nil {
 			return
 		}
 		request := codec.Append(nil, codec.TallyCopies{Tally: ask, Table: v.Table.Digest, Slots: byKeeper[keeper]})
-		reply, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, tallyCopiesService, string(request)), ls.Gate.Timeout(ctx))
+		reply, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, tallyCopiesService, string(request)), ls.cfg.Gate.Timeout(ctx))
 		if err != nil {
 			return // the caller of the count sees that slots are missing
 		}
@@ -70,14 +70,14 @@ func (ls *Lister) onTallyCopies(_ context.Context, request string) ([]byte, erro
 	sums, examined := make([]cache.Tally, len(numbers)), 0
 	var answer codec.TallyCopies
 	for _, slot := range ask.Slots {
-		ls.Slots.Look(slot, func(s *protocol.Slot) {
+		ls.cfg.Slots.Look(slot, func(s *protocol.Slot) {
 			if s.Holds() && len(s.Offered()) == 0 {
-				examined += ls.Store.Tally(sums, slot, numbers, examined < tallySweep)
+				examined += ls.cfg.Store.Tally(sums, slot, numbers, examined < tallySweep)
 				answer.Slots = append(answer.Slots, slot)
 			}
 		})
 	}
-	if ls.Members.View().Table.Digest != ask.Table || !ls.Authority.MayAnswer() {
+	if ls.cfg.Members.View().Table.Digest != ask.Table || !ls.cfg.Authority.MayAnswer() {
 		return nil, failure.ErrNotServed
 	}
 	answer.Counts = keyCounts(sums)
@@ -86,5 +86,5 @@ func (ls *Lister) onTallyCopies(_ context.Context, request string) ([]byte, erro
 
 // hasKeysOf reports whether this node serves a slot, or still takes it and has its keys.
 func (ls *Lister) hasKeysOf(slot int) bool {
-	return ls.Slots.Keeper(slot) == ls.ID || ls.Slots.Access(slot)&slots.Served != 0 // in the order of these states
+	return ls.cfg.Slots.Keeper(slot) == ls.cfg.ID || ls.cfg.Slots.Access(slot)&slots.Served != 0 // in the order of these states
 }

@@ -50,7 +50,7 @@ type Config struct {
 
 // Lister makes and answers these calls for one node. All methods may be called from any goroutine.
 type Lister struct {
-	Config
+	cfg Config
 }
 
 // New returns a Lister, and lets it answer the other members.
@@ -69,7 +69,7 @@ const defaultPageKeys = 1000
 // Page is KeysPage. With a filter it is a page of KeysWithTag. timeout counts if it is longer than RequestTimeout.
 func (ls *Lister) Page(ctx context.Context, ns *registry.Namespace, cursor uint64, count int, filter *codec.TagFilter, timeout time.Duration) (keys []string, next uint64, err error) {
 	l := listing{lister: ls, namespace: ns, filter: filter, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys), timeout: timeout}
-	ctx, end := ls.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(l.kind()), ns.Name)
+	ctx, end := ls.cfg.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(l.kind()), ns.Name)
 	l.page.Next = codec.Position(cursor)
 	switch {
 	case l.page.Next >= codec.EndPosition:

@@ -7,9 +7,7 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
-	"github.com/peercache/peercache/internal/node/roster"
 )
 
 // namesService is the service of Ask that every member has for CacheNames. A request is a name, or empty.
@@ -18,12 +16,12 @@ const namesService = "\x00caches"
 
 // CacheNames is documented at cluster.Node.CacheNames.
 func (ls *Lister) CacheNames(ctx context.Context) ([]string, error) {
-	if err := ls.Gate.Check(ctx); err != nil {
+	if err := ls.cfg.Gate.Check(ctx); err != nil {
 		return nil, err
 	}
-	failed := []error{ls.Gate.AwaitQuorum(ctx)}
+	failed := []error{ls.cfg.Gate.AwaitQuorum(ctx)}
 	names := ls.ownCacheNames()
-	for _, m := range members.Query(ls.Members, (*roster.Roster).Others) {
+	for _, m := range ls.cfg.Members.Others() {
 		if !m.InTable() {
 			continue
 		}
@@ -41,8 +39,8 @@ func (ls *Lister) CacheNames(ctx context.Context) ([]string, error) {
 }
 
 func (ls *Lister) ownCacheNames() (names []string) {
-	for _, ns := range ls.Caches.All() {
-		if ls.Store.Usage(ns.Number).Entries > 0 {
+	for _, ns := range ls.cfg.Caches.All() {
+		if ls.cfg.Store.Usage(ns.Number).Entries > 0 {
 			names = append(names, ns.Name)
 		}
 	}
@@ -52,7 +50,7 @@ func (ls *Lister) ownCacheNames() (names []string) {
 
 func (ls *Lister) cacheNamesOf(ctx context.Context, member string) (names []string, err error) {
 	for last := ""; ; last = names[len(names)-1] {
-		page, err := ls.Asks.Ask(ctx, member, namesService, last)
+		page, err := ls.cfg.Asks.Ask(ctx, member, namesService, last)
 		if err != nil || len(page) == 0 {
 			return names, err
 		}
@@ -69,7 +67,7 @@ func (ls *Lister) cacheNamesOf(ctx context.Context, member string) (names []stri
 // onCacheNames answers namesService.
 func (ls *Lister) onCacheNames(_ context.Context, after string) (page []byte, _ error) {
 	for _, name := range ls.ownCacheNames() {
-		if len(page) > 0 && ls.Gate.CheckValue(len(page)+1+len(name)) != nil {
+		if len(page) > 0 && ls.cfg.Gate.CheckValue(len(page)+1+len(name)) != nil {
 			break
 		}
 		if name > after {

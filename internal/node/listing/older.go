@@ -13,7 +13,7 @@ import (
 
 // olderMembersCanList returns an error if the listing must ask a member that cannot list keys.
 func (l *listing) olderMembersCanList() error {
-	for _, m := range members.Query(l.lister.Members, (*roster.Roster).Others) {
+	for _, m := range l.lister.cfg.Members.Others() {
 		asked := m.State == roster.Active || l.filter != nil && m.State == roster.Leaving
 		if asked && !compat.ForPeer(m.Speaks).HasKeys() {
 			return compat.TooOld("to list keys", m.Name, m.Speaks)
@@ -46,7 +46,7 @@ func (l *listing) divide(v *members.View, end int) (shares []*share) {
 // membersThatCannotCount returns the members without CountKeys, and the protocol of each.
 func (ls *Lister) membersThatCannotCount() map[protocol.Member]wire.Version {
 	older := map[protocol.Member]wire.Version{}
-	for _, m := range members.Query(ls.Members, (*roster.Roster).Others) {
+	for _, m := range ls.cfg.Members.Others() {
 		if !compat.ForPeer(m.Speaks).HasTallies() {
 			older[m.ID] = m.Speaks
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -66,26 +67,26 @@ func (l *listing) fill(ctx context.Context) error {
 		return failure.ErrCrowded
 	}
 	defer l.namespace.Waiting.Leave()
-	when := ls.Gate.TimingFromNow(ctx, l.timeout)
-	halfTime := when.Now + ls.Gate.Timeout(ctx)/2
+	when := ls.cfg.Gate.TimingFromNow(ctx, l.timeout)
+	halfTime := when.Now + ls.cfg.Gate.Timeout(ctx)/2
 	slots := l.guessSlots()
 	var (
 		impossible error
 		stalled    *share
 	)
-	gaveUp := ls.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
+	gaveUp := ls.cfg.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
 		for { // an attempt goes on while its rounds make progress
 			impossible = l.possible(ctx)
 			if impossible != nil {
 				return gate.Outcome{}
 			}
-			v := ls.Members.View()
-			stalled = l.round(ctx, v, slots, when.Deadline-ls.Clock.Uptime())
+			v := ls.cfg.Members.View()
+			stalled = l.round(ctx, v, slots, when.Deadline-ls.cfg.Clock.Uptime())
 			if stalled != nil {
 				l.twice = stalled.err == nil
 				return gate.Outcome{Attempt: retry.Attempt{Call: retry.Read, Err: stalled.err, Status: protocol.NotExecuted}, View: v}
 			}
-			if l.full || l.page.Next == codec.EndPosition || ls.Clock.Uptime() >= halfTime {
+			if l.full || l.page.Next == codec.EndPosition || ls.cfg.Clock.Uptime() >= halfTime {
 				return gate.Outcome{}
 			}
 			slots = min(widen*slots, cache.Slots)
@@ -99,15 +100,15 @@ func (l *listing) fill(ctx context.Context) error {
 
 // stalledError returns the error of a listing that a share has held up. gaveUp is the result of Gate.Repeat.
 func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) error {
-	why := cmp.Or(gaveUp, l.lister.Gate.Interrupted(ctx))
+	why := cmp.Or(gaveUp, l.lister.cfg.Gate.Interrupted(ctx))
 	switch {
-	case errors.Is(why, failure.ErrClosed), why == nil && l.lister.Gate.Shut.Load():
+	case errors.Is(why, failure.ErrClosed), why == nil && l.lister.cfg.Gate.IsShut():
 		return failure.ErrClosed
 	case why == nil, errors.Is(why, failure.ErrTimeout) && errors.Is(s.err, wire.ErrOverloaded):
 		return failure.CallError(s.err, s.member.Name)
 	case s.member == nil:
 		return fmt.Errorf("%w: no member owns the keys: %w", failure.ErrUnavailable, why)
-	case l.lister.Members.AwaitsSince() != 0:
+	case l.lister.cfg.Members.AwaitsSince() != 0:
 		return fmt.Errorf("%w: %s has not listed its keys, while members are silent: %w", failure.ErrUnavailable, s.member.Name, why)
 	}
 	return fmt.Errorf("%w: %s has not listed its keys: %w", failure.ErrUnavailable, s.member.Name, why)
@@ -116,10 +117,10 @@ func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) erro
 // possible returns an error if a listing cannot be complete now.
 func (l *listing) possible(ctx context.Context) error {
 	ls := l.lister
-	if err := ls.Gate.Check(ctx); err != nil {
+	if err := ls.cfg.Gate.Check(ctx); err != nil {
 		return err
 	}
-	if ls.Authority.FencedOff() {
+	if ls.cfg.Authority.FencedOff() {
 		return failure.ErrFenced
 	}
 	return l.olderMembersCanList()
@@ -128,8 +129,8 @@ func (l *listing) possible(ctx context.Context) error {
 // guessSlots estimates how many slots fill the page, from the entries that this node has. So a large
 // cache lists few slots for a page, and a small one needs one round. A wrong guess only costs time.
 func (l *listing) guessSlots() int {
-	v := l.lister.Members.View()
-	entries := int64(l.lister.Store.Usage(l.namespace.Number).Entries)
+	v := l.lister.cfg.Members.View()
+	entries := int64(l.lister.cfg.Store.Usage(l.namespace.Number).Entries)
 	if entries == 0 || l.filter != nil {
 		return cache.Slots
 	}
@@ -140,12 +141,12 @@ func (l *listing) guessSlots() int {
 // round extends the page by at most so many slots. It returns the share that has held the page up, if any.
 func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout time.Duration) (stalled *share) {
 	end := min(l.page.Next.Slot()+slots, cache.Slots)
-	l.version = max(l.lister.Clock.Present(), 1)
+	l.version = max(l.lister.cfg.Clock.Present(), 1)
 	l.twice = l.twice && v.Compat.EarlyListings()
-	deadline := l.lister.Clock.Uptime() + timeout
+	deadline := l.lister.cfg.Clock.Uptime() + timeout
 	shares := l.askAll(ctx, v, end, timeout)
 	if l.twice {
-		shares = append(shares, l.askAll(ctx, v, end, max(deadline-l.lister.Clock.Uptime(), 1))...)
+		shares = append(shares, l.askAll(ctx, v, end, max(deadline-l.lister.cfg.Clock.Uptime(), 1))...)
 	}
 	next := codec.SlotStart(end)
 	for _, s := range shares {
@@ -169,7 +170,7 @@ func (l *listing) askAll(ctx context.Context, v *members.View, end int, timeout 
 	if len(shares) == 1 {
 		l.ask(ctx, v, shares[0], timeout)
 	} else {
-		gate.Each(len(shares), func(i int) { l.ask(ctx, v, shares[i], timeout) })
+		tasks.EachKey(len(shares), func(i int) { l.ask(ctx, v, shares[i], timeout) })
 	}
 	return shares
 }
@@ -181,9 +182,9 @@ func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout ti
 	case s.member == nil:
 		s.err = peers.ErrNoConnection
 	case s.member.Peer == nil && l.filter != nil:
-		s.piece = ls.Server.ListTagged(l.tagged(v, s))
+		s.piece = ls.cfg.Server.ListTagged(l.tagged(v, s))
 	case s.member.Peer == nil:
-		s.piece = ls.Server.ListKeys(s.ask)
+		s.piece = ls.cfg.Server.ListKeys(s.ask)
 	default:
 		var b []byte
 		if l.filter != nil {
@@ -194,8 +195,8 @@ func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout ti
 		if b, s.err = s.member.Peer.Call(ctx, l.kind(), b, timeout); s.err == nil {
 			s.piece, s.err = codec.DecodeKeysPiece(b, s.ask)
 		}
-		if s.piece.Stalled && s.piece.Digest != ls.Members.View().Table.MembersDigest {
-			ls.Members.ExchangeSoon(s.member.ID)
+		if s.piece.Stalled && s.piece.Digest != ls.cfg.Members.View().Table.MembersDigest {
+			ls.cfg.Members.ExchangeSoon(s.member.ID)
 		}
 	}
 	if s.err != nil {

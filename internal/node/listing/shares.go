@@ -6,7 +6,6 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/members"
-	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -34,11 +33,11 @@ func (ls *Lister) holderOf(v *members.View, id protocol.Member) *members.Holder 
 	if i := slices.IndexFunc(v.Holders, func(h members.Holder) bool { return h.ID == id }); i >= 0 {
 		return &v.Holders[i]
 	}
-	if id == ls.ID {
-		return &members.Holder{ID: id, Name: ls.Name}
+	if id == ls.cfg.ID {
+		return &members.Holder{ID: id, Name: ls.cfg.Name}
 	}
-	for _, m := range members.Query(ls.Members, (*roster.Roster).Others) {
-		if p := ls.Peers.Get(id); m.ID == id && p != nil {
+	for _, m := range ls.cfg.Members.Others() {
+		if p := ls.cfg.Peers.Get(id); m.ID == id && p != nil {
 			return &members.Holder{ID: id, Name: m.Name, Peer: p}
 		}
 	}

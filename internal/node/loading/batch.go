@@ -8,7 +8,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -25,11 +25,11 @@ type Load struct {
 
 // askForTurns asks the owners for the values or the turns of some loads. After an error a load has neither.
 func (ls *Loads) askForTurns(ctx context.Context, batch []*Load) {
-	gate.Each(len(batch), func(i int) {
+	tasks.EachKey(len(batch), func(i int) {
 		x := batch[i]
 		x.Found = calls.Found{}
 		if o := x.Op; ctx.Err() == nil {
-			_ = ls.Calls.Read(ctx, &o, &x.Found)
+			_ = ls.cfg.Calls.Read(ctx, &o, &x.Found)
 		}
 		x.Turn = grantedTurn(x.Op, &x.Found)
 	})
@@ -44,8 +44,8 @@ func (ls *Loads) runBatch(ctx context.Context, by *caller, batch []*Load, done f
 		by.gathers = by.BatchSize > 1 && len(awaited) > 1
 	}
 	for len(awaited) > 0 {
-		count := min(len(awaited), gate.KeysAtATime)
-		gate.Each(count, func(i int) {
+		count := min(len(awaited), tasks.KeysAtATime)
+		tasks.EachKey(count, func(i int) {
 			x := awaited[i]
 			x.Err = ls.sharedFailure(x.Namespace, x.Found.Awaited)
 			if x.Err == nil {
@@ -84,14 +84,14 @@ func (ls *Loads) startBatch(ctx context.Context, by *caller, batch []*Load) (awa
 // askAgain asks for awaited keys without waiting. So those whose loads have stored nothing get their turns together.
 // If the last results were marked, no key waits for another reader any more, who could not pass its result on.
 func (ls *Loads) askAgain(ctx context.Context, awaited []*Load, marked bool) {
-	asking, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
+	asking, cancel := requestctx.WithTimeout(ctx, ownerTimeoutOf(ctx))
 	defer cancel()
-	gate.Each(len(awaited), func(i int) {
+	tasks.EachKey(len(awaited), func(i int) {
 		x := awaited[i]
-		x.Err = cmp.Or(ls.sharedFailure(x.Namespace, x.Found.Awaited), ls.Gate.Check(ctx))
+		x.Err = cmp.Or(ls.sharedFailure(x.Namespace, x.Found.Awaited), ls.cfg.Gate.Check(ctx))
 		x.Found = calls.Found{}
 		if o := x.Op; x.Err == nil {
-			x.Err = ls.Calls.Read(asking, &o, &x.Found)
+			x.Err = ls.cfg.Calls.Read(asking, &o, &x.Found)
 			x.takeAnswer(ctx)
 		}
 		x.singly = x.Found.Loading
@@ -131,7 +131,7 @@ func (ls *Loads) Reload(ctx context.Context, r *calls.ManyRead, unusable []int, 
 		batch[j] = &Load{Op: r.Op(i), singly: true}
 		batch[j].Want.Over = r.Got[i].Version
 	}
-	asking, cancel := requestctx.WithTimeout(ctx, Patience)
+	asking, cancel := requestctx.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
 	ls.askForTurns(asking, batch)
 	for _, x := range batch {

@@ -26,8 +26,8 @@ type caller struct {
 	cancel   func()          // nil unless they are bound
 	takeBack func()          // see requestctx.Lend
 
-	patience time.Duration // how long a turn waits for the marks of its key; 0: the default
-	gathers  bool          // it waits for several keys, which should share a run of the loader
+	marksTimeout time.Duration // how long a turn waits for the marks of its key; 0: the default
+	gathers      bool          // it waits for several keys, which should share a run of the loader
 
 	mu       sync.Mutex      // guards what follows
 	gathered []*Turn         // have not been started yet
@@ -40,7 +40,7 @@ func (by *caller) detach(ctx context.Context) {
 		return
 	}
 	if by.Marks != nil {
-		by.patience = patienceOf(ctx)
+		by.marksTimeout = ownerTimeoutOf(ctx)
 	}
 	kept, ok := by.keep(ctx)
 	if ok {
@@ -59,7 +59,7 @@ func (by *caller) keep(ctx context.Context) (context.Context, bool) {
 		return requestctx.Keep(ctx)
 	}
 	var made context.Context
-	_ = by.loads.Callbacks.Call("LoadContext", func() error { // it logs a panic
+	_ = by.loads.cfg.Callbacks.Call("LoadContext", func() error { // it logs a panic
 		made = by.NewContext(ctx)
 		return nil
 	})

@@ -107,15 +107,15 @@ func (ls *Loads) RunCompletions(ctx context.Context, cs *Completions, l *Loader,
 			keep = gate.MaxTTL
 		}
 		if x.Found.Expires != 0 {
-			keep = min(keep, x.Found.Expires-ls.Clock.Uptime())
+			keep = min(keep, x.Found.Expires-ls.cfg.Clock.Uptime())
 		}
-		cs.finish(x, ls.Clock.Uptime(), keep)
+		cs.finish(x, ls.cfg.Clock.Uptime(), keep)
 	})
 }
 
 // askToComplete asks the owners for the turns. If another node has one, it waits a short time for that node's result.
 func (ls *Loads) askToComplete(ctx context.Context, list []*Completion) {
-	ctx, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
+	ctx, cancel := requestctx.WithTimeout(ctx, ownerTimeoutOf(ctx))
 	defer cancel()
 	var batch []*Load
 	for _, x := range list {

@@ -1,5 +1,8 @@
 package loading
 
-const MaxHung = maxHung
+const (
+	MaxHung      = maxHung
+	OwnerTimeout = ownerTimeout
+)
 
 var ErrHung = errHung

@@ -63,10 +63,10 @@ func (f *refreshing) run() {
 		runs  int64         // at most
 		age   time.Duration // of a value, at most
 	}{
-		{false, 12 * time.Second, 12, fresh + takes + loading.Patience},
+		{false, 12 * time.Second, 12, fresh + takes + loading.OwnerTimeout},
 		{true, 6 * time.Second, 6, 8 * time.Second},
-		{false, time.Second + takes + loading.Patience, 2, 9 * time.Second}, // until the next attempt
-		{false, 12 * time.Second, 12, fresh + takes + loading.Patience},
+		{false, time.Second + takes + loading.OwnerTimeout, 2, 9 * time.Second}, // until the next attempt
+		{false, 12 * time.Second, 12, fresh + takes + loading.OwnerTimeout},
 	} {
 		f.down.Store(phase.down)
 		f.runs.Store(0)

@@ -101,15 +101,15 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 		before func(l *loadingCluster, key string) // at the member that is frozen then
 		within time.Duration                       // takes not counted
 	}{
-		{"the owner", true, false, nil, loading.Patience},
-		{"the owner, after others have begun", true, false, begin(1), 2 * loading.Patience},
+		{"the owner", true, false, nil, loading.OwnerTimeout},
+		{"the owner, after others have begun", true, false, begin(1), 2 * loading.OwnerTimeout},
 		// The first result is not stored in time, and the next reader gets the turn. Rarely, another
 		// one waits for that as well.
-		{"a backup", false, true, nil, 3 * loading.Patience},
+		{"a backup", false, true, nil, 3 * loading.OwnerTimeout},
 		{"a lease holder", false, false, func(l *loadingCluster, key string) {
 			get(l, 0, key)
 			get(l, 0, key) // and keeps a near copy
-		}, 2 * loading.Patience},
+		}, 2 * loading.OwnerTimeout},
 		{"the reader that has the turn", false, false, begin(0), time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -135,7 +135,7 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 					switch {
 					case took > tt.within+takes+harness.Slack && time.Since(turnsEnd) > harness.Slack:
 						t.Errorf("in round %d a call took %v", round, took)
-					case took >= loading.Patience && l.nodes[1].Stats().Members < len(l.nodes): // they gave up at the failover
+					case took >= loading.OwnerTimeout && l.nodes[1].Stats().Members < len(l.nodes): // they gave up at the failover
 						turnsEnd = time.Now().Add(time.Second)
 					}
 					time.Sleep(ttl)
@@ -185,7 +185,7 @@ func TestSimLoadWithoutOwner(t *testing.T) {
 		var runs atomic.Int64
 		load := func(context.Context) ([]byte, error) {
 			run := runs.Add(1)
-			time.Sleep(2 * loading.Patience)
+			time.Sleep(2 * loading.OwnerTimeout)
 			return fmt.Append(nil, "run ", run), nil
 		}
 		var calls sync.WaitGroup

@@ -9,8 +9,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -32,7 +32,7 @@ func TestSimLoaderThatReturnsInTime(t *testing.T) {
 				return values, nil
 			},
 		})[0]
-		keys := s.OwnedBy(nodes[1], "c", 10*gate.KeysAtATime)
+		keys := s.OwnedBy(nodes[1], "c", 10*tasks.KeysAtATime)
 		if values, err := c.GetMany(context.Background(), keys); len(values) != len(keys) {
 			s.Errorf("%d of %d keys have a value: %v", len(values), len(keys), err)
 		}

@@ -43,14 +43,14 @@ type Config struct {
 
 // Loads runs the loaders of one node. All methods may be called from any goroutine.
 type Loads struct {
-	Config
+	cfg         Config
 	failedTurns failedTurns
 	private     privateQueries
 }
 
 // New returns the loads of a node.
 func New(cfg Config) *Loads {
-	return &Loads{Config: cfg, failedTurns: failedTurns{newRecent[calls.TurnID, error]()}}
+	return &Loads{cfg: cfg, failedTurns: failedTurns{newRecent[calls.TurnID, error]()}}
 }
 
 // Loader is how an application gets the values that no node has.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -34,7 +34,7 @@ var MarkedBasis = protocol.Basis{Taken: math.MaxUint64 - 1}
 
 // startUnlessMarked is startTurns in a cache with ChangeTimeout.
 func (ls *Loads) startUnlessMarked(by *caller, turns []*Turn) {
-	started := ls.Tasks.Go(func(context.Context) { // ends after two requests, which have a deadline
+	started := ls.cfg.Tasks.Go(func(context.Context) { // ends after two requests, which have a deadline
 		free, marked := ls.splitByMarks(by, turns)
 		if len(free) > 0 {
 			ls.runTurns(by, free)
@@ -43,7 +43,7 @@ func (ls *Loads) startUnlessMarked(by *caller, turns []*Turn) {
 			marked[i].private, marked[i].by = query, by
 			close(marked[i].done)
 		}
-		gate.Each(len(marked), func(i int) {
+		tasks.EachKey(len(marked), func(i int) {
 			if t := marked[i]; t.Number != 0 {
 				ls.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
 			}
@@ -70,7 +70,7 @@ func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) 
 			marked = append(marked, t)
 		}
 	}
-	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.patience, Patience))
+	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.marksTimeout, ownerTimeout))
 	defer cancel()
 	errs, tags := by.Marks(ctx, hashes...)
 	for i, err := range errs {
@@ -107,7 +107,7 @@ func (ls *Loads) queryPrivately(by *caller, turns []*Turn) []*Turn {
 	if len(own) == 0 {
 		return queries
 	}
-	started := ls.Tasks.Go(func(context.Context) { // ends after two runs of loaders
+	started := ls.cfg.Tasks.Go(func(context.Context) { // ends after two runs of loaders
 		defer ls.private.forget(own)
 		awaitTurns(earlier)
 		ls.private.begin(own)
@@ -180,7 +180,7 @@ func (t *Turn) awaitPrivate(ctx context.Context, ls *Loads, shared bool) (calls.
 			t.Namespace.Counts.LoadsShared.Add(1)
 		}
 		if !query.await(ctx, ls) {
-			return calls.Found{}, ls.Gate.Ended(ctx)
+			return calls.Found{}, ls.cfg.Gate.Ended(ctx)
 		}
 		if !errors.Is(query.err, ErrCallerLeft) || t.by.hasLeft() {
 			break

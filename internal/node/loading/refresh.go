@@ -31,7 +31,7 @@ func (p *Refreshes) IsStale(f *calls.Found) bool {
 
 // IsOlder reports whether a value has that age, and was not just loaded for the caller.
 func (p *Refreshes) IsOlder(f *calls.Found, age time.Duration) bool {
-	return f.Version != 0 && p.loads.Clock.Age(f.Version) > age && f.Source != calls.SourceLoaded
+	return f.Version != 0 && p.loads.cfg.Clock.Age(f.Version) > age && f.Source != calls.SourceLoaded
 }
 
 // spread shortens a time by up to a tenth, by the entry's version. So values that came together
@@ -64,7 +64,7 @@ func (p *Refreshes) RefreshInBackground(ctx context.Context, l *Loader, list []*
 	}
 	by.values = values
 	for batch := range slices.Chunk(list, l.BatchSize) {
-		p.loads.Tasks.Go(func(ending context.Context) { // ends with the loader, or with the node
+		p.loads.cfg.Tasks.Go(func(ending context.Context) { // ends with the loader, or with the node
 			select {
 			case p.running <- struct{}{}:
 				p.runRefreshes(values, by, batch)
@@ -78,12 +78,12 @@ func (p *Refreshes) RefreshInBackground(ctx context.Context, l *Loader, list []*
 // RefreshInCall carries out refreshes. It skips those that would have to wait for the refreshes of other calls.
 // It starts none after LoadTimeout, because ctx may have no deadline.
 func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) {
-	begun := p.loads.Clock.Uptime()
+	begun := p.loads.cfg.Clock.Uptime()
 	var g errgroup.Group // its goroutines end with ctx, or with their loaders
 	g.SetLimit(cap(p.running))
 	for batch := range slices.Chunk(list, l.BatchSize) {
 		g.Go(func() error {
-			late := p.loads.Clock.Uptime()-begun >= l.Timeout
+			late := p.loads.cfg.Clock.Uptime()-begun >= l.Timeout
 			if late || ctx.Err() != nil || !p.tryRun() {
 				p.Release(batch)
 				return nil
@@ -102,11 +102,11 @@ func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) 
 // It then gives back its place in running.
 func (p *Refreshes) runRefreshes(ctx context.Context, by *caller, batch []*Load) {
 	defer func() { <-p.running }()
-	asking, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
+	asking, cancel := requestctx.WithTimeout(ctx, ownerTimeoutOf(ctx))
 	p.loads.askForTurns(asking, batch)
 	cancel()
 	p.loads.runBatch(ctx, by, batch, func(_ int, r *Load) {
-		givenUp := errors.Is(ctx.Err(), context.Canceled) || p.loads.Gate.Shut.Load()
+		givenUp := errors.Is(ctx.Err(), context.Canceled) || p.loads.cfg.Gate.IsShut()
 		failed := r.Turn != nil && !r.Replaces() && !givenUp
 		p.finish(r, failed)
 	})

@@ -46,14 +46,14 @@ type refreshPause struct {
 // NewRefreshes returns those of a cache with Options.Fresh and Options.MaxRefreshes.
 func (ls *Loads) NewRefreshes(fresh time.Duration, atOnce int) *Refreshes {
 	return &Refreshes{
-		loads: ls, fresh: fresh, log: quietlog.New(ls.Log, 1, quietlog.Message),
+		loads: ls, fresh: fresh, log: quietlog.New(ls.cfg.Log, 1, quietlog.Message),
 		running: make(chan struct{}, cmp.Or(atOnce, defaultMaxRefreshes)), claimed: make(map[uint64]bool), pauses: newRecent[uint64, refreshPause](),
 	}
 }
 
 // claim reports whether a value may be refreshed now. If so, finish or release must follow.
 func (p *Refreshes) claim(hash uint64) bool {
-	now := p.loads.Clock.Uptime()
+	now := p.loads.cfg.Clock.Uptime()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	pause, _ := p.pauses.Peek(hash)
@@ -97,12 +97,12 @@ func (p *Refreshes) finish(r *Load, failed bool) {
 	if !protocol.SameAge(pause.version, r.Want.Over) {
 		pause = refreshPause{version: r.Want.Over}
 	}
-	length := Patience // another node may be loading
+	length := ownerTimeout // another node may be loading
 	if failed {
 		pause.backoff = min(max(2*pause.backoff, firstFailurePause), p.fresh)
 		length = max(length, pause.backoff)
 	}
-	pause.until = p.loads.Clock.Uptime() + length
+	pause.until = p.loads.cfg.Clock.Uptime() + length
 	p.pauses.Add(r.Hash, pause)
 }
 

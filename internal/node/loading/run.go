@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -33,7 +34,7 @@ func (ls *Loads) startTurns(by *caller, turns ...*Turn) {
 
 // runTurns starts the loader.
 func (ls *Loads) runTurns(by *caller, turns []*Turn) {
-	err := ls.Callbacks.SpawnOneOf(by.Running, &turns[0].Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
+	err := ls.cfg.Callbacks.SpawnOneOf(by.Running, &turns[0].Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
 		by.noteRun(r)
 		ctx, cancel := context.WithCancel(by.values)
 		defer cancel()
@@ -58,7 +59,7 @@ func failTurns(turns []*Turn, err error) {
 func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *callback.Run) {
 	ns, l := turns[0].Namespace, by.Loader
 	ns.Counts.Loads.Add(uint64(len(turns)))
-	ctx, end := ls.Callbacks.Observe(ctx, callback.StepLoad, "load", ns.Name)
+	ctx, end := ls.cfg.Callbacks.Observe(ctx, callback.StepLoad, "load", ns.Name)
 	running, cancel := context.WithTimeout(ctx, l.Timeout)
 	defer cancel()
 	type result struct {
@@ -66,13 +67,13 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 		Loaded
 	}
 	results := make(chan result, len(turns)) // so that a slow owner does not hold up the loader
-	began := ls.Clock.Uptime()
+	began := ls.cfg.Clock.Uptime()
 	done := func(i int, r Loaded) {
 		if by.hasLeft() {
 			r = Loaded{Err: ErrCallerLeft}
 		}
 		if !turns[i].ending.Swap(true) { // the first result counts
-			ns.Counts.LoadTime.Add(int64(ls.Clock.Uptime() - began))
+			ns.Counts.LoadTime.Add(int64(ls.cfg.Clock.Uptime() - began))
 			results <- result{turns[i], r}
 		}
 	}
@@ -87,14 +88,14 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 	settled := make(chan struct{})
 	keeping.Go(func() { // ends when all turns have ended
 		if !ls.keepTurns(turns, r.Returned, r.Overdue.C) && slices.ContainsFunc(turns, func(t *Turn) bool { return !t.ending.Load() }) {
-			ls.Log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.Timeout)
+			ls.cfg.Log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.Timeout)
 			ns.Hung.Add(1)
 			failAll(errHung)
 		}
 		ls.keepTurns(turns, settled, nil)
 	})
 	errs := make([]error, len(turns))
-	gate.Each(len(turns), func(i int) {
+	tasks.EachKey(len(turns), func(i int) {
 		next := <-results
 		ls.settle(context.WithoutCancel(ctx), next.Turn, l, &next.Loaded)
 		errs[i] = next.Turn.err
@@ -123,9 +124,9 @@ func (ls *Loads) keepTurns(turns []*Turn, ended <-chan struct{}, overdue <-chan 
 			}
 			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.Hash), Nonce: t.Number, Ref: t.Ref()}
 			if t.Owner.Peer == nil {
-				ls.Slots.Handle(ls.ID, []protocol.Message{m}, ls.Server.Act)
+				ls.cfg.Slots.Handle(ls.cfg.ID, []protocol.Message{m}, ls.cfg.Server.Act)
 			} else {
-				ls.Peers.Send([]protocol.Envelope{{To: t.Owner.ID, Message: m}})
+				ls.cfg.Peers.Send([]protocol.Envelope{{To: t.Owner.ID, Message: m}})
 			}
 		}
 	}
@@ -137,7 +138,7 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 	t.found, t.err = r.Found, r.Err
 	t.found.Source = calls.SourceLoaded
 	ns := t.Namespace
-	result := protocol.Loaded{TTL: calls.LeftUntil(r.Expires, ls.Clock.Uptime())}
+	result := protocol.Loaded{TTL: calls.LeftUntil(r.Expires, ls.cfg.Clock.Uptime())}
 	result.Ended = result.TTL == protocol.AtOnce
 	r.Unfit = cmp.Or(r.Unfit, gate.CheckKey(t.Key))
 	switch {
@@ -160,7 +161,7 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 		result.Err = r.Err
 	case r.Unfit != nil:
 		ns.Counts.NotStored.Add(1)
-		ls.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", ns.Name, "err", r.Unfit)
+		ls.cfg.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", ns.Name, "err", r.Unfit)
 		t.found.Basis, result.Err = UnfitBasis, errUnfit
 		ls.expireOlder(ctx, t)
 	case r.LacksTags:
@@ -184,7 +185,7 @@ func (ls *Loads) noteFailure(t *Turn) {
 		return
 	}
 	if !failure.IsMiss(err) {
-		err = ls.Errors.WrapLoad(err)
+		err = ls.cfg.Errors.WrapLoad(err)
 	}
 	ls.failedTurns.add(calls.TurnID{Owner: t.Owner.ID, Hash: t.Hash, Number: t.Number}, err)
 }
@@ -195,31 +196,31 @@ func (ls *Loads) expireOlder(ctx context.Context, t *Turn) {
 	if t.Want.Over == 0 || t.Number == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
 	touch := calls.Op{Kind: codec.KindTouch, Namespace: t.Namespace, Key: t.Key, Hash: t.Hash}
-	_, _ = ls.Calls.SendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.Want.Over})}, new(protocol.Answer))
+	_, _ = ls.cfg.Calls.SendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.Want.Over})}, new(protocol.Answer))
 }
 
 // endTurn hands a result to the key's owner. If the owner does not answer, the result is not
 // stored.
 func (ls *Loads) endTurn(ctx context.Context, t *Turn, r protocol.Loaded) {
-	now := ls.Clock.Uptime()
-	r.From, r.Ref, r.Turn, r.Deadline = ls.ID, t.Ref(), t.Number, now+Patience
+	now := ls.cfg.Clock.Uptime()
+	r.From, r.Ref, r.Turn, r.Deadline = ls.cfg.ID, t.Ref(), t.Number, now+ownerTimeout
 	var a protocol.Answer
 	var err error
 	if t.Owner.Peer == nil {
-		start := func(c slots.Caller) protocol.Call { return ls.Slots.Loaded(c, r, now) }
-		err = ls.Calls.CallHere(ctx, &a, Patience, start, func(c protocol.Call) bool { return ls.Slots.GiveUp(ring.SlotOf(t.Hash), c) })
+		start := func(c slots.Caller) protocol.Call { return ls.cfg.Slots.Loaded(c, r, now) }
+		err = ls.cfg.Calls.CallHere(ctx, &a, ownerTimeout, start, func(c protocol.Call) bool { return ls.cfg.Slots.GiveUp(ring.SlotOf(t.Hash), c) })
 	} else {
 		var reply []byte
-		reply, err = t.Owner.Peer.CallWithValue(ctx, codec.KindLoaded, codec.AppendLoaded(nil, t.Namespace.Name, t.Key, &r), Patience)
+		reply, err = t.Owner.Peer.CallWithValue(ctx, codec.KindLoaded, codec.AppendLoaded(nil, t.Namespace.Name, t.Key, &r), ownerTimeout)
 		if err == nil {
-			err = ls.Calls.DecodeAnswer(reply, &a, t.Owner.ID)
+			err = ls.cfg.Calls.DecodeAnswer(reply, &a, t.Owner.ID)
 		}
 	}
 	if err == nil && a.Status == protocol.Written {
 		t.found.Version = a.Version
-		ls.Clock.Observe(a.Version)
+		ls.cfg.Clock.Observe(a.Version)
 	}
 }

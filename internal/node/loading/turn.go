@@ -26,10 +26,10 @@ import (
 // not stored. It does the same if another reader has loaded a value that the cache cannot take.
 
 const (
-	// A reader waits for the owner for patience, or for one partOfTime-th of its own time if that is
+	// A reader waits for the owner for ownerTimeout, or for one partOfTime-th of its own time if that is
 	// shorter.
-	Patience   = 250 * time.Millisecond
-	partOfTime = 4
+	ownerTimeout = 250 * time.Millisecond
+	partOfTime   = 4
 	// stillLoadingEvery is how often a loader says that it still runs.
 	stillLoadingEvery = 250 * time.Millisecond
 	// maxHung is for how many runs of hung loaders a reader waits before it gives up.
@@ -88,7 +88,7 @@ func (t *Turn) wait(ctx context.Context, ls *Loads) (calls.Found, error) {
 		t.Namespace.Counts.LoadsShared.Add(1)
 	}
 	if !t.await(ctx, ls) {
-		return calls.Found{}, ls.Gate.Ended(ctx)
+		return calls.Found{}, ls.cfg.Gate.Ended(ctx)
 	}
 	if t.private != nil {
 		return t.awaitPrivate(ctx, ls, shared)
@@ -101,19 +101,19 @@ func (t *Turn) await(ctx context.Context, ls *Loads) bool {
 	select {
 	case <-t.done:
 	case <-ctx.Done():
-	case <-ls.Tasks.Context().Done():
+	case <-ls.cfg.Tasks.Context().Done():
 	}
 	return t.over()
 }
 
 // result is what a read gets of a turn that has ended. shared says that the loader has run for another read.
 func (t *Turn) result(ctx context.Context, ls *Loads, shared bool) (calls.Found, error) {
-	closed := ls.Tasks.Context().Err() != nil
+	closed := ls.cfg.Tasks.Context().Err() != nil
 	if closed && errors.Is(t.err, context.Canceled) { // Close cancels the loader
-		return calls.Found{}, ls.Gate.Ended(ctx)
+		return calls.Found{}, ls.cfg.Gate.Ended(ctx)
 	}
 	if shared && errors.Is(t.err, errHung) || errors.Is(t.err, ErrCallerLeft) {
-		return calls.Found{}, ls.Errors.NewLoad(errHung.Error())
+		return calls.Found{}, ls.cfg.Errors.NewLoad(errHung.Error())
 	}
 	return t.found, t.err
 }
@@ -139,14 +139,14 @@ func (ls *Loads) Load(ctx context.Context, o *calls.Op, l *Loader) (calls.Found,
 }
 
 func (ls *Loads) loadFor(ctx context.Context, o *calls.Op, by *caller) (calls.Found, error) {
-	begun, hung := ls.Clock.Uptime(), o.Namespace.Hung.Load()
+	begun, hung := ls.cfg.Clock.Uptime(), o.Namespace.Hung.Load()
 	givesUp := func() bool {
-		return o.Namespace.Hung.Load() != hung && (ls.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= by.Timeout
+		return o.Namespace.Hung.Load() != hung && (ls.cfg.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= by.Timeout
 	}
 	for {
 		f, err := ls.loadOnce(ctx, o, by, givesUp)
 		returned := f.Source == calls.SourceLoaded // by a loader, which may pass on the error of another cache
-		if returned || !ls.Errors.EndedWith(err, errHung) || givesUp() {
+		if returned || !ls.cfg.Errors.EndedWith(err, errHung) || givesUp() {
 			return f, err
 		}
 	}
@@ -155,13 +155,13 @@ func (ls *Loads) loadFor(ctx context.Context, o *calls.Op, by *caller) (calls.Fo
 // loadOnce is load until one run of a loader has ended.
 func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp func() bool) (calls.Found, error) {
 	if ctx.Err() != nil { // it may have waited too long for its turn
-		return calls.Found{}, ls.Gate.Ended(ctx)
+		return calls.Found{}, ls.cfg.Gate.Ended(ctx)
 	}
 	f, err := ls.askTurn(ctx, *o, by)
 	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); ; {
 		switch {
-		case ctx.Err() != nil || ls.Tasks.Context().Err() != nil:
-			return calls.Found{}, ls.Gate.Ended(ctx)
+		case ctx.Err() != nil || ls.cfg.Tasks.Context().Err() != nil:
+			return calls.Found{}, ls.cfg.Gate.Ended(ctx)
 		case f.turn != nil:
 			return f.turn.wait(ctx, ls)
 		case !f.Loading:
@@ -170,7 +170,7 @@ func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp 
 			}
 			return f.Found, err
 		case givesUp():
-			return calls.Found{}, ls.Errors.NewLoad(errHung.Error())
+			return calls.Found{}, ls.cfg.Errors.NewLoad(errHung.Error())
 		case o.Want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, pause.Next())
 		}
@@ -198,7 +198,7 @@ func (ls *Loads) awaitTurn(o calls.Op, by *caller, awaited *calls.TurnID) (asked
 	}
 	o.Want.Wait = true
 	f, err := ls.askTurn(context.WithoutCancel(by.values), o, by)
-	text, failed := ls.Errors.AsLoad(err)
+	text, failed := ls.cfg.Errors.AsLoad(err)
 	if failure.IsMiss(err) || failed && text != errHung.Error() && text != errUnfit.Error() {
 		ls.failedTurns.add(*awaited, err)
 	}
@@ -224,11 +224,11 @@ func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, er
 		return ls.loadAlone(ctx, o, by)
 	}
 	f, err := ls.askOwner(ctx, &o, by)
-	if ls.Errors.EndedWith(err, errHung) {
+	if ls.cfg.Errors.EndedWith(err, errHung) {
 		o.Namespace.Hung.Add(1)
 	}
-	alone := errors.Is(err, failure.ErrUnavailable) || ls.Errors.EndedWith(err, errUnfit)
-	if !alone || ctx.Err() != nil || ls.Tasks.Context().Err() != nil {
+	alone := errors.Is(err, failure.ErrUnavailable) || ls.cfg.Errors.EndedWith(err, errUnfit)
+	if !alone || ctx.Err() != nil || ls.cfg.Tasks.Context().Err() != nil {
 		return f, err
 	}
 	return ls.loadAlone(ctx, o, by)
@@ -252,10 +252,10 @@ func (ls *Loads) loadAlone(ctx context.Context, o calls.Op, by *caller) (asked, 
 
 // askOwner asks the owner, and starts the loader if this node has the turn.
 func (ls *Loads) askOwner(ctx context.Context, o *calls.Op, by *caller) (f asked, err error) {
-	limit := patienceOf(ctx)
+	limit := ownerTimeoutOf(ctx)
 	asking, cancel := requestctx.WithTimeout(ctx, max(limit-o.Followed, limit/2))
 	defer cancel()
-	err = ls.Calls.Read(asking, o, &f.Found)
+	err = ls.cfg.Calls.Read(asking, o, &f.Found)
 	f.turn = grantedTurn(*o, &f.Found)
 	if f.turn != nil {
 		by.detach(ctx)
@@ -264,12 +264,12 @@ func (ls *Loads) askOwner(ctx context.Context, o *calls.Op, by *caller) (f asked
 	return f, err
 }
 
-// patienceOf returns how long a reader with a loader waits for the owner.
-func patienceOf(ctx context.Context) time.Duration {
+// ownerTimeoutOf returns how long a reader with a loader waits for the owner.
+func ownerTimeoutOf(ctx context.Context) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
-		return min(Patience, time.Until(end)/partOfTime)
+		return min(ownerTimeout, time.Until(end)/partOfTime)
 	}
-	return Patience
+	return ownerTimeout
 }
 
 // A load without a value leaves nothing at the owner, and only one request of each node waits there. The

@@ -13,7 +13,7 @@ import (
 // Close cancels the loader, which may return before its caller wakes.
 func TestLoaderThatCloseCancelsEndsWithErrClosed(t *testing.T) {
 	group := tasks.New()
-	ls := New(Config{Tasks: group, Gate: &gate.Gate{Tasks: group}})
+	ls := New(Config{Tasks: group, Gate: gate.New(gate.Config{Tasks: group})})
 	expect := func(want error) {
 		t.Helper()
 		canceled := &Turn{done: make(chan struct{}), err: context.Canceled}
@@ -23,6 +23,6 @@ func TestLoaderThatCloseCancelsEndsWithErrClosed(t *testing.T) {
 		}
 	}
 	expect(context.Canceled)
-	ls.Tasks.Stop()
+	ls.cfg.Tasks.Stop()
 	expect(failure.ErrClosed)
 }

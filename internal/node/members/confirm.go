@@ -58,9 +58,9 @@ type detector struct {
 // OnDialFailed takes the error of a dial to a member.
 func (m *Members) OnDialFailed(p *peers.Peer, err error) {
 	switch {
-	case m.Client: // the members decide who is gone
+	case m.cfg.Client: // the members decide who is gone
 	case errors.Is(err, peers.ErrReplaced):
-		m.Tasks.Go(func(context.Context) { m.ProcessEnded(p.ID) }) // ends at once
+		m.cfg.Tasks.Go(func(context.Context) { m.ProcessEnded(p.ID) }) // ends at once
 	case peers.Refused(err):
 		m.detector.suspect(p)
 	}
@@ -69,14 +69,14 @@ func (m *Members) OnDialFailed(p *peers.Peer, err error) {
 // suspect finds out whether a member that has refused a connection is gone, in a goroutine
 // that ends then. One at a time is enough.
 func (dt *detector) suspect(p *peers.Peer) {
-	dt.m.Tasks.Single(task{"suspect", p.ID}, func(ctx context.Context) {
+	dt.m.cfg.Tasks.Single(task{"suspect", p.ID}, func(ctx context.Context) {
 		v := dt.m.View()
-		dt.m.Tasks.Go(func(context.Context) { dt.m.Next.RingWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
+		dt.m.cfg.Tasks.Go(func(context.Context) { dt.m.nextRings.RingWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
 		// A relay may have connected the two meanwhile.
-		if !dt.refusesAgain(ctx, p) || dt.m.Peers.OthersReach(ctx, p.ID) || p.Connected() || dt.m.Peers.Reach(ctx, p.ID, p.Addr, dt.m.View().Times.Dial) == nil {
+		if !dt.refusesAgain(ctx, p) || dt.m.cfg.Peers.OthersReach(ctx, p.ID) || p.Connected() || dt.m.cfg.Peers.Reach(ctx, p.ID, p.Addr, dt.m.View().Times.Dial) == nil {
 			return
 		}
-		if ctx.Err() == nil && dt.m.Peers.Get(p.ID) == p {
+		if ctx.Err() == nil && dt.m.cfg.Peers.Get(p.ID) == p {
 			dt.m.HearGoodbyes()
 			dt.m.Update(func(r *roster.Roster, now time.Duration) { r.Refused(now, p.ID) })
 		}
@@ -86,7 +86,7 @@ func (dt *detector) suspect(p *peers.Peer) {
 func (dt *detector) refusesAgain(ctx context.Context, p *peers.Peer) bool {
 	for range refusals - 1 {
 		tasks.Sleep(ctx, refusalPause)
-		if p.Connected() || !peers.Refused(dt.m.Peers.ReachDirectly(ctx, p.ID, p.Addr, refusalFor)) {
+		if p.Connected() || !peers.Refused(dt.m.cfg.Peers.ReachDirectly(ctx, p.ID, p.Addr, refusalFor)) {
 			return false
 		}
 	}
@@ -98,17 +98,17 @@ func (dt *detector) refusesAgain(ctx context.Context, p *peers.Peer) bool {
 func (dt *detector) confirmDead(id protocol.Member) {
 	dt.m.news.add(func(r *roster.Roster, _ time.Duration) { r.Detector.Suspected(id) }) // after the news of its arrival
 	dt.m.Update(dt.m.news.tell)
-	p := dt.m.Peers.Get(id)
+	p := dt.m.cfg.Peers.Get(id)
 	if p == nil {
 		return // it is gone
 	}
-	dt.m.Tasks.Go(func(ctx context.Context) {
+	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
 		watched := Query(dt.m, func(r *roster.Roster) bool { return r.Detector.IgnoresGossipOf(id) })
-		alive := watched || dt.m.Peers.Reach(ctx, id, p.Addr, dt.m.View().Times.Dial) == nil
+		alive := watched || dt.m.cfg.Peers.Reach(ctx, id, p.Addr, dt.m.View().Times.Dial) == nil
 		if alive {
-			dt.m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
+			dt.m.cfg.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
 		}
-		if dt.m.Stall(); ctx.Err() == nil {
+		if dt.m.cfg.Stall(); ctx.Err() == nil {
 			dt.m.HearGoodbyes()
 			dt.m.Update(func(r *roster.Roster, now time.Duration) { r.Verified(now, id, alive) })
 		}
@@ -119,13 +119,13 @@ func (dt *detector) confirmDead(id protocol.Member) {
 // again. It gives up when the member is neither awaited nor listed by gossip. The goroutine ends
 // then.
 func (dt *detector) awaitReturn(rec roster.Record) {
-	dt.m.Tasks.Go(func(ctx context.Context) {
+	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
 		for pause := backoff.New(firstReturn, lastReturn); ctx.Err() == nil; {
 			if Query(dt.m, func(r *roster.Roster) bool { return r.Losses.IsAwaited(rec.ID) }) {
 				pause.Shorten(awaitedReturn)
 			}
 			tasks.Sleep(ctx, pause.Next())
-			switch err := dt.m.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
+			switch err := dt.m.cfg.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
 			case err == nil:
 				dt.m.Heard(roster.FromDial, rec)
 			case errors.Is(err, peers.ErrReplaced):

@@ -28,14 +28,14 @@ const (
 // Knowledge encodes what this node knows, for an exchange.
 func (m *Members) Knowledge() []byte {
 	m.mu.Lock()
-	now := m.Clock.Uptime()
+	now := m.cfg.Clock.Uptime()
 	records, missing := m.roster.Told(), m.roster.Missing.List(now)
 	m.mu.Unlock()
 	b := binary.AppendUvarint(nil, uint64(len(records)))
 	for i := range records {
-		b = records[i].Append(b, m.Peers.Credentials())
+		b = records[i].Append(b, m.cfg.Peers.Credentials())
 	}
-	b = codec.AppendGenerations(b, m.Caches.List(), m.Caches)
+	b = codec.AppendGenerations(b, m.cfg.Caches.List(), m.cfg.Caches)
 	b = roster.AppendMissing(b, missing, now)
 	return m.awaiting.appendLossReport(b)
 }
@@ -57,13 +57,13 @@ func DecodeRecords(d *codec.Decoder) (list []roster.Record) {
 func (m *Members) learn(from protocol.Member, body []byte) error {
 	d := codec.NewDecoder(body)
 	list := DecodeRecords(&d)
-	gens := codec.DecodeGenerations(&d, m.Caches)
-	missing := roster.DecodeMissing(&d, m.Clock.Uptime())
+	gens := codec.DecodeGenerations(&d, m.cfg.Caches)
+	missing := roster.DecodeMissing(&d, m.cfg.Clock.Uptime())
 	lost := m.awaiting.decodeLossReport(&d)
 	if err := d.Err(); err != nil {
 		return err
 	}
-	m.Caches.MergeAll(gens)
+	m.cfg.Caches.MergeAll(gens)
 	for i := range list {
 		if !m.Believes(&list[i]) || i == 0 && list[0].ID != from {
 			return errNotItself
@@ -74,7 +74,7 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 		m.Heard(roster.FromOthers, list[1:]...)
 	}
 	// A member whose refusals this node is checking is left to that check, which also ends its leases.
-	unchecked := slices.DeleteFunc(slices.Clone(missing), func(a roster.Absence) bool { return m.Tasks.Runs(task{"suspect", a.ID}) })
+	unchecked := slices.DeleteFunc(slices.Clone(missing), func(a roster.Absence) bool { return m.cfg.Tasks.Runs(task{"suspect", a.ID}) })
 	m.Update(func(r *roster.Roster, now time.Duration) {
 		r.Disowned(now, unchecked, list)
 		r.Missing.Adopt(now, missing)
@@ -109,11 +109,11 @@ const exchangePause = 10 * time.Millisecond
 
 // ExchangeSoon starts an exchange with a member, unless one is under way or just was.
 func (m *Members) ExchangeSoon(id protocol.Member) {
-	if m.Client { // it would become a member, and it hears of each table anyway
+	if m.cfg.Client { // it would become a member, and it hears of each table anyway
 		return
 	}
-	m.Tasks.Single(task{"exchange", id}, func(ctx context.Context) {
-		p := m.Peers.Get(id)
+	m.cfg.Tasks.Single(task{"exchange", id}, func(ctx context.Context) {
+		p := m.cfg.Peers.Get(id)
 		if p == nil {
 			return
 		}
@@ -124,7 +124,7 @@ func (m *Members) ExchangeSoon(id protocol.Member) {
 			}
 		}
 		if err := m.Exchange(ctx, p); err != nil {
-			m.Log.Debug("cluster: exchange of members failed", "member", p.Name, "err", err)
+			m.cfg.Log.Debug("cluster: exchange of members failed", "member", p.Name, "err", err)
 		}
 		tasks.Sleep(ctx, m.View().scaled(exchangePause))
 	})

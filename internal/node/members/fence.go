@@ -58,15 +58,15 @@ func (pg *Pinger) OutliveAnswers(ctx context.Context) {
 
 // EarlierAnswersLeft returns how long OutliveAnswers would wait.
 func (pg *Pinger) EarlierAnswersLeft() time.Duration {
-	if pg.m.Fence == 0 {
+	if pg.m.cfg.Fence == 0 {
 		return 0
 	}
-	return timing.Outwaited(timing.FenceFor) - pg.m.Clock.Uptime()
+	return timing.Outwaited(timing.FenceFor) - pg.m.cfg.Clock.Uptime()
 }
 
 // AwaitFencedOff returns when this node lacks its quorum, or ctx has ended.
 func (pg *Pinger) AwaitFencedOff(ctx context.Context) {
-	for ctx.Err() == nil && !pg.m.Authority.FencedOff() {
+	for ctx.Err() == nil && !pg.m.cfg.Authority.FencedOff() {
 		tasks.Sleep(ctx, fencedOffPoll)
 	}
 }
@@ -83,7 +83,7 @@ func (pg *Pinger) pings(only *peers.Peer) {
 // sendPings is pings with Members.mu held.
 func (pg *Pinger) sendPings(only *peers.Peer) {
 	ping := pg.newPing()
-	for id, p := range pg.m.Peers.All() {
+	for id, p := range pg.m.cfg.Peers.All() {
 		if only != nil && p != only || !pg.m.roster.Quorum.Pings(id) {
 			continue
 		}
@@ -96,9 +96,9 @@ func (pg *Pinger) sendPings(only *peers.Peer) {
 
 // newPing is called with Members.mu held.
 func (pg *Pinger) newPing() codec.Ping {
-	clock, times := pg.m.Clock, &pg.m.View().Times
+	clock, times := pg.m.cfg.Clock, &pg.m.View().Times
 	ping := codec.Ping{Sent: uint64(clock.Uptime()), Late: pg.m.roster.Detector.Late(), Patience: pg.m.roster.Members.Patience()}
-	if pg.m.Fence > 0 {
+	if pg.m.cfg.Fence > 0 {
 		ping.For = times.Quorum
 		ping.UpTo = clock.Announce()
 	} else {
@@ -111,21 +111,21 @@ func (pg *Pinger) newPing() codec.Ping {
 // WantVersion makes the next Tick send pings, which announce higher versions. It does not wait.
 func (pg *Pinger) WantVersion() {
 	pg.wantsVersion.Store(true)
-	pg.m.Alarm.By(0)
+	pg.m.cfg.Alarm.By(0)
 }
 
 // OnPing answers a ping if the roster allows it.
 func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	p, err := codec.Decode[codec.Ping](b)
 	if err != nil {
-		pg.m.Peers.NoteMalformed(from, err)
+		pg.m.cfg.Peers.NoteMalformed(from, err)
 		return
 	}
-	if pg.m.Fence > 0 && p.For > timing.FenceFor {
-		pg.m.Peers.NoteMalformed(from, codec.ErrMalformed)
+	if pg.m.cfg.Fence > 0 && p.For > timing.FenceFor {
+		pg.m.cfg.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return
 	}
-	peer := pg.m.Peers.Get(from)
+	peer := pg.m.cfg.Peers.Get(from)
 	if peer == nil {
 		pg.m.Update(func(r *roster.Roster, _ time.Duration) { r.StillRuns(from) })
 		return
@@ -135,10 +135,10 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	if !ok {
 		return
 	}
-	pg.m.Clock.Expect(p.UpTo)
+	pg.m.cfg.Clock.Expect(p.UpTo)
 	pg.noteLead(p)
 	if err := c.Send(codec.KindBatch, codec.AppendEntry(nil, codec.EntryPong, codec.Pong{Sent: p.Sent, UpTo: confirmed, For: p.For})); err != nil {
-		pg.m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
+		pg.m.cfg.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
 	}
 	if Query(pg.m, func(r *roster.Roster) bool { return r.Quorum.NeverAnswered(from) }) { // it may just have got this node's table
 		pg.pings(peer)
@@ -147,8 +147,8 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 
 // noteLead tells the clock how far the sender's versions may be. With the fence, a departure may move them to what it announces.
 func (pg *Pinger) noteLead(p codec.Ping) {
-	clock, version := pg.m.Clock, p.UpTo
-	if pg.m.Fence == 0 {
+	clock, version := pg.m.cfg.Clock, p.UpTo
+	if pg.m.cfg.Fence == 0 {
 		version -= min(version, clock.Later(0, p.For)) // see newPing
 	}
 	clock.NoteLead(version)
@@ -158,14 +158,14 @@ func (pg *Pinger) noteLead(p codec.Ping) {
 func (pg *Pinger) ConfirmVersion(id protocol.Member, p codec.Ping) (version uint64, ok bool) {
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
-	return pg.m.roster.Quorum.Pinged(pg.m.Clock.Uptime(), id, p)
+	return pg.m.roster.Quorum.Pinged(pg.m.cfg.Clock.Uptime(), id, p)
 }
 
 // OnPong takes the answer to a ping.
 func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
 	p, err := codec.Decode[codec.Pong](b)
-	if err != nil || p.Sent > uint64(pg.m.Clock.Uptime()) || p.UpTo > pg.m.Clock.Announced() {
-		pg.m.Peers.NoteMalformed(from, codec.ErrMalformed)
+	if err != nil || p.Sent > uint64(pg.m.cfg.Clock.Uptime()) || p.UpTo > pg.m.cfg.Clock.Announced() {
+		pg.m.cfg.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return
 	}
 	pg.m.mu.Lock()
@@ -175,7 +175,7 @@ func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
 	for id, pong := range pg.uncounted {
 		votes := pg.m.roster.Quorum.Votes(id)
 		if votes {
-			pg.m.Authority.Answered(id, time.Duration(pong.Sent)+pong.For, pong.UpTo)
+			pg.m.cfg.Authority.Answered(id, time.Duration(pong.Sent)+pong.For, pong.UpTo)
 		}
 		if _, seated := pg.m.roster.Members.Admitted(id); votes || !seated {
 			delete(pg.uncounted, id)

@@ -40,7 +40,7 @@ func (m *Members) inheritGivers(v, old *View) {
 		v.givers.Store(old.givers.Load())
 		return
 	}
-	now := m.Clock.Uptime()
+	now := m.cfg.Clock.Uptime()
 	next := new(givers)
 	if last := old.givers.Load(); last != nil {
 		next.until = last.until
@@ -53,9 +53,9 @@ func (m *Members) inheritGivers(v, old *View) {
 	}
 	present := make(map[protocol.Member]*Holder)
 	for _, id := range v.Table.Members {
-		if id == m.ID {
-			present[id] = &Holder{ID: id, Name: m.Name}
-		} else if p := m.Peers.Get(id); p != nil {
+		if id == m.cfg.ID {
+			present[id] = &Holder{ID: id, Name: m.cfg.Name}
+		} else if p := m.cfg.Peers.Get(id); p != nil {
 			present[id] = &Holder{ID: id, Name: p.Name, Peer: p}
 		}
 	}

@@ -17,12 +17,12 @@ import (
 )
 
 // StartGossip begins to look for members, and to watch for stops of the process.
-// cfg has the addresses, the label and the keys.
-func (m *Members) StartGossip(cfg gossip.Config) error {
+// cfg has the addresses, the label and the keys. The caller closes the result.
+func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 	self := m.Self()
-	cfg.ID, cfg.Meta, cfg.Logger = GossipID(&self), self.Append(nil, m.Peers.Credentials()), m.Log
+	cfg.ID, cfg.Meta, cfg.Logger = GossipID(&self), self.Append(nil, m.cfg.Peers.Credentials()), m.cfg.Log
 	cfg.Foreign = func(label string) string { return peers.Foreign(cfg.Label, label) }
-	cfg.LocalState = func(bool) []byte { return m.Differences.gossipState() }
+	cfg.LocalState = func(bool) []byte { return m.differences.gossipState() }
 	cfg.MergeState = func(b []byte, _ bool) { m.OnGossipState(b) }
 	cfg.OnEvent = m.OnGossip
 	if choose := cfg.Readvertise; choose != nil {
@@ -35,18 +35,26 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 	}
 	g, err := gossip.Start(cfg)
 	if err != nil {
-		return fmt.Errorf("cluster: %w", err) // names the field
+		return nil, fmt.Errorf("cluster: %w", err) // names the field
 	}
-	m.Gossip = g
-	m.Reach.Gossip = g
+	m.gossip = g
+	m.reach.SetGossip(g)
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
 	m.spreadState()
-	m.Tasks.Go(m.watchdog.watch)
-	m.Tasks.Go(m.detector.heartbeat)
-	m.Tasks.Go(m.BackupLeases.renewLease)
-	m.Tasks.Go(m.Reach.Watch)
-	return nil
+	m.cfg.Tasks.Go(m.watchdog.watch)
+	m.cfg.Tasks.Go(m.detector.heartbeat)
+	m.cfg.Tasks.Go(m.backupLeases.renewLease)
+	m.cfg.Tasks.Go(m.reach.Watch)
+	return g, nil
 }
+
+// Discovery is what a member that joins or leaves may do with gossip.Gossip, after StartGossip.
+type Discovery struct{ m *Members }
+
+func (d *Discovery) Addr() string                    { return d.m.gossip.Addr() }
+func (d *Discovery) Seeds() []gossip.Seed            { return d.m.gossip.Seeds() }
+func (d *Discovery) Search()                         { d.m.gossip.Search() }
+func (d *Discovery) Leave(ctx context.Context) error { return d.m.gossip.Leave(ctx) }
 
 // moveTo changes the host of both advertised addresses, and returns it. No member knows this node yet.
 func (m *Members) moveTo(host netip.Addr) netip.Addr {
@@ -57,7 +65,7 @@ func (m *Members) moveTo(host netip.Addr) netip.Addr {
 	}
 	if host.IsValid() && at(self.Gossip) != self.Gossip {
 		m.Update(func(r *roster.Roster, _ time.Duration) { r.Move(at(self.Gossip), at(self.Peer)) })
-		m.Log.Info("cluster: advertising another address, in the network of the other nodes", "gossip", at(self.Gossip), "peer", at(self.Peer))
+		m.cfg.Log.Info("cluster: advertising another address, in the network of the other nodes", "gossip", at(self.Gossip), "peer", at(self.Peer))
 	}
 	return host
 }
@@ -69,7 +77,7 @@ func GossipID(r *roster.Record) string {
 
 // OnGossip takes an event of gossip.
 func (m *Members) OnGossip(e gossip.Event) {
-	m.Stall()
+	m.cfg.Stall()
 	m.hear(e)
 }
 
@@ -78,20 +86,20 @@ func (m *Members) hear(e gossip.Event) {
 	d := codec.NewDecoder(e.Member.Meta)
 	rec := roster.DecodeRecord(&d)
 	if d.Err() != nil {
-		m.Log.Warn("cluster: a member's metadata is malformed", "member", e.Member.ID)
+		m.cfg.Log.Warn("cluster: a member's metadata is malformed", "member", e.Member.ID)
 		return
 	}
 	if !compat.SameMajor(rec.Speaks, codec.Protocol) {
-		m.Log.Warn("cluster: a member speaks another version of the protocol: it is ignored",
+		m.cfg.Log.Warn("cluster: a member speaks another version of the protocol: it is ignored",
 			"member", e.Member.ID, "its version", rec.Speaks.Major, "own version", codec.Protocol.Major)
 		return
 	}
 	if !m.Believes(&rec) || GossipID(&rec) != e.Member.ID {
-		m.Log.Warn("cluster: a member's metadata was not written by that member", "member", e.Member.ID)
+		m.cfg.Log.Warn("cluster: a member's metadata was not written by that member", "member", e.Member.ID)
 		return
 	}
 	rec.Gossip = e.Member.Addr
-	m.Reach.NoteRecord(&rec)
+	m.reach.NoteRecord(&rec)
 	// Anybody can say that a member has left: only the record is signed.
 	if e.Kind == gossip.Failed || e.Kind == gossip.Left && rec.State != roster.Left {
 		m.detector.confirmDead(rec.ID)
@@ -100,12 +108,12 @@ func (m *Members) hear(e gossip.Event) {
 	heard := func(r *roster.Roster, now time.Duration) { r.Heard(now, roster.FromGossip, rec) }
 	if rec.State == roster.Left { // gossip's next event may be a failure, which must not wait
 		tell := m.news.addGoodbye(heard)
-		m.Tasks.Go(func(context.Context) { tell() })
+		m.cfg.Tasks.Go(func(context.Context) { tell() })
 		return
 	}
 	m.news.add(heard)
 	if e.Kind == gossip.Joined { // one exchange may have named many, and gossip reports them one by one
-		m.Tasks.Go(func(context.Context) { m.Update(m.news.tell) })
+		m.cfg.Tasks.Go(func(context.Context) { m.Update(m.news.tell) })
 		return
 	}
 	m.Update(m.news.tell)
@@ -113,7 +121,7 @@ func (m *Members) hear(e gossip.Event) {
 
 // GossipListsMember reports whether gossip knows an active or leaving node that is not gone. The roster hears of it a little later.
 func (m *Members) GossipListsMember() bool {
-	return slices.ContainsFunc(m.Gossip.Members(), func(g gossip.Member) bool {
+	return slices.ContainsFunc(m.gossip.Members(), func(g gossip.Member) bool {
 		d := codec.NewDecoder(g.Meta)
 		rec := roster.DecodeRecord(&d)
 		usable := d.Err() == nil && compat.SameMajor(rec.Speaks, codec.Protocol) && GossipID(&rec) == g.ID
@@ -125,17 +133,17 @@ func (m *Members) GossipListsMember() bool {
 // how it has opened its caches.
 func (m *Members) OnGossipState(b []byte) {
 	d := codec.NewDecoder(b)
-	gens := codec.DecodeGenerations(&d, m.Caches)
+	gens := codec.DecodeGenerations(&d, m.cfg.Caches)
 	if d.Err() != nil {
-		m.Log.Warn("cluster: state from gossip is malformed")
+		m.cfg.Log.Warn("cluster: state from gossip is malformed")
 		return
 	}
-	m.Caches.MergeAll(gens)
+	m.cfg.Caches.MergeAll(gens)
 	member := d.String()
 	if !Query(m, func(r *roster.Roster) bool { return r.Members.DialsLater(member) }) {
-		m.Reach.NoteExchange(member)
+		m.reach.NoteExchange(member)
 	}
-	m.Differences.CompareOpened(member, &d)
+	m.differences.CompareOpened(member, &d)
 }
 
 // spreadState puts this node's record into its gossip metadata. One caller does so at a time,
@@ -144,7 +152,7 @@ func (m *Members) spreadState() {
 	m.spreading <- struct{}{} // not for long
 	defer func() { <-m.spreading }()
 	me := m.Self()
-	if err := m.Gossip.SetMeta(me.Append(nil, m.Peers.Credentials())); err != nil {
-		m.Log.Warn("cluster: gossip did not take this node's state", "err", err)
+	if err := m.gossip.SetMeta(me.Append(nil, m.cfg.Peers.Credentials())); err != nil {
+		m.cfg.Log.Warn("cluster: gossip did not take this node's state", "err", err)
 	}
 }

@@ -13,8 +13,8 @@ import (
 // heartbeat tells the roster which members are silent, and renews this node's leases. The watchdog wakes it, and does not
 // do that itself, because a wait for the roster's lock would look like a stop of the process. It ends with the node.
 func (dt *detector) heartbeat(ctx context.Context) {
-	beat := timing.OwnOf(dt.m.Failover).Beat
-	last, asked := dt.m.Clock.Uptime(), -timing.Max
+	beat := timing.OwnOf(dt.m.cfg.Failover).Beat
+	last, asked := dt.m.cfg.Clock.Uptime(), -timing.Max
 	var queued time.Duration
 	var minority minorityLog
 	someSilent := false
@@ -28,15 +28,15 @@ func (dt *detector) heartbeat(ctx context.Context) {
 			dt.m.HearGoodbyes()
 		}
 		dt.m.Update(func(r *roster.Roster, now time.Duration) {
-			if !dt.m.Authority.Overdue() { // otherwise the process was just stopped, and has read nothing yet
+			if !dt.m.cfg.Authority.Overdue() { // otherwise the process was just stopped, and has read nothing yet
 				onTime := now-last < 2*beat && queued < beat
 				r.Beat(now, ranFor(now-last, beat), onTime, dt.heardOf)
 			}
 			silent := r.Silent()
 			dt.noteOverdue(silent)
 			someSilent = len(silent) > 0
-			dt.m.Ends.NoteSilence(someSilent)
-			dt.m.Peers.Strained.Store(r.Detector.Strained())
+			dt.m.cfg.Ends.NoteSilence(someSilent)
+			dt.m.cfg.Peers.SetStrained(r.Detector.Strained())
 			last = now
 		})
 		if last+beat/2 >= asked+dt.m.View().Times.Renew {
@@ -50,27 +50,27 @@ func (dt *detector) heartbeat(ctx context.Context) {
 
 // sendHeartbeats asks each member for a lease. Without the fence, a ping travels in the same packet.
 func (dt *detector) sendHeartbeats() {
-	read := dt.m.BackupLeases.read.byHolder(dt.m.View())
+	read := dt.m.backupLeases.read.byHolder(dt.m.View())
 	dt.m.mu.Lock() // first, so that no connection is held during a wait for it
 	defer dt.m.mu.Unlock()
-	for _, p := range dt.m.Peers.All() {
+	for _, p := range dt.m.cfg.Peers.All() {
 		if c := p.Conn(); c != nil {
 			c.Hold()
 			defer c.Release()
 		}
 	}
-	dt.m.BackupLeases.ask(0, read)
-	if dt.m.Fence == 0 {
-		dt.m.Pinger.sendPings(nil)
+	dt.m.backupLeases.ask(0, read)
+	if dt.m.cfg.Fence == 0 {
+		dt.m.pinger.sendPings(nil)
 	}
 }
 
 // timeInRunQueue measures how long a goroutine waits for a processor. Go runs one that a timer wakes next, but one that the
 // network wakes last. So in a busy application the watchdog may be punctual while no connection is read for seconds.
 func (dt *detector) timeInRunQueue() time.Duration {
-	begin := dt.m.Clock.Uptime()
+	begin := dt.m.cfg.Clock.Uptime()
 	runtime.Gosched()
-	return dt.m.Clock.Uptime() - begin
+	return dt.m.cfg.Clock.Uptime() - begin
 }
 
 // ranFor returns how much of the time between two beats counts as silence of others. A late beat counts like a punctual one,
@@ -83,14 +83,14 @@ func ranFor(gap, beat time.Duration) time.Duration {
 }
 
 func (dt *detector) heardOf(id protocol.Member) bool {
-	p := dt.m.Peers.Get(id)
+	p := dt.m.cfg.Peers.Get(id)
 	return p != nil && p.Heard()
 }
 
 // noteOverdue holds back the writes to silent members, as far as these may wait.
 func (dt *detector) noteOverdue(silent []protocol.Member) {
 	for _, id := range silent {
-		if p := dt.m.Peers.Get(id); p != nil {
+		if p := dt.m.cfg.Peers.Get(id); p != nil {
 			p.NoteOverdue()
 		}
 	}
@@ -98,23 +98,23 @@ func (dt *detector) noteOverdue(silent []protocol.Member) {
 
 // probe tries a member whose connection is silent, in a goroutine that ends then. A ping of gossip comes first, because it is cheap.
 func (dt *detector) probe(rec roster.Record, mayDial bool) {
-	dt.m.Tasks.Single(task{"probe", rec.ID}, func(ctx context.Context) {
-		p := dt.m.Peers.Get(rec.ID)
+	dt.m.cfg.Tasks.Single(task{"probe", rec.ID}, func(ctx context.Context) {
+		p := dt.m.cfg.Peers.Get(rec.ID)
 		if p == nil {
 			return
 		}
 		v := dt.m.View()
-		if dt.m.Gossip.Ping(GossipID(&rec), rec.Gossip) == nil {
+		if dt.m.gossip.Ping(GossipID(&rec), rec.Gossip) == nil {
 			p.NoteAlive()
 			return
 		}
 		if !mayDial {
 			return
 		}
-		if !dt.m.Peers.Strained.Load() {
-			dt.m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { dt.m.Next.RingWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
+		if !dt.m.cfg.Peers.Strained() {
+			dt.m.cfg.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { dt.m.nextRings.RingWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
 		}
-		if dt.m.Peers.Reach(ctx, rec.ID, rec.Peer, v.Times.Dial) == nil {
+		if dt.m.cfg.Peers.Reach(ctx, rec.ID, rec.Peer, v.Times.Dial) == nil {
 			p.NoteAlive()
 		}
 	})

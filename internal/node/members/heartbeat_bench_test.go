@@ -9,7 +9,7 @@ import (
 
 // BenchmarkYieldOfTheHeartbeat shows how well that yield tells a busy application from an idle one.
 func BenchmarkYieldOfTheHeartbeat(b *testing.B) {
-	dt := detector{m: &Members{Config: Config{Clock: hlc.New(1)}}}
+	dt := detector{m: &Members{cfg: Config{Clock: hlc.New(1)}}}
 	busy.Each(b, func(b *testing.B, goroutines int) {
 		busy.Measure(b, goroutines, func() error {
 			dt.timeInRunQueue()

@@ -34,7 +34,7 @@ func NewIdentity(secret string, old []string) (protocol.Member, *wire.Credential
 // Believes reports whether a record is from the member that it is about. Without a secret
 // everything is believed. The roster ignores records of another major version.
 func (m *Members) Believes(rec *roster.Record) bool {
-	return m.Peers.Credentials() == nil || !compat.SameMajor(rec.Speaks, codec.Protocol) ||
+	return m.cfg.Peers.Credentials() == nil || !compat.SameMajor(rec.Speaks, codec.Protocol) ||
 		Query(m, func(r *roster.Roster) bool { return r.Members.Has(rec) }) || rec.Signed()
 }
 

@@ -22,9 +22,9 @@ const (
 
 // inquireOf asks a member for all that it knows, and for its terms. The goroutine ends with the answers.
 func (dt *detector) inquireOf(id protocol.Member, round uint64) {
-	dt.m.Tasks.Go(func(ctx context.Context) {
-		p := dt.m.Peers.Get(id)
-		answered := p != nil && dt.m.Exchange(ctx, p) == nil && dt.m.Meetings.meetOnce(ctx, p, TellFor)
+	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
+		p := dt.m.cfg.Peers.Get(id)
+		answered := p != nil && dt.m.Exchange(ctx, p) == nil && dt.m.meetings.meetOnce(ctx, p, TellFor)
 		if !answered {
 			tasks.Sleep(ctx, dt.m.View().scaled(questionPause))
 		}
@@ -34,13 +34,13 @@ func (dt *detector) inquireOf(id protocol.Member, round uint64) {
 
 // lookUpJoin tries the addresses to which Join leads now, except those of members. The goroutine ends when all are tried.
 func (dt *detector) lookUpJoin(round uint64) {
-	dt.m.Tasks.Go(func(ctx context.Context) {
+	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
 		known := slices.DeleteFunc(Query(dt.m, (*roster.Roster).Others), func(o roster.Record) bool { return !o.InTable() })
 		isKnown := func(addr string) bool {
 			return slices.ContainsFunc(known, func(o roster.Record) bool { return o.Gossip == addr })
 		}
-		complete := dt.m.Gossip.TrySeeds(isKnown)
-		for _, member := range dt.m.Gossip.Members() { // gossip's own events may come after the end of the inquiry
+		complete := dt.m.gossip.TrySeeds(isKnown)
+		for _, member := range dt.m.gossip.Members() { // gossip's own events may come after the end of the inquiry
 			dt.m.hear(gossip.Event{Kind: gossip.Updated, Member: member})
 		}
 		if !complete {

@@ -65,7 +65,7 @@ func (bl *BackupLeases) renewLease(ctx context.Context) {
 		case <-bl.connected: // writes wait for a backup that has not asked for long
 		case <-t.C:
 		}
-		bl.m.Stall()
+		bl.m.cfg.Stall()
 		v = bl.askMissing()
 		if wait < v.Times.Renew {
 			t.Reset(wait)
@@ -85,11 +85,11 @@ func (bl *BackupLeases) askMissing() *View {
 // ask asks the members whose last backup lease has at least that age, and tells them which keys were read. Members.mu is
 // held, because the time of the request must be one at which this node has the table.
 func (bl *BackupLeases) ask(age time.Duration, read map[protocol.Member][]uint64) {
-	v, now := bl.m.View(), bl.m.Clock.Uptime()
-	for _, id := range bl.m.Leases.Lacking(now - age) {
-		ask := codec.Lease{Sent: uint64(now), Digest: v.Table.Digest, Read: read[id], Near: bl.m.Leases.Near.Needs(id)}
-		ask.Filling = bl.m.Store.Used() > fillingFrom
-		if p := bl.m.Peers.Get(id); p != nil && p.Connected() && (ask.Near || v.BackupsRead()) {
+	v, now := bl.m.View(), bl.m.cfg.Clock.Uptime()
+	for _, id := range bl.m.cfg.Leases.Lacking(now - age) {
+		ask := codec.Lease{Sent: uint64(now), Digest: v.Table.Digest, Read: read[id], Near: bl.m.cfg.NearLeases.Needs(id)}
+		ask.Filling = bl.m.cfg.Store.Used() > fillingFrom
+		if p := bl.m.cfg.Peers.Get(id); p != nil && p.Connected() && (ask.Near || v.BackupsRead()) {
 			p.Queue(func(b []byte) []byte { return codec.AppendEntry(b, codec.EntryAskLease, ask) })
 		}
 	}
@@ -100,14 +100,14 @@ func (bl *BackupLeases) ask(age time.Duration, read map[protocol.Member][]uint64
 func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 	ask, err := codec.Decode[codec.Lease](b)
 	if err != nil {
-		bl.m.Peers.NoteMalformed(from, err)
+		bl.m.cfg.Peers.NoteMalformed(from, err)
 		return
 	}
 	bl.touch(ask.Read)
 	if ask.Filling {
 		bl.read.forBackups.Store(reportsForBackups)
 	}
-	p := bl.m.Peers.Get(from)
+	p := bl.m.cfg.Peers.Get(from)
 	if p == nil {
 		return
 	}
@@ -128,80 +128,80 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 func (bl *BackupLeases) giveLease(to protocol.Member, ask codec.Lease) (lease codec.Lease, first bool) {
 	bl.m.mu.Lock()
 	defer bl.m.mu.Unlock()
-	v, now := bl.m.View(), bl.m.Clock.Uptime()
+	v, now := bl.m.View(), bl.m.cfg.Clock.Uptime()
 	lease = codec.Lease{Sent: ask.Sent, Digest: ask.Digest, For: v.Times.Lease, NearOnly: true}
-	lease.Near = ask.Near && bl.m.Leases.Near.Give(to, now+lease.For)
+	lease.Near = ask.Near && bl.m.cfg.NearLeases.Give(to, now+lease.For)
 	if lease.Near && bl.mayExtend(v, to, ask.Digest) {
-		lease.Extends, lease.Epoch = true, bl.m.Leases.Extensions.Give(to, now)
+		lease.Extends, lease.Epoch = true, bl.m.cfg.Extensions.Give(to, now)
 	}
 	if ask.Digest != v.Table.Digest || !v.BackupsRead() || !slices.Contains(v.Table.Members, to) {
 		return lease, false
 	}
-	if bl.m.Leases.Asked(to, now) && bl.m.Fence > 0 && len(v.Table.Members) >= bl.m.Fence {
+	if bl.m.cfg.Leases.Asked(to, now) && bl.m.cfg.Fence > 0 && len(v.Table.Members) >= bl.m.cfg.Fence {
 		// A quorum answers no more pings of the nodes that are not in this table.
-		bl.m.Leases.Shorten(now+timing.Outwaited(timing.FenceFor), func(protocol.Member) bool { return true })
+		bl.m.cfg.Leases.Shorten(now+timing.Outwaited(timing.FenceFor), func(protocol.Member) bool { return true })
 	}
 	if !bl.backedUp(v) {
 		return lease, false
 	}
 	lease.NearOnly = false
-	return lease, bl.m.Leases.Give(to, now)
+	return lease, bl.m.cfg.Leases.Give(to, now)
 }
 
 // backedUp reports whether this node may answer, and all its slots are served and complete at their backups.
 func (bl *BackupLeases) backedUp(v *View) bool {
-	return bl.m.Slots.SafeCount() == v.Owned && bl.m.Authority.MayAnswer()
+	return bl.m.cfg.Slots.SafeCount() == v.Owned && bl.m.cfg.Authority.MayAnswer()
 }
 
 // OnLease takes a member's answer. With the last one, this node's lease begins or is renewed.
 func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
 	l, err := codec.Decode[codec.Lease](b)
-	if err != nil || l.Sent > uint64(bl.m.Clock.Uptime()) {
-		bl.m.Peers.NoteMalformed(from, codec.ErrMalformed)
+	if err != nil || l.Sent > uint64(bl.m.cfg.Clock.Uptime()) {
+		bl.m.cfg.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return
 	}
 	bl.m.mu.Lock()
 	defer bl.m.mu.Unlock()
 	if l.Near {
-		bl.m.Leases.Near.Answered(from, time.Duration(l.Sent), l.For, bl.m.Clock.Uptime())
+		bl.m.cfg.NearLeases.Answered(from, time.Duration(l.Sent), l.For, bl.m.cfg.Clock.Uptime())
 	}
 	if l.Extends {
-		bl.m.Leases.Extensions.Answered(from, time.Duration(l.Sent), l.Epoch, bl.m.Clock.Uptime())
+		bl.m.cfg.Extensions.Answered(from, time.Duration(l.Sent), l.Epoch, bl.m.cfg.Clock.Uptime())
 	}
 	bl.extendCopies()
 	v := bl.m.View()
 	if l.NearOnly || l.Digest != v.Table.Digest || !v.BackupsRead() {
 		return
 	}
-	if p := bl.m.Peers.Get(from); p != nil {
+	if p := bl.m.cfg.Peers.Get(from); p != nil {
 		p.Slow.Store(false)
 	}
-	asked, until := bl.m.Leases.Answered(from, time.Duration(l.Sent), l.For)
-	if until == 0 || bl.m.Slots.Served() != v.Owned { // a slot that it still takes is read under the last owner's lease
+	asked, until := bl.m.cfg.Leases.Answered(from, time.Duration(l.Sent), l.For)
+	if until == 0 || bl.m.cfg.Slots.Served() != v.Owned { // a slot that it still takes is read under the last owner's lease
 		return
 	}
-	if bl.m.Slots.Backed() < v.Backing {
-		bl.m.Slots.Leased(asked)
+	if bl.m.cfg.Slots.Backed() < v.Backing {
+		bl.m.cfg.Slots.Leased(asked)
 	}
-	bl.m.Leases.Hold(until)
+	bl.m.cfg.Leases.Hold(until)
 	v.givers.Store(nil)
 }
 
 // switchLeases is called with Members.mu held, before the slots get a new table.
 func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
-	others := slices.DeleteFunc(slices.Clone(t.Members), func(id protocol.Member) bool { return id == bl.m.ID })
-	bl.m.Leases.SetTable(others, t.Times, bl.m.Clock.Uptime())
+	others := slices.DeleteFunc(slices.Clone(t.Members), func(id protocol.Member) bool { return id == bl.m.cfg.ID })
+	bl.m.cfg.Leases.SetTable(others, t.Times, bl.m.cfg.Clock.Uptime())
 	near := *v.Table
 	if !compat.ForPeer(bl.m.roster.Self().Speaks).HasFailover() { // it poses as an older node, whose near copies need no lease
 		near.Older = near.Members
 	}
-	bl.m.Leases.Near.Welcome(others, t.Anew, timing.Of(timing.Min).Lease, bl.m.Clock.Uptime())
-	bl.m.Leases.Near.SetTable(&near, bl.m.ID, bl.m.Clock.Uptime())
-	bl.m.Leases.Extensions.SetTable(others, bl.m.ID, t.Anew, bl.m.Clock.Uptime())
+	bl.m.cfg.NearLeases.Welcome(others, t.Anew, timing.Of(timing.Min).Lease, bl.m.cfg.Clock.Uptime())
+	bl.m.cfg.NearLeases.SetTable(&near, bl.m.cfg.ID, bl.m.cfg.Clock.Uptime())
+	bl.m.cfg.Extensions.SetTable(others, bl.m.cfg.ID, t.Anew, bl.m.cfg.Clock.Uptime())
 	bl.extendCopies()
-	bl.m.Leases.Shorten(0, bl.m.roster.Members.AnswersNoMore)
+	bl.m.cfg.Leases.Shorten(0, bl.m.roster.Members.AnswersNoMore)
 	if t.Anew || !v.Compat.BackupsRead(1) {
-		bl.m.Leases.End()
+		bl.m.cfg.Leases.End()
 	}
 }
 
@@ -211,11 +211,11 @@ func (bl *BackupLeases) mayExtend(v *View, to protocol.Member, digest uint64) bo
 		return false
 	}
 	sameTable := digest == v.Table.Digest && slices.Contains(v.Table.Members, to)
-	return sameTable && bl.m.Slots.Served() == v.Owned && bl.m.Authority.MayAnswer()
+	return sameTable && bl.m.cfg.Slots.Served() == v.Owned && bl.m.cfg.Authority.MayAnswer()
 }
 
 // extendCopies tells the store how far this node's near copies are extended. Members.mu is held.
 func (bl *BackupLeases) extendCopies() {
-	since, until := bl.m.Leases.Extended()
-	bl.m.Store.ExtendLeases(since+bl.m.NearTTL, until) // every copy is asked for with that lease
+	since, until := bl.m.cfg.Leases.Extended()
+	bl.m.cfg.Store.ExtendLeases(since+bl.m.cfg.NearTTL, until) // every copy is asked for with that lease
 }

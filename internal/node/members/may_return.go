@@ -4,7 +4,7 @@ import "github.com/peercache/peercache/internal/protocol"
 
 // mayReturn lists the missing members that this node has not seen to end. It is called with mu held.
 func (m *Members) mayReturn() (list []protocol.Member) {
-	for _, missing := range m.roster.Missing.List(m.Clock.Uptime()) {
+	for _, missing := range m.roster.Missing.List(m.cfg.Clock.Uptime()) {
 		if !m.roster.Members.AnswersNoMore(missing.ID) {
 			list = append(list, missing.ID)
 		}

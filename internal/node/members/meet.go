@@ -21,7 +21,7 @@ type Meetings struct{ m *Members }
 func (mt *Meetings) terms(id protocol.Member) (roster.Record, roster.Terms) {
 	mt.m.mu.Lock()
 	defer mt.m.mu.Unlock()
-	return mt.m.roster.Self(), mt.m.roster.Members.Terms(id, mt.m.Slots.EverServed(), mt.m.Authority.Behind())
+	return mt.m.roster.Self(), mt.m.roster.Members.Terms(id, mt.m.cfg.Slots.EverServed(), mt.m.cfg.Authority.Behind())
 }
 
 // met lets a member into the table that has told its terms. It returns this node's record
@@ -29,11 +29,11 @@ func (mt *Meetings) terms(id protocol.Member) (roster.Record, roster.Terms) {
 func (mt *Meetings) met(rec roster.Record, theirs roster.Terms) (self roster.Record, mine roster.Terms) {
 	for {
 		mt.m.Update(func(r *roster.Roster, now time.Duration) {
-			mine = r.Met(now, rec, theirs, mt.m.Slots.EverServed(), mt.m.Authority.Behind())
+			mine = r.Met(now, rec, theirs, mt.m.cfg.Slots.EverServed(), mt.m.cfg.Authority.Behind())
 			self = r.Self()
 		})
 		// A slot may have become active before the slots had the new table.
-		if mt.m.Slots.EverServed() == mine.Served {
+		if mt.m.cfg.Slots.EverServed() == mine.Served {
 			return self, mine
 		}
 	}
@@ -42,11 +42,11 @@ func (mt *Meetings) met(rec roster.Record, theirs roster.Terms) (self roster.Rec
 // meetSoon asks a member for its terms until it has answered or is gone. The goroutine
 // ends then.
 func (mt *Meetings) meetSoon(id protocol.Member) {
-	mt.m.Tasks.Go(func(ctx context.Context) {
+	mt.m.cfg.Tasks.Go(func(ctx context.Context) {
 		tasks.Retry(ctx, 10*time.Millisecond, time.Second, func() bool {
-			p := mt.m.Peers.Get(id)
+			p := mt.m.cfg.Peers.Get(id)
 			if p != nil && mt.meetOnce(ctx, p, TellFor) {
-				mt.m.Pinger.pings(p) // until now it may have refused them
+				mt.m.pinger.pings(p) // until now it may have refused them
 				return true
 			}
 			return p == nil
@@ -58,14 +58,14 @@ func (mt *Meetings) meetSoon(id protocol.Member) {
 // was no answer, or this node has served its first slot meanwhile.
 func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Duration) bool {
 	self, mine := mt.terms(p.ID)
-	reply, err := p.Call(ctx, codec.KindMeet, mine.Append(self.Append(nil, mt.m.Peers.Credentials())), timeout)
+	reply, err := p.Call(ctx, codec.KindMeet, mine.Append(self.Append(nil, mt.m.cfg.Peers.Credentials())), timeout)
 	if err != nil {
 		return false
 	}
 	d := codec.NewDecoder(reply)
 	rec, theirs, err := mt.decodeSaidBy(p.ID, &d)
 	lost := mt.m.awaiting.decodeLossReport(&d)
-	if err != nil || d.Failed() || mt.m.Slots.EverServed() != mine.Served {
+	if err != nil || d.Failed() || mt.m.cfg.Slots.EverServed() != mine.Served {
 		return false
 	}
 	mt.m.Update(func(r *roster.Roster, _ time.Duration) {
@@ -73,7 +73,7 @@ func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Du
 		mt.m.awaiting.takeLossReport(lost)
 	})
 	mt.met(rec, theirs)
-	return mt.m.Slots.EverServed() == mine.Served
+	return mt.m.cfg.Slots.EverServed() == mine.Served
 }
 
 // TellGoodbye tells a member that this node has left. Advance comes first.
@@ -90,11 +90,11 @@ func (mt *Meetings) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 		tell()
 		return nil, nil
 	}
-	if p := mt.m.Peers.Get(from); p != nil {
+	if p := mt.m.cfg.Peers.Get(from); p != nil {
 		p.NoteAlive() // after a pause the member relies on this answer, so it must not be dropped for that pause
 	}
 	self, mine := mt.met(rec, theirs)
-	reply := mine.Append(self.Append(nil, mt.m.Peers.Credentials()))
+	reply := mine.Append(self.Append(nil, mt.m.cfg.Peers.Credentials()))
 	return mt.m.awaiting.appendLossReport(reply), nil
 }
 
@@ -117,7 +117,7 @@ func (mt *Meetings) OnState(from protocol.Member, b []byte) {
 	rec, theirs, err := mt.saidBy(from, b)
 	switch {
 	case err != nil:
-		mt.m.Peers.NoteMalformed(from, err)
+		mt.m.cfg.Peers.NoteMalformed(from, err)
 	case rec.State == roster.Active && theirs.Known:
 		if _, mine := mt.met(rec, theirs); mine.Drops > 0 { // this message gets no answer, and the member must hear that it was dropped
 			mt.meetSoon(from)

@@ -2,9 +2,9 @@
 // gossip, and requests to other members. The result is the View, which says where each slot is.
 //
 // Members keeps the roster, its lock and the View. All events but pings go through Members.Update (update.go). It tells
-// the roster, and carries out the effects. Each other job has a type of its own, which is a field of Members.
+// the roster, and carries out the effects. Each other job has a type of its own, see Parts.
 //
-// It may call roster, reach, waves and the parts in Config. Packages lifecycle and client build on it, and it reports to higher
+// It may call roster, reach, restart, waves and the parts in Config. Packages lifecycle and client build on it, and it reports to higher
 // packages only through the functions in Config.
 //
 // # Learning about members
@@ -64,18 +64,20 @@ type Config struct {
 	Client      bool
 	Folder, Run uint64 // as in roster.Record
 
-	Log       *slog.Logger
-	Tasks     *tasks.Group
-	Alarm     *tasks.Alarm // calls Tick
-	Clock     *hlc.Clock
-	Authority *authority.Authority
-	Leases    *authority.Leases
-	Store     *cache.Store
-	Caches    *registry.Registry
-	Ends      *ends.Table
-	Rings     *ring.Recent
-	Slots     *slots.Slots
-	Peers     *peers.Peers
+	Log        *slog.Logger
+	Tasks      *tasks.Group
+	Alarm      *tasks.Alarm // calls Tick
+	Clock      *hlc.Clock
+	Authority  *authority.Authority
+	Leases     *authority.Leases
+	NearLeases *authority.NearLeases
+	Extensions *authority.Extensions
+	Store      *cache.Store
+	Caches     *registry.Registry
+	Ends       *ends.Table
+	Rings      *ring.Recent
+	Slots      *slots.Slots
+	Peers      *peers.Peers
 
 	// Joined and Departed are told of changes under the roster's lock, so they must not wait. When
 	// the losses first exceed the backups and one zone, tooMany names the lost members.
@@ -95,17 +97,17 @@ type Config struct {
 
 // Members is one node's membership. Any goroutine may call its methods and those of its parts, except Tick and StartGossip.
 type Members struct {
-	Config
-	Gossip *gossip.Gossip // nil before StartGossip, and on a client
+	cfg    Config
+	gossip *gossip.Gossip // nil before StartGossip, and on a client
 	view   atomic.Pointer[View]
 
 	// The parts. Each one says which lock guards it.
-	BackupLeases BackupLeases
-	Pinger       Pinger
-	Reach        *reach.Reach
-	Differences  Differences
-	Meetings     Meetings
-	Next         NextRings
+	backupLeases BackupLeases
+	pinger       Pinger
+	reach        *reach.Reach
+	differences  Differences
+	meetings     Meetings
+	nextRings    NextRings
 	detector     detector
 	watchdog     watchdog
 	awaiting     awaiting
@@ -125,17 +127,29 @@ type Members struct {
 	nextTick  time.Duration // only Tick uses it
 }
 
+// Parts are the jobs of membership that other packages use. The node gives each package those that it needs.
+type Parts struct {
+	BackupLeases *BackupLeases
+	Differences  *Differences
+	Discovery    *Discovery
+	Meetings     *Meetings
+	NextRings    *NextRings
+	Pinger       *Pinger
+	Reach        *reach.Reach
+	Steps        *Steps
+}
+
 // New returns the membership of a joining node that knows no other.
-func New(cfg Config) *Members {
+func New(cfg Config) (*Members, Parts) {
 	self := roster.Record{Speaks: cmp.Or(cfg.Speaks, codec.Protocol), ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
 	self.Folder, self.Run = cfg.Folder, cfg.Run
-	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
-	m.BackupLeases = BackupLeases{m: m, connected: make(chan struct{}, 1)}
-	m.Pinger = Pinger{m: m, uncounted: make(map[protocol.Member]codec.Pong)}
-	m.Reach = reach.New(reach.Config{Name: cfg.Name, Log: cfg.Log, Now: cfg.Clock.Uptime, Peers: cfg.Peers, Self: m.Self, Stall: cfg.Stall})
-	m.Differences = Differences{m: m}
-	m.Meetings = Meetings{m: m}
-	m.Next = NextRings{m: m}
+	m := &Members{cfg: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
+	m.backupLeases = BackupLeases{m: m, connected: make(chan struct{}, 1)}
+	m.pinger = Pinger{m: m, uncounted: make(map[protocol.Member]codec.Pong)}
+	m.reach = reach.New(reach.Config{Name: cfg.Name, Log: cfg.Log, Now: cfg.Clock.Uptime, Peers: cfg.Peers, Self: m.Self, Stall: cfg.Stall})
+	m.differences = Differences{m: m}
+	m.meetings = Meetings{m: m}
+	m.nextRings = NextRings{m: m}
 	m.detector = detector{m: m, beats: make(chan struct{}, 1)}
 	m.watchdog = watchdog{m: m}
 	m.awaiting = awaiting{m: m}
@@ -143,7 +157,7 @@ func New(cfg Config) *Members {
 	m.roster = roster.New(self, cfg.Seeks)
 	m.roster.Members.SetPatience(cfg.Patience)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))
-	return m
+	return m, Parts{&m.backupLeases, &m.differences, &Discovery{m}, &m.meetings, &m.nextRings, &m.pinger, m.reach, &Steps{m}}
 }
 
 // View returns the present table. It takes no lock.
@@ -152,7 +166,7 @@ func (m *Members) View() *View { return m.view.Load() }
 // Active counts the members that serve.
 func (m *Members) Active() int { return len(m.View().Table.Active) }
 
-// Query asks the roster a question.
+// Query asks the roster a question. Outside this package only tests use it and Update.
 func Query[T any](m *Members, question func(*roster.Roster) T) T {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -161,6 +175,26 @@ func Query[T any](m *Members, question func(*roster.Roster) T) T {
 
 // Self returns this node's own record.
 func (m *Members) Self() roster.Record { return Query(m, (*roster.Roster).Self) }
+
+// Others returns the records of the other members.
+func (m *Members) Others() []roster.Record { return Query(m, (*roster.Roster).Others) }
+
+// Records returns those of this node, of the other members, and of the members that were lost lately, all of one moment.
+func (m *Members) Records() (self roster.Record, others, lost []roster.Record) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.roster.Self(), m.roster.Others(), m.roster.Lost(m.cfg.Clock.Uptime())
+}
+
+// SetPeerAddr notes where this node listens for its peers, before StartGossip.
+func (m *Members) SetPeerAddr(addr string) {
+	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs("", addr) })
+}
+
+// Adopt gives a client the table of a member, see roster.Roster.Adopt.
+func (m *Members) Adopt(o roster.Outline, candidates []roster.Record) {
+	m.Update(func(r *roster.Roster, now time.Duration) { r.Adopt(now, o, candidates) })
+}
 
 // Gone reports whether a member is known to be gone.
 func (m *Members) Gone(id protocol.Member) bool {
@@ -176,4 +210,4 @@ func (m *Members) NameOf(id protocol.Member) string {
 }
 
 // Seated reports whether this node is in its own table. Then it knows the earlier clears.
-func (m *Members) Seated() bool { return m.View().Has(m.ID) }
+func (m *Members) Seated() bool { return m.View().Has(m.cfg.ID) }

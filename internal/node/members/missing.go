@@ -12,9 +12,9 @@ import (
 
 // keepForMissing says whether a member is missing, before the slots get the table without it. mu is held.
 func (m *Members) keepForMissing(missing bool) {
-	m.Store.KeepDeletions(missing)
-	m.Store.KeepExpired(missing)
-	m.Ends.Keep(missing || !m.Seated()) // a starting node does not know yet
+	m.cfg.Store.KeepDeletions(missing)
+	m.cfg.Store.KeepExpired(missing)
+	m.cfg.Ends.Keep(missing || !m.Seated()) // a starting node does not know yet
 }
 
 // NoteEnd remembers the sessions that a listing ends. Call it before the listing, so that each session that a merge brings is
@@ -23,26 +23,26 @@ func (m *Members) NoteEnd(x *codec.ListTagged) bool {
 	if m.View().Table.MembersDigest != x.Digest {
 		return false
 	}
-	m.Ends.Note(*x.End)
+	m.cfg.Ends.Note(*x.End)
 	if x.OrNone {
 		untagged := *x.End
 		untagged.Tag = ends.Untagged(x.Cache)
-		m.Ends.Note(untagged)
+		m.cfg.Ends.Note(untagged)
 	}
-	if m.Slots.Served() >= m.View().Owned {
+	if m.cfg.Slots.Served() >= m.View().Owned {
 		m.trimEnds()
 	}
 	return true
 }
 
 func (m *Members) trimEnds() {
-	count := m.Ends.Trim(func(version uint64) {
+	count := m.cfg.Ends.Trim(func(version uint64) {
 		for num := range cache.Slots {
-			m.Slots.Visit(num, func(s *protocol.Slot, _ *protocol.Out) { s.ForgetEnds(version) })
+			m.cfg.Slots.Visit(num, func(s *protocol.Slot, _ *protocol.Out) { s.ForgetEnds(version) })
 		}
 	})
 	if count > 0 {
-		m.Log.Warn("cluster: too many sessions were ended while a member is missing: older entries that only it has will be dropped",
+		m.cfg.Log.Warn("cluster: too many sessions were ended while a member is missing: older entries that only it has will be dropped",
 			"forgotten", count, "limit", ends.Room)
 	}
 }

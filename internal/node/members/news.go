@@ -52,7 +52,7 @@ const (
 
 // beginRest is called with Members.mu held. A member that has left answers no pings, so the rest is at most one heartbeat.
 func (n *news) beginRest(switchTook time.Duration) {
-	n.restUntil = n.m.Clock.Uptime() + min(restPerSwitch*switchTook, maxRest, n.m.View().Times.Renew)
+	n.restUntil = n.m.cfg.Clock.Uptime() + min(restPerSwitch*switchTook, maxRest, n.m.View().Times.Renew)
 }
 
 // addGoodbye adds a goodbye to the news. The caller must run tell, which returns when the roster has heard it.
@@ -66,11 +66,11 @@ func (n *news) addGoodbye(event func(r *roster.Roster, now time.Duration)) (tell
 		if told {
 			return 0
 		}
-		return n.restUntil - n.m.Clock.Uptime()
+		return n.restUntil - n.m.cfg.Clock.Uptime()
 	}
 	return func() {
 		if rest := Query(n.m, restLeft); rest > 0 {
-			tasks.Sleep(n.m.Tasks.Context(), rest)
+			tasks.Sleep(n.m.cfg.Tasks.Context(), rest)
 		}
 		n.m.Update(func(r *roster.Roster, now time.Duration) {
 			if !told {

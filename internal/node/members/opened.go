@@ -19,9 +19,9 @@ import (
 // gossipState is what this node tells a neighbour: generations, its name, and how it has
 // opened its caches.
 func (df *Differences) gossipState() []byte {
-	b := codec.AppendGenerations(nil, df.m.Caches.List(), df.m.Caches)
-	b = codec.AppendString(b, df.m.Name)
-	for _, s := range df.m.Caches.All() {
+	b := codec.AppendGenerations(nil, df.m.cfg.Caches.List(), df.m.cfg.Caches)
+	b = codec.AppendString(b, df.m.cfg.Name)
+	for _, s := range df.m.cfg.Caches.All() {
 		p := s.Opened.Load()
 		if p == nil {
 			continue
@@ -35,7 +35,7 @@ func (df *Differences) gossipState() []byte {
 
 // AppendReserves appends the rows of the reserves that the application here has asked for.
 func (df *Differences) AppendReserves(b []byte) []byte {
-	for name, part := range df.m.Caches.OwnReserves() {
+	for name, part := range df.m.cfg.Caches.OwnReserves() {
 		b = codec.AppendString(b, "")
 		b = codec.AppendDuration(b, time.Duration(part*float64(time.Second)))
 		b = codec.AppendString(b, name)
@@ -50,13 +50,13 @@ func (df *Differences) CompareOpened(member string, d *codec.Decoder) {
 			break
 		}
 		name := d.Bytes()
-		s := df.m.Caches.Get(codec.Text(name))
+		s := df.m.cfg.Caches.Get(codec.Text(name))
 		theirs := registry.Opened{TTL: d.Duration(), Codec: d.String()}
 		if d.Failed() {
 			return
 		}
 		if part := theirs.TTL.Seconds(); len(name) == 0 && part > 0 && part <= 1 && len(theirs.Codec) <= codec.MaxCacheName {
-			_ = df.m.Caches.Reserve(theirs.Codec, part, false) // beyond the limit, this node's own reserves count
+			_ = df.m.cfg.Caches.Reserve(theirs.Codec, part, false) // beyond the limit, this node's own reserves count
 		}
 		if s == nil {
 			continue

@@ -28,10 +28,10 @@ func (m *Members) AwaitsSince() uint64 { return m.awaiting.awaitsSince.Load() }
 // beginAwaiting is called with Members.mu held, before the slots get a table without an awaited member. Grants carry the clock,
 // so each copy that begins empty under that table has a later origin, whatever its owner's clock shows.
 func (aw *awaiting) beginAwaiting() {
-	now := aw.m.Clock.Uptime()
-	aw.doubt.Note(now, max(aw.m.Clock.Present(), 1))
+	now := aw.m.cfg.Clock.Uptime()
+	aw.doubt.Note(now, max(aw.m.cfg.Clock.Present(), 1))
 	since := aw.doubt.Since(now)
-	aw.m.Clock.Observe(since)
+	aw.m.cfg.Clock.Observe(since)
 	aw.awaitsSince.Store(since)
 }
 
@@ -44,7 +44,7 @@ type lossReport struct {
 func (aw *awaiting) appendLossReport(b []byte) []byte {
 	aw.m.mu.Lock()
 	defer aw.m.mu.Unlock()
-	losses, now := aw.m.roster.Losses.Report(), aw.m.Clock.Uptime()
+	losses, now := aw.m.roster.Losses.Report(), aw.m.cfg.Clock.Uptime()
 	b = roster.AppendLosses(b, losses, now)
 	b = binary.AppendUvarint(b, aw.doubt.Since(now))
 	if compat.ForPeer(aw.m.roster.Self().Speaks).HasLastHeard() {
@@ -58,13 +58,13 @@ func (aw *awaiting) decodeLossReport(d *codec.Decoder) (report lossReport) {
 	if !d.More() {
 		return report
 	}
-	report.losses = roster.DecodeLosses(d, aw.m.Clock.Uptime())
+	report.losses = roster.DecodeLosses(d, aw.m.cfg.Clock.Uptime())
 	report.awaitsSince = d.Uvarint()
 	if !hlc.Plausible(report.awaitsSince) {
 		d.Fail()
 	}
 	if d.More() {
-		roster.DecodeLastHeard(d, report.losses, aw.m.Clock.Uptime())
+		roster.DecodeLastHeard(d, report.losses, aw.m.cfg.Clock.Uptime())
 	}
 	return report
 }
@@ -72,9 +72,9 @@ func (aw *awaiting) decodeLossReport(d *codec.Decoder) (report lossReport) {
 // takeLossReport must be called within Update.
 func (aw *awaiting) takeLossReport(report lossReport) {
 	aw.m.roster.OthersLost(report.losses)
-	aw.m.Clock.Observe(report.awaitsSince)
+	aw.m.cfg.Clock.Observe(report.awaitsSince)
 	if aw.m.roster.Losses.SharesDoubt() {
-		aw.doubt.Note(aw.m.Clock.Uptime(), report.awaitsSince)
+		aw.doubt.Note(aw.m.cfg.Clock.Uptime(), report.awaitsSince)
 	}
 }
 
@@ -93,7 +93,7 @@ func (m *Members) SilentNames() (names []string) {
 }
 
 // InMinority reports whether this node has no fence, and serves nothing because less than half of the members answer.
-func (m *Members) InMinority() bool { return m.Fence == 0 && m.Authority.LacksQuorum() }
+func (m *Members) InMinority() bool { return m.cfg.Fence == 0 && m.cfg.Authority.LacksQuorum() }
 
 // minorityLog logs when a node stops serving for the lack of answers, and when that ends. Only the heartbeat uses it.
 type minorityLog struct{ beats int }
@@ -104,14 +104,14 @@ const loggedAfter = 3
 func (l *minorityLog) beat(m *Members) {
 	if !m.InMinority() {
 		if l.beats >= loggedAfter {
-			m.Log.Info("cluster: serving again: the silent members answer, or were dropped")
+			m.cfg.Log.Info("cluster: serving again: the silent members answer, or were dropped")
 		}
 		l.beats = 0
 		return
 	}
 	l.beats++
 	if l.beats == loggedAfter {
-		m.Log.Warn("cluster: less than half of the members answer: this node keeps its entries, and its calls wait",
+		m.cfg.Log.Warn("cluster: less than half of the members answer: this node keeps its entries, and its calls wait",
 			"silent", strings.Join(m.SilentNames(), ", "), "patience", m.PatienceNow())
 	}
 }

@@ -86,9 +86,9 @@ func (r *copyReads) byHolder(v *View) map[protocol.Member][]uint64 {
 // touch counts the reads that a member reports. Nothing here has used those entries, so each look-up would wait for memory.
 func (bl *BackupLeases) touch(read []uint64) {
 	for hashes := range slices.Chunk(read, touchedAtOnce) {
-		bl.m.Store.Prefetch(cache.Owned, hashes, false)
+		bl.m.cfg.Store.Prefetch(cache.Owned, hashes, false)
 		for _, hash := range hashes {
-			bl.m.Store.Touch(hash)
+			bl.m.cfg.Store.Touch(hash)
 		}
 	}
 }

@@ -30,11 +30,11 @@ type difference struct {
 // compareSettings logs how a member's settings differ from this node's. A member with this
 // node's name is an earlier run of it: gossip may still list one whose start failed.
 func (df *Differences) compareSettings(o *roster.Record) {
-	if o.Name == df.m.Name {
+	if o.Name == df.m.cfg.Name {
 		return
 	}
 	backupsInForce := "the higher"
-	if df.m.Backups > o.BackupLimit() {
+	if df.m.cfg.Backups > o.BackupLimit() {
 		backupsInForce = fmt.Sprint(o.BackupLimit(), " while that member runs an older version")
 	}
 	failoverInForce := "the larger"
@@ -42,10 +42,10 @@ func (df *Differences) compareSettings(o *roster.Record) {
 		failoverInForce = "neither while that member runs an older version"
 	}
 	df.logDifferences([]difference{
-		{o.Name, "Backups", "", o.Backups, df.m.Backups, backupsInForce},
-		{o.Name, "MaxValue", "", o.MaxValue, df.m.MaxValue, "the lower"},
-		{o.Name, "Fence", "", o.Fence, df.m.Fence, "each on its own node"},
-		{o.Name, "Failover", "", timing.Wanted(o.Failover, 0), timing.Wanted(df.m.Failover, 0), failoverInForce},
+		{o.Name, "Backups", "", o.Backups, df.m.cfg.Backups, backupsInForce},
+		{o.Name, "MaxValue", "", o.MaxValue, df.m.cfg.MaxValue, "the lower"},
+		{o.Name, "Fence", "", o.Fence, df.m.cfg.Fence, "each on its own node"},
+		{o.Name, "Failover", "", timing.Wanted(o.Failover, 0), timing.Wanted(df.m.cfg.Failover, 0), failoverInForce},
 	})
 }
 
@@ -80,6 +80,6 @@ func (df *Differences) logDifferences(list []difference) {
 		if d.cache != "" {
 			args = append(args, "cache", d.cache)
 		}
-		df.m.Log.Warn("cluster: a setting is not the same on all members", args...)
+		df.m.cfg.Log.Warn("cluster: a setting is not the same on all members", args...)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // A node does not compare its settings with those of its own earlier run.
 func TestLogHasNoDifferenceWithItself(t *testing.T) {
 	var out bytes.Buffer
-	m := &Members{Config: Config{Name: "n1", Settings: roster.Settings{MaxValue: 2000}, Log: slog.New(slog.NewTextHandler(&out, nil))}}
+	m := &Members{cfg: Config{Name: "n1", Settings: roster.Settings{MaxValue: 2000}, Log: slog.New(slog.NewTextHandler(&out, nil))}}
 	df := Differences{m: m}
 	for _, name := range []string{"n1", "n2"} {
 		df.compareSettings(&roster.Record{Name: name, Settings: roster.Settings{MaxValue: 1000}})

@@ -18,12 +18,12 @@ import (
 // roster.Effects.
 func (m *Members) Update(event func(r *roster.Roster, now time.Duration)) {
 	m.mu.Lock()
-	if m.roster.Pause.Merging() && m.Slots.Unmerged() == 0 {
+	if m.roster.Pause.Merging() && m.cfg.Slots.Unmerged() == 0 {
 		m.roster.Pause.Merged()
 	}
 	wasInTable := m.isInTable()
-	event(m.roster, m.Clock.Uptime())
-	e := m.roster.Effects(m.Authority.Overdue())
+	event(m.roster, m.cfg.Clock.Uptime())
+	e := m.roster.Effects(m.cfg.Authority.Overdue())
 	if wasInTable && !m.isInTable() {
 		m.stopAnswering(&e)
 	}
@@ -41,9 +41,9 @@ func (m *Members) isInTable() bool {
 // stopAnswering is called when this node has left, before apply. From then on it needs no quorum, which must not give
 // it its authority back. And if the roster withholds the last table, the slots stay active.
 func (m *Members) stopAnswering(e *roster.Effects) {
-	m.Slots.Thaw()
-	if e.Table == nil || !m.Authority.MayAnswer() {
-		m.Authority.End()
+	m.cfg.Slots.Thaw()
+	if e.Table == nil || !m.cfg.Authority.MayAnswer() {
+		m.cfg.Authority.End()
 	}
 }
 
@@ -56,30 +56,30 @@ func (m *Members) Heard(from roster.Source, records ...roster.Record) {
 // apply does what must happen under the lock. The caller runs finish without it; nil if
 // there is no new table.
 func (m *Members) apply(e *roster.Effects) (finish func()) {
-	m.Clock.Raise(e.Raise)
-	m.Clock.Observe(e.Observe)
+	m.cfg.Clock.Raise(e.Raise)
+	m.cfg.Clock.Observe(e.Observe)
 	if e.Table != nil && e.Table.Anew { // until the switch is over, slots still serve values that others may have overwritten
-		m.Authority.RaiseQuorum(e.Quorum)
-		defer m.Authority.SetQuorum(e.Quorum)
+		m.cfg.Authority.RaiseQuorum(e.Quorum)
+		defer m.cfg.Authority.SetQuorum(e.Quorum)
 	} else {
-		m.Authority.SetQuorum(e.Quorum)
+		m.cfg.Authority.SetQuorum(e.Quorum)
 	}
 	if e.Awaits {
 		m.awaiting.beginAwaiting()
 	}
-	keepUntil := m.OnEffects(e)
-	m.keepForMissing(e.KeepDeletions || m.Clock.Uptime() < keepUntil)
+	keepUntil := m.cfg.OnEffects(e)
+	m.keepForMissing(e.KeepDeletions || m.cfg.Clock.Uptime() < keepUntil)
 	if e.TellState {
-		m.tellStateTo(m.Peers.All())
+		m.tellStateTo(m.cfg.Peers.All())
 	}
 	if e.Others != nil {
-		m.Peers.Set(e.Others)
+		m.cfg.Peers.Set(e.Others)
 	}
 	old := m.View()
 	if e.Table != nil {
-		began := m.Clock.Uptime()
+		began := m.cfg.Clock.Uptime()
 		finish = m.switchTable(e.Table)
-		m.news.beginRest(m.Clock.Uptime() - began + m.SwitchTakes)
+		m.news.beginRest(m.cfg.Clock.Uptime() - began + m.cfg.SwitchTakes)
 	}
 	if !e.Awaits { // only now, because a member that is back has its entries merged under this table
 		m.awaiting.awaitsSince.Store(0)
@@ -89,13 +89,13 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 			continue
 		}
 		var tooMany []string
-		if !d.Left && !m.Client { // a client may have missed tables in between
+		if !d.Left && !m.cfg.Client { // a client may have missed tables in between
 			tooMany = m.lost.add(d.Name, old, m.View().Backups)
 		}
-		m.Departed(d, tooMany)
+		m.cfg.Departed(d, tooMany)
 	}
 	for _, rec := range e.Joined {
-		m.Joined(rec)
+		m.cfg.Joined(rec)
 	}
 	return finish
 }
@@ -103,24 +103,24 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 // follow does the rest, without the lock.
 func (m *Members) follow(e *roster.Effects, finish func()) {
 	for i := range e.Found {
-		m.Differences.compareSettings(&e.Found[i])
+		m.differences.compareSettings(&e.Found[i])
 		v := m.View()
 		joinsAlone := len(v.Table.Reach) <= len(v.Table.Members)+1 || v.WaveLeader() == 0
 		if e.Found[i].State == roster.Joining && joinsAlone {
-			m.Tasks.Go(func(context.Context) { m.Next.RingWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
+			m.cfg.Tasks.Go(func(context.Context) { m.nextRings.RingWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
 		}
 	}
 	if finish != nil {
 		finish()
 	}
 	if finish != nil && (e.Table.HasNewcomers || len(e.Table.Members) <= timing.FewNodes) {
-		m.Pinger.pings(nil)
+		m.pinger.pings(nil)
 	}
 	for i := range e.Joined {
-		m.OnJoined(&e.Joined[i])
+		m.cfg.OnJoined(&e.Joined[i])
 	}
 	for _, rec := range e.Meet {
-		m.Meetings.meetSoon(rec.ID)
+		m.meetings.meetSoon(rec.ID)
 	}
 	for _, id := range e.Exchange {
 		m.ExchangeSoon(id)
@@ -142,8 +142,8 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	}
 	for _, rec := range e.Redial {
 		m.detector.awaitReturn(rec)
-		if m.Gossip != nil { // the next process at that address may not know this node
-			m.Gossip.SearchFor(gossip.Member{ID: GossipID(&rec), Addr: rec.Gossip})
+		if m.gossip != nil { // the next process at that address may not know this node
+			m.gossip.SearchFor(gossip.Member{ID: GossipID(&rec), Addr: rec.Gossip})
 		}
 	}
 	m.warn(e)
@@ -153,7 +153,7 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 }
 
 func (m *Members) warn(e *roster.Effects) {
-	log := m.Log
+	log := m.cfg.Log
 	if e.Table != nil && e.Table.Anew {
 		log.Debug("cluster: taking all slots anew: members have served them apart, or one has dropped its entries")
 	}
@@ -164,7 +164,7 @@ func (m *Members) warn(e *roster.Effects) {
 		log.Warn("cluster: there are too many members: one is ignored", "limit", gossip.MaxMembers)
 	}
 	if e.FenceTooLow > 0 {
-		log.Warn("cluster: Fence must be more than half of the members: in a split both sides may serve", "fence", m.Fence, "members", e.FenceTooLow)
+		log.Warn("cluster: Fence must be more than half of the members: in a split both sides may serve", "fence", m.cfg.Fence, "members", e.FenceTooLow)
 	}
 }
 
@@ -176,22 +176,22 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 		m.lost = losses{}
 	}
 	t.MayReturn = m.mayReturn()
-	v := newView(m.ID, t, m.Rings, m.Peers.Get)
-	v.Outline = m.roster.Outline(m.Clock.Uptime())
+	v := newView(m.cfg.ID, t, m.cfg.Rings, m.cfg.Peers.Get)
+	v.Outline = m.roster.Outline(m.cfg.Clock.Uptime())
 	if !t.Anew {
 		m.inheritGivers(v, old)
 	}
 	m.view.Store(v)
 	if t.Digest != old.Table.Digest {
-		m.Log.Debug("cluster: new table", "members", len(t.Members), "active", len(t.Active), "joining", len(t.Reach)-len(t.Members))
+		m.cfg.Log.Debug("cluster: new table", "members", len(t.Members), "active", len(t.Active), "joining", len(t.Reach)-len(t.Members))
 	}
-	m.Authority.SetTable(t.Members, m.ID)
-	m.BackupLeases.switchLeases(t, v)
-	finish = m.Slots.Switch(v.Table, t.Anew, t.Resume, t.Ended)
+	m.cfg.Authority.SetTable(t.Members, m.cfg.ID)
+	m.backupLeases.switchLeases(t, v)
+	finish = m.cfg.Slots.Switch(v.Table, t.Anew, t.Resume, t.Ended)
 	if t.Anew { // revocations that were sent meanwhile did not reach this node
 		m.dropNear()
 	}
-	m.Leases.Near.Renew(m.Clock.Uptime())
+	m.cfg.NearLeases.Renew(m.cfg.Clock.Uptime())
 	close(old.Replaced)
 	m.NoteProgress()
 	return finish
@@ -199,8 +199,8 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 
 // tellStateTo tells members directly how far this node is. It is called with mu held.
 func (m *Members) tellStateTo(receivers map[protocol.Member]*peers.Peer) {
-	self, served, behind := m.roster.Self(), m.Slots.EverServed(), m.Authority.Behind()
-	state := self.Append(nil, m.Peers.Credentials())
+	self, served, behind := m.roster.Self(), m.cfg.Slots.EverServed(), m.cfg.Authority.Behind()
+	state := self.Append(nil, m.cfg.Peers.Credentials())
 	for id, p := range receivers {
 		terms := m.roster.Members.Terms(id, served, behind)
 		p.Queue(func(b []byte) []byte {
@@ -210,49 +210,22 @@ func (m *Members) tellStateTo(receivers map[protocol.Member]*peers.Peer) {
 	}
 }
 
-// Advance moves this node on to a state and tells everybody, unless it is that far
-// already.
-func (m *Members) Advance(to roster.State) {
-	m.move(func(r *roster.Roster) bool {
-		if to == roster.Active && r.Self().State == roster.Joining {
-			r.NoteJoin()
-			m.oldAt.Store(int64(m.Clock.Uptime() + roster.NewFor))
-		}
-		return r.Advance(to)
-	})
-}
-
-// QuitJoining lets a node leave that is still joining, and reports whether it was: it has
-// nothing to hand over, and does not turn active any more.
-func (m *Members) QuitJoining() bool {
-	return m.move(func(r *roster.Roster) bool { return r.Self().State == roster.Joining && r.Advance(roster.Left) })
-}
-
-func (m *Members) move(event func(*roster.Roster) bool) (moved bool) {
-	m.HearGoodbyes()
-	m.Update(func(r *roster.Roster, _ time.Duration) { moved = event(r) })
-	if moved {
-		m.spreadState()
-	}
-	return moved
-}
-
 // Tick sends the pings that writes wait for, and tells the roster the time twice a second. Only
 // the Alarm's goroutine calls it.
 func (m *Members) Tick() {
-	if m.Pinger.wantsVersion.Swap(false) {
-		m.Pinger.pings(nil)
+	if m.pinger.wantsVersion.Swap(false) {
+		m.pinger.pings(nil)
 	}
-	if now := m.Clock.Uptime(); now >= m.nextTick {
+	if now := m.cfg.Clock.Uptime(); now >= m.nextTick {
 		m.nextTick = now + roster.TickEvery
-		seeks := m.Gossip.Sought()
+		seeks := m.gossip.Sought()
 		m.Update(func(r *roster.Roster, now time.Duration) {
-			m.OnTick()
+			m.cfg.OnTick()
 			r.Tick(now, seeks)
 		})
 	}
-	m.tickAge(m.Clock.Uptime())
-	m.Alarm.By(m.nextTick)
+	m.tickAge(m.cfg.Clock.Uptime())
+	m.cfg.Alarm.By(m.nextTick)
 }
 
 // introduce tells a node of this joiner. Gossip would too, but a wave should not wait for that.
@@ -273,8 +246,8 @@ func (m *Members) tickAge(now time.Duration) {
 	switch at := time.Duration(m.oldAt.Load()); {
 	case at == 0:
 	case now < at:
-		m.Alarm.By(at)
-	case m.Authority.MayAnswer(): // after a pause it first has to learn what it missed
+		m.cfg.Alarm.By(at)
+	case m.cfg.Authority.MayAnswer(): // after a pause it first has to learn what it missed
 		m.oldAt.Store(0)
 		m.Update(func(r *roster.Roster, _ time.Duration) { r.TurnOld() })
 	}

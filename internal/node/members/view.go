@@ -40,7 +40,7 @@ type View struct {
 type Holder struct {
 	ID   protocol.Member
 	Name string
-	Zone string
+	zone string
 	Peer *peers.Peer // nil: this node
 }
 
@@ -84,7 +84,7 @@ func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer fun
 	}
 	v.Ring = rings.WithExtras(slices.Collect(maps.Keys(t.Names)), v.zones, t.Backups, t.Ages)
 	for _, name := range v.Ring.Names() {
-		h := Holder{ID: t.Names[name], Name: name, Zone: t.Zones[name]}
+		h := Holder{ID: t.Names[name], Name: name, zone: t.Zones[name]}
 		if h.ID != self {
 			h.Peer = peer(h.ID)
 		}
@@ -123,7 +123,7 @@ func (nr *NextRings) RingWith(v *View, joiner *roster.Record) *ring.Ring {
 	}
 	backups := min(max(joiner.Backups, v.Backups), joiner.BackupLimit(), roster.BackupLimit(v.Records()))
 	ages := nr.agesAfter(map[protocol.Member]string{joiner.ID: joiner.Name}, nil, backups)
-	return nr.m.Rings.WithExtras(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups, ages)
+	return nr.m.cfg.Rings.WithExtras(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups, ages)
 }
 
 // RingAfter returns the ring that follows v after a wave.
@@ -148,14 +148,14 @@ func (nr *NextRings) RingAfter(v *View, steps []waves.Step) *ring.Ring {
 			leavers = append(leavers, s.Name)
 		}
 	}
-	return nr.m.Rings.WithExtras(slices.Collect(maps.Keys(zones)), zones, backups, nr.agesAfter(joiners, leavers, backups))
+	return nr.m.cfg.Rings.WithExtras(slices.Collect(maps.Keys(zones)), zones, backups, nr.agesAfter(joiners, leavers, backups))
 }
 
 // RingWithout returns the ring that follows v when a member leaves or is gone. After the last older member, the
 // slots may get further backups, which are not copied ahead.
 func (nr *NextRings) RingWithout(v *View, member string) *ring.Ring {
 	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
-	return nr.m.Rings.WithExtras(names, v.zones, v.Backups, nr.agesAfter(nil, []string{member}, v.Backups))
+	return nr.m.cfg.Rings.WithExtras(names, v.zones, v.Backups, nr.agesAfter(nil, []string{member}, v.Backups))
 }
 
 // WaveLeader returns the member that leads the waves, or 0. Beside an older node there are none, because it would make a

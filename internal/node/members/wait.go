@@ -39,11 +39,11 @@ func (m *Members) NoteProgress() {
 
 // OnConnected is told when a member has a connection to this one, which is no client.
 func (m *Members) OnConnected(p *peers.Peer) {
-	m.Reach.OnConnected(p.Name)
+	m.reach.OnConnected(p.Name)
 	m.NoteProgress()
 	m.introduce(p)
-	m.Pinger.pings(p)
-	tasks.Signal(m.BackupLeases.connected)
+	m.pinger.pings(p)
+	tasks.Signal(m.backupLeases.connected)
 }
 
 // OnServing is told how many slots are served here, whenever one more is.

@@ -35,10 +35,10 @@ type watchdog struct{ m *Members }
 // watch notices that the process was stopped, sends the pings of fence.go, and
 // wakes the heartbeat. It ends with the node.
 func (wd *watchdog) watch(ctx context.Context) {
-	own := timing.OwnOf(wd.m.Failover)
+	own := timing.OwnOf(wd.m.cfg.Failover)
 	t := time.NewTicker(own.Beat)
 	defer t.Stop()
-	last := wd.m.Clock.Uptime()
+	last := wd.m.cfg.Clock.Uptime()
 	pinged := -timing.Max
 	for {
 		select {
@@ -46,18 +46,18 @@ func (wd *watchdog) watch(ctx context.Context) {
 			return
 		case <-t.C:
 		}
-		wd.m.Stall()
-		now := wd.m.Clock.Uptime()
+		wd.m.cfg.Stall()
+		now := wd.m.cfg.Clock.Uptime()
 		if stopped := now - last; stopped > own.Awake {
-			wd.m.Log.Warn("cluster: the process was stopped: asking the members what it missed", "for", stopped.Round(time.Millisecond))
+			wd.m.cfg.Log.Warn("cluster: the process was stopped: asking the members what it missed", "for", stopped.Round(time.Millisecond))
 			wd.resume(last, now)
 		}
 		last = now
-		wd.m.Authority.Awake(now)
+		wd.m.cfg.Authority.Awake(now)
 		tasks.Signal(wd.m.detector.beats)
-		if wd.m.Fence > 0 && now+own.Beat/2 >= pinged+wd.m.View().Times.PingEvery() || wd.m.Clock.RunsShort() {
+		if wd.m.cfg.Fence > 0 && now+own.Beat/2 >= pinged+wd.m.View().Times.PingEvery() || wd.m.cfg.Clock.RunsShort() {
 			pinged = now
-			wd.m.Pinger.pings(nil)
+			wd.m.pinger.pings(nil)
 		}
 	}
 }
@@ -65,10 +65,10 @@ func (wd *watchdog) watch(ctx context.Context) {
 // resume is called when the process was stopped. It starts to find out what the node missed,
 // in a goroutine that ends then.
 func (wd *watchdog) resume(since, now time.Duration) {
-	stop := wd.m.Authority.Suspend()
+	stop := wd.m.cfg.Authority.Suspend()
 	wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.Paused(stop, since, now) })
-	wd.m.Tasks.Go(func(ctx context.Context) {
-		wd.m.Gossip.Refresh()
+	wd.m.cfg.Tasks.Go(func(ctx context.Context) {
+		wd.m.gossip.Refresh()
 		wd.tryLost(ctx)
 		wd.catchUp(ctx, stop)
 		if ctx.Err() != nil || wd.stoppedAgain(stop) {
@@ -78,10 +78,10 @@ func (wd *watchdog) resume(since, now time.Duration) {
 		wd.m.Until(ctx, func() bool {
 			return !Query(wd.m, func(r *roster.Roster) bool { return r.Pause.Behind() }) || wd.stoppedAgain(stop)
 		})
-		if ctx.Err() == nil && wd.m.Authority.CaughtUp(stop) {
-			wd.m.Log.Warn("cluster: the process goes on: it knows what it missed")
-			for id := range wd.m.Peers.All() { // members that have dropped this node let it in now
-				wd.m.Meetings.meetSoon(id)
+		if ctx.Err() == nil && wd.m.cfg.Authority.CaughtUp(stop) {
+			wd.m.cfg.Log.Warn("cluster: the process goes on: it knows what it missed")
+			for id := range wd.m.cfg.Peers.All() { // members that have dropped this node let it in now
+				wd.m.meetings.meetSoon(id)
 			}
 		}
 		wd.m.NoteProgress()
@@ -90,16 +90,16 @@ func (wd *watchdog) resume(since, now time.Duration) {
 
 // stoppedAgain reports whether a later stop has its own goroutine.
 func (wd *watchdog) stoppedAgain(stop uint64) bool {
-	latest, _ := wd.m.Authority.Stops()
+	latest, _ := wd.m.cfg.Authority.Stops()
 	return latest != stop
 }
 
 // tryLost tries the members that this node had lost. They may have come back while the process was
 // stopped, and have served its slots.
 func (wd *watchdog) tryLost(ctx context.Context) {
-	lost := Query(wd.m, func(r *roster.Roster) []roster.Absence { return r.Missing.List(wd.m.Clock.Uptime()) })
+	lost := Query(wd.m, func(r *roster.Roster) []roster.Absence { return r.Missing.List(wd.m.cfg.Clock.Uptime()) })
 	tasks.Each(slices.Values(lost), func(a roster.Absence) {
-		if wd.m.Peers.Reach(ctx, a.ID, a.Peer, wd.m.View().Times.Dial) == nil {
+		if wd.m.cfg.Peers.Reach(ctx, a.ID, a.Peer, wd.m.View().Times.Dial) == nil {
 			wd.m.Heard(roster.FromDial, a.Record)
 		}
 	})
@@ -111,15 +111,15 @@ func (wd *watchdog) catchUp(ctx context.Context, stop uint64) {
 	var met sync.Map // by protocol.Member
 	times := wd.m.View().Times
 	timeout := times.Dial
-	for begin := wd.m.Clock.Uptime(); ctx.Err() == nil && !wd.stoppedAgain(stop); tasks.Sleep(ctx, catchUpPause) {
+	for begin := wd.m.cfg.Clock.Uptime(); ctx.Err() == nil && !wd.stoppedAgain(stop); tasks.Sleep(ctx, catchUpPause) {
 		members := wd.m.View().Table.Members
-		if wd.m.Clock.Uptime() < begin+max(times.Lease, timing.OldLease) {
+		if wd.m.cfg.Clock.Uptime() < begin+max(times.Lease, timing.OldLease) {
 			members = slices.Concat(members, Query(wd.m, func(r *roster.Roster) []protocol.Member { return r.Members.Unmet() }))
 		}
 		left := make(map[*peers.Peer]bool)
 		for _, id := range members {
 			_, done := met.Load(id)
-			if p := wd.m.Peers.Get(id); p != nil && !done {
+			if p := wd.m.cfg.Peers.Get(id); p != nil && !done {
 				left[p] = true
 			}
 		}
@@ -127,7 +127,7 @@ func (wd *watchdog) catchUp(ctx context.Context, stop uint64) {
 			return
 		}
 		tasks.Each(maps.Keys(left), func(p *peers.Peer) {
-			if wd.m.Meetings.meetOnce(ctx, p, timeout) {
+			if wd.m.meetings.meetOnce(ctx, p, timeout) {
 				met.Store(p.ID, nil)
 			}
 		})
@@ -139,6 +139,6 @@ func (wd *watchdog) catchUp(ctx context.Context, stop uint64) {
 // copies that were asked for before are not kept either.
 func (m *Members) dropNear() {
 	for slot := range cache.Slots {
-		m.Store.DropSlot(slot, cache.NearOnly)
+		m.cfg.Store.DropSlot(slot, cache.NearOnly)
 	}
 }

@@ -12,24 +12,24 @@ import (
 
 // lastStretch is how long before its end a backup stops answering with an entry. It ends later at the backup
 // than at the owner, by as long as it was on its way.
-func (r *Reader) lastStretch() time.Duration { return r.Leases.Lateness() }
+func (r *Reader) lastStretch() time.Duration { return r.cfg.Leases.Lateness() }
 
 // backupHas looks a key up in a backup copy. If the result is false, hit is zero.
 //
 // The key must not be held back before the look, because the owner may have accepted an offer. It must not be
 // held back after it either, because the entry may be that of a write that has just arrived.
 func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, access slots.Access, hit *cache.Hit) bool {
-	leaseEnd := r.Leases.Held() // first, because a later lease says nothing about what was here before it
-	if r.withholds(hash, access) || !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
+	leaseEnd := r.cfg.Leases.Held() // first, because a later lease says nothing about what was here before it
+	if r.withholds(hash, access) || !r.cfg.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
 		return false
 	}
 	if hit.At == 0 {
-		hit.At = r.Clock.Uptime()
+		hit.At = r.cfg.Clock.Uptime()
 	}
 	slot := ring.SlotOf(hash)
 	lasts := hit.Expires == 0 || hit.At+r.lastStretch() < hit.Expires
-	if lasts && hit.At < leaseEnd && !r.withholds(hash, r.Slots.Access(slot)) && r.Slots.Unchanged(slot, access) {
-		r.Members.BackupLeases.NoteCopyRead(hash)
+	if lasts && hit.At < leaseEnd && !r.withholds(hash, r.cfg.Slots.Access(slot)) && r.cfg.Slots.Unchanged(slot, access) {
+		r.cfg.BackupLeases.NoteCopyRead(hash)
 		return true
 	}
 	*hit = cache.Hit{}
@@ -39,7 +39,7 @@ func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, acce
 // withholds reports whether this node holds a key back as a backup. It takes the lock only if the slot has such a key.
 func (r *Reader) withholds(hash uint64, access slots.Access) (holds bool) {
 	if access&slots.Writing != 0 {
-		r.Slots.Look(ring.SlotOf(hash), func(slot *protocol.Slot) { holds = slot.Withholds(hash) })
+		r.cfg.Slots.Look(ring.SlotOf(hash), func(slot *protocol.Slot) { holds = slot.Withholds(hash) })
 	}
 	return holds
 }
@@ -49,21 +49,21 @@ func (r *Reader) withholds(hash uint64, access slots.Access) (holds bool) {
 func (r *Reader) ReadCopy(ref cache.Ref, await func(now time.Duration) protocol.Answer) protocol.Answer {
 	a, held := protocol.Answer{Status: protocol.NotMine}, false
 	num := ring.SlotOf(ref.Hash)
-	if r.Slots.Access(num)&slots.Backing == 0 || ref.Cache == registry.Unlisted {
+	if r.cfg.Slots.Access(num)&slots.Backing == 0 || ref.Cache == registry.Unlisted {
 		return a
 	}
-	leaseEnd, now := r.Leases.Held(), r.Clock.Uptime()
-	r.Slots.Look(num, func(slot *protocol.Slot) { a, held = slot.ReadCopy(ref, now) })
+	leaseEnd, now := r.cfg.Leases.Held(), r.cfg.Clock.Uptime()
+	r.cfg.Slots.Look(num, func(slot *protocol.Slot) { a, held = slot.ReadCopy(ref, now) })
 	if held && await != nil {
 		a = await(now)
 	}
-	now = r.Clock.Uptime()
-	if r.nearAnEnd(&a, num, now) || now >= leaseEnd || !r.Authority.MayAnswerAt(now) {
+	now = r.cfg.Clock.Uptime()
+	if r.nearAnEnd(&a, num, now) || now >= leaseEnd || !r.cfg.Authority.MayAnswerAt(now) {
 		return protocol.Answer{Status: protocol.NotMine}
 	}
 	if a.Status == protocol.Found {
-		r.Store.Touch(ref.Hash)
-		r.Members.BackupLeases.NoteCopyRead(ref.Hash)
+		r.cfg.Store.Touch(ref.Hash)
+		r.cfg.BackupLeases.NoteCopyRead(ref.Hash)
 	}
 	return a
 }
@@ -74,6 +74,6 @@ func (r *Reader) nearAnEnd(a *protocol.Answer, slot int, now time.Duration) bool
 	if a.Status != protocol.Missing {
 		return a.Left > 0 && a.Left <= r.lastStretch()
 	}
-	ended := r.Store.LastEnd(slot)
+	ended := r.cfg.Store.LastEnd(slot)
 	return !a.DeletionKnown && ended > 0 && now < ended+r.lastStretch()
 }

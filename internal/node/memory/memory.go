@@ -15,16 +15,25 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Reader has the parts of a node that a hit needs. Its methods may be called from any goroutine.
-type Reader struct {
-	NearTTL   time.Duration
-	Clock     *hlc.Clock
-	Authority *authority.Authority
-	Leases    *authority.Leases
-	Store     *cache.Store
-	Slots     *slots.Slots
-	Members   *members.Members
+// Config is what the package needs of the node.
+type Config struct {
+	NearTTL      time.Duration
+	Clock        *hlc.Clock
+	Authority    *authority.Authority
+	Leases       *authority.Leases
+	NearLeases   *authority.NearLeases
+	Store        *cache.Store
+	Slots        *slots.Slots
+	BackupLeases *members.BackupLeases
 }
+
+// Reader finds the hits of one node. Its methods may be called from any goroutine.
+type Reader struct {
+	cfg Config
+}
+
+// New returns a reader.
+func New(cfg Config) Reader { return Reader{cfg: cfg} }
 
 // Place says in which role a node has found an entry in its own memory.
 type Place uint8
@@ -43,33 +52,33 @@ const (
 // hit is zero before. It means nothing if the result is 0.
 func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cache.Hit) Place {
 	slot := ring.SlotOf(hash)
-	access, place := r.Slots.Access(slot), AsOwner
+	access, place := r.cfg.Slots.Access(slot), AsOwner
 	switch {
 	case access&slots.Served != 0:
 		// This check comes first. A write that leaves for the backup after it is later than this read.
 		if access&slots.Writing != 0 && r.holdsBack(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}) {
 			return 0
 		}
-		if !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) || !r.Slots.Unchanged(slot, access) {
+		if !r.cfg.Store.Get(cache.Owned, hash, ns.Number, key, hit) || !r.cfg.Slots.Unchanged(slot, access) {
 			return 0
 		}
-		r.Members.BackupLeases.NoteOwnRead(hash)
+		r.cfg.BackupLeases.NoteOwnRead(hash)
 	case access&slots.Backing != 0 && r.backupHas(ns, hash, key, access, hit):
 		place = AsBackup
-	case r.NearTTL > 0 && r.Store.Get(cache.Near, hash, ns.Number, key, hit):
-		asked := hit.LeaseEnd - r.NearTTL // every copy is asked for with that lease
-		if !r.Leases.Near.Covers(asked, hit.At) {
+	case r.cfg.NearTTL > 0 && r.cfg.Store.Get(cache.Near, hash, ns.Number, key, hit):
+		asked := hit.LeaseEnd - r.cfg.NearTTL // every copy is asked for with that lease
+		if !r.cfg.NearLeases.Covers(asked, hit.At) {
 			return 0
 		}
-		r.Members.BackupLeases.NoteCopyRead(hash)
+		r.cfg.BackupLeases.NoteCopyRead(hash)
 		place = AsNearCopy
 	default:
 		return 0
 	}
 	if hit.At == 0 { // the store did not need the time
-		hit.At = r.Clock.Uptime()
+		hit.At = r.cfg.Clock.Uptime()
 	}
-	if !r.Authority.MayAnswerAt(hit.At) {
+	if !r.cfg.Authority.MayAnswerAt(hit.At) {
 		return 0
 	}
 	return place
@@ -78,8 +87,8 @@ func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 // CountUse counts a read that a slot has answered as a use of the entry, here and at its backups.
 func (r *Reader) CountUse(ref cache.Ref) {
 	var hit cache.Hit
-	r.Store.Get(cache.Owned, ref.Hash, ref.Cache, ref.Key, &hit) // unlike Touch, it takes no lock
-	r.Members.BackupLeases.NoteOwnRead(ref.Hash)
+	r.cfg.Store.Get(cache.Owned, ref.Hash, ref.Cache, ref.Key, &hit) // unlike Touch, it takes no lock
+	r.cfg.BackupLeases.NoteOwnRead(ref.Hash)
 }
 
 // PrefetchKeys is the most hashes that Prefetch takes without an allocation.
@@ -89,17 +98,17 @@ const PrefetchKeys = 32
 func (r *Reader) Prefetch(hashes []uint64, values bool) {
 	owned, near := make([]uint64, 0, PrefetchKeys), make([]uint64, 0, PrefetchKeys)
 	for _, hash := range hashes {
-		if r.Slots.Access(ring.SlotOf(hash))&(slots.Served|slots.Backing) != 0 {
+		if r.cfg.Slots.Access(ring.SlotOf(hash))&(slots.Served|slots.Backing) != 0 {
 			owned = append(owned, hash)
 		} else {
 			near = append(near, hash)
 		}
 	}
-	r.Store.Prefetch(cache.Owned, owned, values)
-	r.Store.Prefetch(cache.Near, near, values)
+	r.cfg.Store.Prefetch(cache.Owned, owned, values)
+	r.cfg.Store.Prefetch(cache.Near, near, values)
 }
 
 func (r *Reader) holdsBack(ref cache.Ref) (holds bool) {
-	r.Slots.Look(ring.SlotOf(ref.Hash), func(slot *protocol.Slot) { holds = slot.HoldsBack(ref) })
+	r.cfg.Slots.Look(ring.SlotOf(ref.Hash), func(slot *protocol.Slot) { holds = slot.HoldsBack(ref) })
 	return holds
 }

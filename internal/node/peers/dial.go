@@ -69,7 +69,7 @@ func (s *Peers) Reach(ctx context.Context, id protocol.Member, addr string, time
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	atATime := askAll // a drop may follow, and only one member may reach it
-	if s.Strained.Load() {
+	if s.strained.Load() {
 		atATime = askFew
 	}
 	var through *wire.Conn

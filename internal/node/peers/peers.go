@@ -83,8 +83,8 @@ type Peers struct {
 	laneTokens  atomic.Uint64 // the last one
 	firstDials  chan struct{} // see awaitTurn
 
-	// Strained says that many nodes seem to lack processors. Then silent connections are kept for longer, and a relay is offered without a dial.
-	Strained atomic.Bool
+	// strained says that many nodes seem to lack processors. Then silent connections are kept for longer, and a relay is offered without a dial.
+	strained atomic.Bool
 
 	Messages  [protocol.Kinds]atomic.Uint64  // protocol messages sent, by kind
 	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind
@@ -103,7 +103,7 @@ func New(cfg Config) *Peers {
 	s.wire = wire.Config{
 		Protocol: cmp.Or(cfg.Speaks, codec.Protocol), Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
-		Flusher: wire.NewFlusher(), Receipts: true, Strained: s.Strained.Load,
+		Flusher: wire.NewFlusher(), Receipts: true, Strained: s.strained.Load,
 	}
 	if cfg.Client {
 		s.wire.Hello = append(s.wire.Hello, helloClient)
@@ -205,3 +205,13 @@ func (s *Peers) Send(list []protocol.Envelope) {
 		p.queue.mu.Unlock()
 	}
 }
+
+// Strained reports whether many nodes seem to lack processors, as SetStrained was last told.
+func (s *Peers) Strained() bool { return s.strained.Load() }
+
+func (s *Peers) SetStrained(strained bool) { s.strained.Store(strained) }
+
+// CountDropped, CountMessage and CountRequest count what another part has dropped, or has sent past the queues.
+func (s *Peers) CountDropped()                   { s.Dropped.Add(1) }
+func (s *Peers) CountMessage(kind protocol.Kind) { s.Messages[kind].Add(1) }
+func (s *Peers) CountRequest(kind wire.Kind)     { s.Requests[kind].Add(1) }

@@ -106,7 +106,7 @@ func (s *Peers) OnReach(_ protocol.Member, id []byte) ([]byte, error) {
 
 // OnRelay answers another member's question whether this node can relay to a third one.
 func (s *Peers) OnRelay(_ protocol.Member, id []byte) ([]byte, error) {
-	if s.relay(id) != "" && s.Strained.Load() {
+	if s.relay(id) != "" && s.strained.Load() {
 		tasks.Sleep(s.cfg.Tasks.Context(), timing.LeastDial/2) // so that a member wins that has dialed
 		return say(true), nil
 	}

@@ -22,12 +22,12 @@ type Request struct {
 }
 
 // Start queues a request, see wire.Conn.Begin. Unless it fails, Flush and Finish must follow.
-func (p *Peer) Start(ctx context.Context, kind wire.Kind, body, room []byte, timeout, patience time.Duration) (Request, error) {
-	return p.startOn(ctx, p.Conn(), kind, body, room, timeout, patience)
+func (p *Peer) Start(ctx context.Context, kind wire.Kind, body, room []byte, timeout, slowAfter time.Duration) (Request, error) {
+	return p.startOn(ctx, p.Conn(), kind, body, room, timeout, slowAfter)
 }
 
 // startOn is Start on one of the peer's connections, or on nil if there is none.
-func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, room []byte, timeout, patience time.Duration) (Request, error) {
+func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, room []byte, timeout, slowAfter time.Duration) (Request, error) {
 	if c == nil {
 		p.Failures.Add(1)
 		return Request{}, ErrNoConnection
@@ -44,7 +44,7 @@ func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, 
 		}
 	}
 	var err error
-	r.Pending, err = c.Begin(r.Ctx, kind, body, room, timeout, patience)
+	r.Pending, err = c.Begin(r.Ctx, kind, body, room, timeout, slowAfter)
 	if err != nil {
 		r.ended(0, err)
 		return Request{}, err

@@ -36,7 +36,7 @@ type Config struct {
 
 // Permits asks for and grants them for one node. All methods may be called from any goroutine.
 type Permits struct {
-	Config
+	cfg Config
 }
 
 // New returns the permits of a node, and lets them answer the other members.
@@ -71,16 +71,16 @@ type Permit struct {
 // AwaitPermit waits until it is this node's turn to update a key, for half of the call's time at
 // most. It asks another node only if the key is contended, or may be.
 func (ps *Permits) AwaitPermit(ctx context.Context, ns *registry.Namespace, hash uint64) Permit {
-	h := ps.Members.View().Owner(ring.SlotOf(hash))
-	if h == nil || h.Peer != nil && !ns.Streaks.Due(hash) || ps.Authority.FencedOff() {
+	h := ps.cfg.Members.View().Owner(ring.SlotOf(hash))
+	if h == nil || h.Peer != nil && !ns.Streaks.Due(hash) || ps.cfg.Authority.FencedOff() {
 		return Permit{}
 	}
-	p := Permit{Claim: tasks.Claim{Key: hash, Node: uint64(ps.ID), Number: rand.Uint64()}, namespace: ns, owner: h.Peer}
+	p := Permit{Claim: tasks.Claim{Key: hash, Node: uint64(ps.cfg.ID), Number: rand.Uint64()}, namespace: ns, owner: h.Peer}
 	if p.owner == nil {
 		ps.awaitPermitHere(ctx, p)
 		return p
 	}
-	answer, err := p.owner.Call(ctx, codec.KindAsk, p.request(permitWanted), ps.Gate.Timeout(ctx)/2)
+	answer, err := p.owner.Call(ctx, codec.KindAsk, p.request(permitWanted), ps.cfg.Gate.Timeout(ctx)/2)
 	if len(answer) > 0 {
 		ns.Streaks.Contended(hash)
 	}
@@ -95,12 +95,12 @@ func (ps *Permits) awaitPermitHere(ctx context.Context, p Permit) {
 	if !p.namespace.Permits.Request(p.Claim, func(bool) { granted <- struct{}{} }) || len(granted) > 0 {
 		return
 	}
-	ctx, cancel := requestctx.WithTimeout(ctx, ps.Gate.Timeout(ctx)/2)
+	ctx, cancel := requestctx.WithTimeout(ctx, ps.cfg.Gate.Timeout(ctx)/2)
 	defer cancel()
 	select {
 	case <-granted:
 	case <-ctx.Done():
-	case <-ps.Tasks.Context().Done():
+	case <-ps.cfg.Tasks.Context().Done():
 	}
 }
 
@@ -108,7 +108,7 @@ func (ps *Permits) awaitPermitHere(ctx context.Context, p Permit) {
 func (ps *Permits) ReleasePermit(p Permit) {
 	switch {
 	case p.owner != nil:
-		ps.Tasks.Go(func(ctx context.Context) { // ends with the call
+		ps.cfg.Tasks.Go(func(ctx context.Context) { // ends with the call
 			_, _ = p.owner.Call(ctx, codec.KindAsk, p.request(permitReturned), tasks.PermitFor)
 		})
 	case p.namespace != nil:
@@ -139,7 +139,7 @@ func (ps *Permits) onPermit(request string, done func([]byte, error)) error {
 		}
 		done(b, nil)
 	}
-	switch ns := ps.Caches.Get(request[head:]); {
+	switch ns := ps.cfg.Caches.Get(request[head:]); {
 	case ns == nil: // no write of this cache has come yet
 		answer(false)
 	case request[0] == permitReturned:

@@ -83,8 +83,8 @@ type Config struct {
 
 // Reach is the evidence on who reaches whom. Its own mu guards it.
 type Reach struct {
-	Config
-	Gossip *gossip.Gossip // is set before Watch runs
+	cfg    Config
+	gossip *gossip.Gossip
 
 	mu        sync.Mutex          // guards all below; no other lock is taken with it
 	witnesses map[string]*witness // by name, because gossip state has only that
@@ -94,14 +94,14 @@ type Reach struct {
 }
 
 // New returns a Reach without evidence.
-func New(cfg Config) *Reach { return &Reach{Config: cfg, witnesses: make(map[string]*witness)} }
+func New(cfg Config) *Reach { return &Reach{cfg: cfg, witnesses: make(map[string]*witness)} }
 
 // witness changes what is known about another node.
 func (r *Reach) witness(name string, change func(w *witness, now time.Duration)) {
-	if name == r.Name || name == "" || len(name) > roster.MaxName {
+	if name == r.cfg.Name || name == "" || len(name) > roster.MaxName {
 		return
 	}
-	now := r.Now()
+	now := r.cfg.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := r.witnesses[name]
@@ -121,9 +121,9 @@ func (r *Reach) makeRoomForWitness() {
 	if len(all) < maxWitnesses {
 		return
 	}
-	for _, p := range r.Peers.All() {
+	for _, p := range r.cfg.Peers.All() {
 		if w := all[p.Name]; w != nil {
-			w.seen = r.Now()
+			w.seen = r.cfg.Now()
 		}
 	}
 	names := slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Compare(all[a].seen, all[b].seen) })
@@ -131,6 +131,9 @@ func (r *Reach) makeRoomForWitness() {
 		delete(all, name)
 	}
 }
+
+// SetGossip is called once, before Watch runs.
+func (r *Reach) SetGossip(g *gossip.Gossip) { r.gossip = g }
 
 // NoteRecord is told what gossip says about a node.
 func (r *Reach) NoteRecord(rec *roster.Record) {
@@ -161,7 +164,7 @@ func (r *Reach) OnConnected(name string) {
 // If some node has reached this one, a joining node that cannot is no reason. That one does not
 // start, and must not make a whole cluster unready.
 func (r *Reach) AddressError() error {
-	self, now := r.Self(), r.Now()
+	self, now := r.cfg.Self(), r.cfg.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	unreached := ""
@@ -180,7 +183,7 @@ func (r *Reach) AddressError() error {
 	if unreached != "" {
 		return fmt.Errorf("cluster: %s cannot reach this node at %s: check Advertise, and that the port of Peer is open", unreached, self.Peer)
 	}
-	if r.all.at(now) >= gossipExchanges && !r.Gossip.Reached() {
+	if r.all.at(now) >= gossipExchanges && !r.gossip.Reached() {
 		return fmt.Errorf("cluster: no member reaches this node's gossip at %s: check Advertise, and that the port of Bind is open", self.Gossip)
 	}
 	return nil
@@ -191,20 +194,20 @@ func (r *Reach) AddressError() error {
 func (r *Reach) Watch(ctx context.Context) {
 	logged := false
 	for tasks.Sleep(ctx, time.Second); ctx.Err() == nil; tasks.Sleep(ctx, time.Second) {
-		r.Stall()
+		r.cfg.Stall()
 		err := r.AddressError()
 		if err != nil && !logged {
-			r.Log.Error(err.Error())
+			r.cfg.Log.Error(err.Error())
 		} else if err == nil && logged {
-			r.Log.Info("cluster: no node fails to reach this one any more")
+			r.cfg.Log.Info("cluster: no node fails to reach this one any more")
 		}
 		logged = err != nil
 		doubt, unreached := r.reviewWitnesses()
 		for name, addr := range unreached {
-			r.Log.Warn("cluster: a node runs, but was never reached at the address that it advertises: check its Advertise", "member", name, "addr", addr)
+			r.cfg.Log.Warn("cluster: a node runs, but was never reached at the address that it advertises: check its Advertise", "member", name, "addr", addr)
 		}
 		if doubt && err == nil {
-			r.Gossip.Refresh()
+			r.gossip.Refresh()
 		}
 	}
 }
@@ -213,10 +216,10 @@ func (r *Reach) Watch(ctx context.Context) {
 // returns the addresses of the nodes that this one cannot reach, each only once.
 func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 	const recent = 3 * time.Second
-	now := r.Now()
+	now := r.cfg.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	doubt = r.all.count > 0 && now < r.all.last+recent && !r.Gossip.Reached()
+	doubt = r.all.count > 0 && now < r.all.last+recent && !r.gossip.Reached()
 	unreached = make(map[string]string)
 	wasReached := false
 	for name, w := range r.witnesses {
@@ -227,7 +230,7 @@ func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 			w.logged, unreached[name] = true, w.peer
 		}
 	}
-	if wasReached && len(r.Peers.All()) > timing.FewNodes { // the others are most likely busy, and further exchanges would add to that
+	if wasReached && len(r.cfg.Peers.All()) > timing.FewNodes { // the others are most likely busy, and further exchanges would add to that
 		doubt = false
 	}
 	return doubt, unreached

@@ -12,8 +12,8 @@ type Streaks struct {
 }
 
 const (
-	// MaxStreak is after how many writes in a row a node asks for a permit.
-	MaxStreak = 8
+	// maxStreak is after how many writes in a row a node asks for a permit.
+	maxStreak = 8
 	countMask = 1<<4 - 1
 )
 
@@ -30,15 +30,15 @@ func (s *Streaks) place(hash uint64) (_ *atomic.Uint32, tag uint32) {
 func (s *Streaks) Due(hash uint64) bool {
 	place, tag := s.place(hash)
 	count := place.Load() ^ tag
-	if count > MaxStreak { // another key has the place
+	if count > maxStreak { // another key has the place
 		count = 0
 	}
-	place.Store(tag | (count+1)%(MaxStreak+1))
-	return count == MaxStreak
+	place.Store(tag | (count+1)%(maxStreak+1))
+	return count == maxStreak
 }
 
 // Contended says that the next write of a key needs a permit.
 func (s *Streaks) Contended(hash uint64) {
 	place, tag := s.place(hash)
-	place.Store(tag | MaxStreak)
+	place.Store(tag | maxStreak)
 }

@@ -26,9 +26,9 @@ func (rm *Remover) Clear(ctx context.Context, ns *registry.Namespace, scope prot
 	if scope.Tag != 0 {
 		name, scope.Cache = "invalidate_tag", rm.numberForTags(ns)
 	}
-	ctx, end := rm.Callbacks.Observe(ctx, callback.StepCall, name, ns.Name)
+	ctx, end := rm.cfg.Callbacks.Observe(ctx, callback.StepCall, name, ns.Name)
 	var err error
-	if rm.Client {
+	if rm.cfg.Client {
 		err = rm.clearAtMember(ctx, ns, scope.Tag, writeTimeout)
 	} else {
 		err = rm.clearEverywhere(ctx, scope, writeTimeout)
@@ -37,13 +37,13 @@ func (rm *Remover) Clear(ctx context.Context, ns *registry.Namespace, scope prot
 	if failure.IsRetried(ctx, err) {
 		return err
 	}
-	return rm.Calls.Wrote(ns, err)
+	return rm.cfg.Calls.Wrote(ns, err)
 }
 
 // numberForTags returns the number of a cache, and adds it to the registry. If that is full, this
 // node can still invalidate the tags of a cache that others have.
 func (rm *Remover) numberForTags(ns *registry.Namespace) uint32 {
-	listed, err := rm.Caches.Add([]byte(ns.Name))
+	listed, err := rm.cfg.Caches.Add([]byte(ns.Name))
 	if err != nil {
 		return cache.AnyCache
 	}
@@ -54,69 +54,69 @@ func (rm *Remover) numberForTags(ns *registry.Namespace) uint32 {
 var errClearing = fmt.Errorf("%w: clearing", failure.ErrUnavailable)
 
 func (rm *Remover) clearEverywhere(ctx context.Context, scope protocol.Scope, writeTimeout time.Duration) error {
-	if err := rm.Gate.Check(ctx); err != nil {
+	if err := rm.cfg.Gate.Check(ctx); err != nil {
 		return err
 	}
-	timeout := rm.Gate.TimeoutWith(ctx, writeTimeout)
-	deadline := rm.Clock.Uptime() + timeout
+	timeout := rm.cfg.Gate.TimeoutWith(ctx, writeTimeout)
+	deadline := rm.cfg.Clock.Uptime() + timeout
 	joining, cancel := requestctx.WithTimeout(ctx, timeout)
 	defer cancel()
-	for !rm.Authority.MayAnswer() || rm.Lifecycle.Restarts.OthersMayHaveSaved() { // the node could not confirm the clear yet
-		if rm.Authority.FencedOff() {
+	for !rm.cfg.Authority.MayAnswer() || rm.cfg.Restarts.OthersMayHaveSaved() { // the node could not confirm the clear yet
+		if rm.cfg.Authority.FencedOff() {
 			return failure.ErrFenced
 		}
-		if rm.Gate.Await(joining, rm.Members.View(), gate.FirstRetry); joining.Err() != nil || rm.Tasks.Context().Err() != nil {
-			return rm.Gate.Ended(joining)
+		if rm.cfg.Gate.Await(joining, rm.cfg.Members.View(), gate.FirstRetry); joining.Err() != nil || rm.cfg.Tasks.Context().Err() != nil {
+			return rm.cfg.Gate.Ended(joining)
 		}
 	}
-	if !rm.Lifecycle.Joiner.AwaitClears(joining) { // a node that does not know earlier clears must not clear
-		return rm.Gate.Ended(joining)
+	if !rm.cfg.Joiner.AwaitClears(joining) { // a node that does not know earlier clears must not clear
+		return rm.cfg.Gate.Ended(joining)
 	}
 	var a protocol.Answer
-	err := rm.Calls.CallHere(ctx, &a, deadline-rm.Clock.Uptime(), func(c slots.Caller) protocol.Call {
-		return rm.Slots.Clear(c, scope, deadline-slots.Margin(timeout))
-	}, rm.Slots.GiveUpClear)
+	err := rm.cfg.Calls.CallHere(ctx, &a, deadline-rm.cfg.Clock.Uptime(), func(c slots.Caller) protocol.Call {
+		return rm.cfg.Slots.Clear(c, scope, deadline-slots.Margin(timeout))
+	}, rm.cfg.Slots.GiveUpClear)
 	if err != nil {
 		if errors.Is(err, failure.ErrClosed) {
 			return err
 		}
 		return fmt.Errorf("%w: %w", errClearing, err)
 	}
-	return rm.Calls.AnswerError(&a)
+	return rm.cfg.Calls.AnswerError(&a)
 }
 
 // clearAtMember has a member clear a cache or invalidate a tag. If that member is lost, it asks
 // another. Like a second Delete, a second clear at worst removes newer values.
 func (rm *Remover) clearAtMember(ctx context.Context, ns *registry.Namespace, tag uint64, writeTimeout time.Duration) error {
-	request := codec.Append(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: rm.Clock.Now()})
-	when := rm.Gate.TimingFromNow(ctx, writeTimeout)
+	request := codec.Append(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: rm.cfg.Clock.Now()})
+	when := rm.cfg.Gate.TimingFromNow(ctx, writeTimeout)
 	var result error // of the last attempt
-	gaveUp := rm.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
-		result = rm.Gate.Check(ctx)
+	gaveUp := rm.cfg.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
+		result = rm.cfg.Gate.Check(ctx)
 		if result != nil {
 			return gate.Outcome{}
 		}
-		v := rm.Members.View()
-		p := rm.Follower.Coordinator()
+		v := rm.cfg.Members.View()
+		p := rm.cfg.Follower.Coordinator()
 		if p == nil {
 			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, View: v}
 		}
 		var a protocol.Answer
-		err := rm.Calls.Request(ctx, p, codec.KindClear, request, &a, when.Left())
+		err := rm.cfg.Calls.Request(ctx, p, codec.KindClear, request, &a, when.Left())
 		if err != nil {
 			result = failure.CallError(err, p.Name)
 		} else {
-			result = rm.Calls.AnswerError(&a)
+			result = rm.cfg.Calls.AnswerError(&a)
 		}
 		return gate.Outcome{Attempt: retry.Attempt{Call: retry.Delete, Err: err, Status: a.Status}, View: v}
 	})
 	if gaveUp == nil {
 		return result
 	}
-	if rm.Clock.Uptime() < when.Deadline {
-		return cmp.Or(rm.Gate.Check(ctx), gaveUp)
+	if rm.cfg.Clock.Uptime() < when.Deadline {
+		return cmp.Or(rm.cfg.Gate.Check(ctx), gaveUp)
 	}
-	if err := rm.Follower.Unserved(); err != nil {
+	if err := rm.cfg.Follower.Unserved(); err != nil {
 		return fmt.Errorf("%w: %w: %w", failure.ErrUnavailable, err, failure.ErrTimeout)
 	}
 	return fmt.Errorf("%w: clearing: %w", failure.ErrUnavailable, failure.ErrTimeout)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
@@ -74,7 +73,7 @@ func (q *removalQueue) insert(rm *Remover, r removal) bool {
 	}
 	if q.idle == nil {
 		q.pending, q.idle = make(map[removalTarget]*removal), make(chan struct{})
-		rm.Tasks.Go(q.run) // ends when the queue is empty, or with the node
+		rm.cfg.Tasks.Go(q.run) // ends when the queue is empty, or with the node
 	}
 	q.pending[r.removalTarget] = &r
 	q.bytes += r.size()
@@ -85,7 +84,7 @@ func (q *removalQueue) insert(rm *Remover, r removal) bool {
 // dropRemoval counts and logs a failed call that the node cannot go on with.
 func (rm *Remover) dropRemoval(ns *registry.Namespace, why error) {
 	ns.Counts.RemovalsDropped.Add(1)
-	rm.Log.Warn("cluster: a failed removal is not repeated, so an old value may stay", "cache", ns.Name, "err", why)
+	rm.cfg.Log.Warn("cluster: a failed removal is not repeated, so an old value may stay", "cache", ns.Name, "err", why)
 }
 
 func (q *removalQueue) run(ctx context.Context) {
@@ -107,7 +106,7 @@ func (q *removalQueue) run(ctx context.Context) {
 				attempt(i)
 			}
 		} else {
-			gate.Each(len(round), attempt)
+			tasks.EachKey(len(round), attempt)
 		}
 		if failures.Load() > 0 {
 			tasks.Sleep(ctx, removalPause)

@@ -44,7 +44,8 @@ type Config struct {
 	Clock     *hlc.Clock
 	Follower  *client.Follower
 	Gate      *gate.Gate
-	Lifecycle *lifecycle.Lifecycle
+	Joiner    *lifecycle.Joiner
+	Restarts  *lifecycle.Restarts
 	Listings  *listing.Lister
 	Log       *slog.Logger
 	Members   *members.Members
@@ -56,14 +57,14 @@ type Config struct {
 
 // Remover makes the clears and retries of one node. All methods may be called from any goroutine.
 type Remover struct {
-	Config
+	cfg      Config
 	removals removalQueue // of keys, and of clears that the protocol goes on with
 	sweeps   removalQueue // apart, so that a long one holds up no key
 }
 
 // New returns a Remover, and lets it answer the other members.
 func New(cfg Config) *Remover {
-	rm := &Remover{Config: cfg}
+	rm := &Remover{cfg: cfg}
 	rm.sweeps.serial = true
 	cfg.Asks.Handle(endLoadsService, rm.onEndLoads)
 	return rm
@@ -97,34 +98,34 @@ type Start struct {
 
 // BeginRemoval notes the start of a call in a cache with a loader, whose options are in what.
 func (rm *Remover) BeginRemoval(what Outdated) Start {
-	return Start{what: what, wall: rm.Clock.Wall(), uptime: rm.Clock.Uptime(), seen: rm.Clock.Now()}
+	return Start{what: what, wall: rm.cfg.Clock.Wall(), uptime: rm.cfg.Clock.Uptime(), seen: rm.cfg.Clock.Now()}
 }
 
-// goesOnAfter reports whether the node goes on with a call that has ended like this.
-func (rm *Remover) goesOnAfter(start Start, err error) bool {
+// shouldRetryRemoval reports whether the node goes on with a call that has ended like this.
+func (rm *Remover) shouldRetryRemoval(start Start, err error) bool {
 	if err == nil || start.wall.IsZero() || errors.Is(err, calls.ErrUncounted) {
 		return false
 	}
-	_, partial := rm.Errors.AsPartial(err)
+	_, partial := rm.cfg.Errors.AsPartial(err)
 	return partial || errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrOverloaded) || errors.Is(err, context.Canceled)
 }
 
 // outdatedBy describes a failed call, before it returns. The middle of the call leaves most room for clocks
 // that differ. Versions count whole milliseconds, so a call that has failed at once waits for the next one.
 func (rm *Remover) outdatedBy(start Start) Outdated {
-	half := (rm.Clock.Uptime() - start.uptime) / 2
-	if !rm.Authority.FencedOff() { // otherwise the caller cannot write, and must hear that at once
+	half := (rm.cfg.Clock.Uptime() - start.uptime) / 2
+	if !rm.cfg.Authority.FencedOff() { // otherwise the caller cannot write, and must hear that at once
 		time.Sleep(time.Millisecond - half)
 	}
 	what := start.what
-	what.upTo = max(start.seen, rm.Clock.Latest(start.wall.Add(half), rm.leadOfDepartures()))
+	what.upTo = max(start.seen, rm.cfg.Clock.Latest(start.wall.Add(half), rm.leadOfDepartures()))
 	return what
 }
 
 // leadOfDepartures returns how far a departure moves the versions ahead. This node may not have heard of the last one.
 func (rm *Remover) leadOfDepartures() time.Duration {
 	announces := func(r roster.Record) bool { return r.Fence > 1 }
-	if rm.Fence > 1 || slices.ContainsFunc(rm.Members.View().Records(), announces) { // a client has no Fence of its own
+	if rm.cfg.Fence > 1 || slices.ContainsFunc(rm.cfg.Members.View().Records(), announces) { // a client has no Fence of its own
 		return authority.Headroom
 	}
 	return 0
@@ -133,10 +134,10 @@ func (rm *Remover) leadOfDepartures() time.Duration {
 // GoOnDeleting queues the keys of a Delete, if that has failed. An error does not say which keys are
 // unconfirmed, so all are queued.
 func (rm *Remover) GoOnDeleting(start Start, of *registry.Namespace, err error, keys ...string) {
-	if !rm.goesOnAfter(start, err) {
+	if !rm.shouldRetryRemoval(start, err) {
 		return
 	}
-	ns, err := rm.Caches.Add([]byte(of.Name))
+	ns, err := rm.cfg.Caches.Add([]byte(of.Name))
 	if err != nil {
 		rm.dropRemoval(of, err)
 		return
@@ -162,21 +163,21 @@ func (rm *Remover) removeOutdated(ctx context.Context, ns *registry.Namespace, k
 	hash := ns.Hasher.Hash(key)
 	for range maxRemovalRaces {
 		var f calls.Found
-		if _, err := rm.Calls.ReadWhole(ctx, ns, hash, key, &f); err != nil && !failure.IsMiss(err) {
+		if _, err := rm.cfg.Calls.ReadWhole(ctx, ns, hash, key, &f); err != nil && !failure.IsMiss(err) {
 			return err
 		}
-		upgraded := rm.Members.View().Compat.Removals()
+		upgraded := rm.cfg.Members.View().Compat.Removals()
 		if what.Refreshes && !upgraded { // an older owner's refresh looks like a later Set
 			what.upTo = math.MaxUint64
 		}
-		isLater := f.Version > what.upTo && !rm.Clock.IsAhead(f.Version)
+		isLater := f.Version > what.upTo && !rm.cfg.Clock.IsAhead(f.Version)
 		if isLater && !protocol.ByLoader(f.Version) {
 			return nil
 		}
 		f.Basis.Entry = f.Version
 		o := calls.Deleting(ns, hash, key, 0)
 		w := protocol.WriteCall{If: protocol.UnchangedSince(f.Basis), Expires: what.KeepsDeleted && upgraded}
-		_, err = rm.Calls.SendToOwner(ctx, &o, &w, new(protocol.Answer))
+		_, err = rm.cfg.Calls.SendToOwner(ctx, &o, &w, new(protocol.Answer))
 		if !errors.Is(err, failure.ErrChanged) {
 			break
 		}

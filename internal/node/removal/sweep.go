@@ -10,10 +10,10 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -22,25 +22,25 @@ import (
 
 // GoOnClearing queues a Clear, or the invalidation of a tag that is not 0, if that has failed.
 func (rm *Remover) GoOnClearing(start Start, of *registry.Namespace, tag uint64, cause error) {
-	if !rm.goesOnAfter(start, cause) {
+	if !rm.shouldRetryRemoval(start, cause) {
 		return
 	}
-	ns, err := rm.Caches.Add([]byte(of.Name))
+	ns, err := rm.cfg.Caches.Add([]byte(of.Name))
 	if err != nil {
 		rm.dropRemoval(of, err)
 		return
 	}
 	target, what := removalTarget{namespace: ns, tag: tag}, rm.outdatedBy(start)
-	_, partial := rm.Errors.AsPartial(cause)
-	begunHere := !rm.Client && (partial || errors.Is(cause, errClearing))
+	_, partial := rm.cfg.Errors.AsPartial(cause)
+	begunHere := !rm.cfg.Client && (partial || errors.Is(cause, errClearing))
 	if !begunHere {
 		s := &sweep{remover: rm, removalTarget: target, what: what}
 		rm.sweeps.add(rm, target, start.uptime, s.attempt)
 		return
 	}
-	failedAt := rm.Clock.Uptime()
+	failedAt := rm.cfg.Clock.Uptime()
 	rm.removals.add(rm, target, start.uptime, func(context.Context) error {
-		if rm.Slots.StillClears(protocol.Scope{Cache: ns.Number, Tag: tag}, failedAt) || rm.Gate.Shut.Load() {
+		if rm.cfg.Slots.StillClears(protocol.Scope{Cache: ns.Number, Tag: tag}, failedAt) || rm.cfg.Gate.IsShut() {
 			return errClearing
 		}
 		return nil
@@ -70,7 +70,7 @@ func (s *sweep) attempt(ctx context.Context) error {
 		filter = &codec.TagFilter{Tag: s.tag}
 	}
 	for s.next < codec.EndPosition {
-		page, err := s.remover.Listings.PageFrom(ctx, s.namespace, s.next, filter)
+		page, err := s.remover.cfg.Listings.PageFrom(ctx, s.namespace, s.next, filter)
 		if errors.Is(err, errors.ErrUnsupported) { // a member is too old to list keys
 			return s.remover.Clear(ctx, s.namespace, protocol.Scope{Cache: s.namespace.Number, Tag: s.tag}, 0)
 		}
@@ -91,7 +91,7 @@ func (s *sweep) attempt(ctx context.Context) error {
 
 func (rm *Remover) removeAllOutdated(ctx context.Context, ns *registry.Namespace, keys []string, what Outdated) error {
 	errs := make([]error, len(keys))
-	gate.Each(len(keys), func(i int) { errs[i] = rm.removeOutdated(ctx, ns, keys[i], what) })
+	tasks.EachKey(len(keys), func(i int) { errs[i] = rm.removeOutdated(ctx, ns, keys[i], what) })
 	return cmp.Or(errs...)
 }
 
@@ -114,13 +114,13 @@ func (s *sweep) endLoads(ctx context.Context) error {
 		flags |= endsMisses
 	}
 	request := string([]byte{flags}) + s.namespace.Name
-	v := s.remover.Members.View()
-	if len(v.Holders) == 0 || s.remover.Authority.LacksQuorum() { // the members that count are not in this table
+	v := s.remover.cfg.Members.View()
+	if len(v.Holders) == 0 || s.remover.cfg.Authority.LacksQuorum() { // the members that count are not in this table
 		return failure.ErrNotServed
 	}
 	errs := make([]error, len(v.Holders))
-	gate.Each(len(v.Holders), func(i int) { errs[i] = s.remover.endLoadsAt(ctx, &v.Holders[i], request) })
-	if s.remover.Members.View() != v { // slots may have moved
+	tasks.EachKey(len(v.Holders), func(i int) { errs[i] = s.remover.endLoadsAt(ctx, &v.Holders[i], request) })
+	if s.remover.cfg.Members.View() != v { // slots may have moved
 		return failure.ErrNotServed
 	}
 	return cmp.Or(errs...)
@@ -135,7 +135,7 @@ func (rm *Remover) endLoadsAt(ctx context.Context, h *members.Holder, request st
 	if err != nil || !compat.ForPeer(speaks).HasRemovals() {
 		return err
 	}
-	_, err = h.Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, endLoadsService, request), rm.HandleTimeout)
+	_, err = h.Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, endLoadsService, request), rm.cfg.HandleTimeout)
 	return err
 }
 
@@ -144,18 +144,18 @@ func (rm *Remover) onEndLoads(ctx context.Context, request string) ([]byte, erro
 	if len(request) < 2 {
 		return nil, fmt.Errorf("%w: a request to end loads", codec.ErrMalformed)
 	}
-	flags, ns := request[0], rm.Caches.Get(request[1:])
+	flags, ns := request[0], rm.cfg.Caches.Get(request[1:])
 	if ns == nil {
 		return nil, nil
 	}
 	var keys []string
 	var items []cache.Item
 	for slot := range cache.Slots {
-		rm.Slots.Look(slot, func(s *protocol.Slot) { keys = s.AppendLoading(keys, ns.Number) })
-		if flags&endsMisses == 0 || rm.Slots.Access(slot)&slots.Backing != 0 {
+		rm.cfg.Slots.Look(slot, func(s *protocol.Slot) { keys = s.AppendLoading(keys, ns.Number) })
+		if flags&endsMisses == 0 || rm.cfg.Slots.Access(slot)&slots.Backing != 0 {
 			continue
 		}
-		items = rm.Store.AppendSlot(items[:0], slot, cache.OwnedOnly)
+		items = rm.cfg.Store.AppendSlot(items[:0], slot, cache.OwnedOnly)
 		for i := range items {
 			if items[i].Ref.Cache == ns.Number && items[i].Entry.Negative {
 				keys = append(keys, items[i].Ref.Key)

@@ -89,3 +89,9 @@ func (a Attempt) Again() (bool, Past) {
 	}
 	return false, a.Past
 }
+
+// ReadsAgain reports whether the read before a write is made again. timeLeft is about the write.
+func ReadsAgain(err error, timeLeft bool) bool {
+	again, _ := Attempt{Call: Preparation, Err: err, TimeLeft: timeLeft}.Again()
+	return again
+}

@@ -19,20 +19,20 @@ func (s *Server) act(o *slots.Outcome, c *wire.Conn, x *batch) {
 		s.answer(o.Callers[i], &o.Answers[i], x)
 	}
 	for _, f := range o.Fetches {
-		s.Contents.Fetch(f)
+		s.cfg.Contents.Fetch(f)
 	}
 	for _, f := range o.Urgent {
-		s.Contents.Hurry(f)
+		s.cfg.Contents.Hurry(f)
 	}
 	for i, ref := range o.Again {
 		if o.OnlyVersions == nil {
-			s.DeleteAgain(ref, protocol.Condition{})
+			s.cfg.DeleteAgain(ref, protocol.Condition{})
 		} else if version := o.OnlyVersions[i]; version != 0 {
-			s.DeleteAgain(ref, protocol.UnchangedSince(protocol.Basis{Entry: version}))
+			s.cfg.DeleteAgain(ref, protocol.UnchangedSince(protocol.Basis{Entry: version}))
 		}
 	}
 	for _, m := range o.Differ {
-		s.Members.ExchangeSoon(m)
+		s.cfg.Members.ExchangeSoon(m)
 	}
 }
 
@@ -43,7 +43,7 @@ func (s *Server) act(o *slots.Outcome, c *wire.Conn, x *batch) {
 func (s *Server) send(list []protocol.Envelope, c *wire.Conn, lone bool) {
 	if c != nil && len(list) > 0 {
 		sender := peers.SenderOf(c.Peer())
-		known := s.Peers.Get(sender) != nil
+		known := s.cfg.Peers.Get(sender) != nil
 		for i := range list {
 			if e := &list[i]; e.To == sender && (!known || lone && len(e.Message.Content) == 0 && !e.Message.NeedsClears()) {
 				s.sendBack(c, &e.Message)
@@ -51,20 +51,20 @@ func (s *Server) send(list []protocol.Envelope, c *wire.Conn, lone bool) {
 			}
 		}
 	}
-	s.Peers.Send(list)
+	s.cfg.Peers.Send(list)
 }
 
 // sendBack sends a message on a connection.
 func (s *Server) sendBack(c *wire.Conn, m *protocol.Message) {
-	s.Peers.Messages[m.Kind].Add(1)
+	s.cfg.Peers.CountMessage(m.Kind)
 	buf := s.buffers.Take()
 	defer s.buffers.Give(buf)
 	if len(m.Generations) > 0 {
-		*buf = codec.AppendClears(*buf, s.Caches.List(), s.Caches)
+		*buf = codec.AppendClears(*buf, s.cfg.Caches.List(), s.cfg.Caches)
 	}
-	*buf = codec.AppendMessage(*buf, m, s.Caches)
+	*buf = codec.AppendMessage(*buf, m, s.cfg.Caches)
 	if err := c.Send(codec.KindBatch, *buf); err != nil {
-		s.Peers.Dropped.Add(1)
-		s.Log.Debug("cluster: message dropped", "to", uint64(peers.SenderOf(c.Peer())), "err", err)
+		s.cfg.Peers.CountDropped()
+		s.cfg.Log.Debug("cluster: message dropped", "to", uint64(peers.SenderOf(c.Peer())), "err", err)
 	}
 }

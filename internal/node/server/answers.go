@@ -39,10 +39,10 @@ func (s *Server) deliver(c slots.Caller, a *protocol.Answer, x *batch) {
 // a loader has just returned needs none.
 func (s *Server) Guard(a *protocol.Answer) {
 	instead := codec.WithoutAuthority(a.Status)
-	if instead == a.Status || a.Loaded || s.Authority.MayAnswer() {
+	if instead == a.Status || a.Loaded || s.cfg.Authority.MayAnswer() {
 		return
 	}
-	if s.Authority.FencedOff() {
+	if s.cfg.Authority.FencedOff() {
 		instead = protocol.Fenced
 	}
 	a.Status, a.Value, a.Lease = instead, nil, false
@@ -61,7 +61,7 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 	fitToOlderCaller(c, a)
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
-	if full := s.replyWith(s.Peers.Reply, c, id, *buf); full && mayPutOff(a) {
+	if full := s.replyWith(s.cfg.Peers.Reply, c, id, *buf); full && mayPutOff(a) {
 		s.putOff(c, id)
 	}
 	s.buffers.Give(buf)
@@ -82,7 +82,7 @@ type replier func(c *wire.Conn, id uint32, body []byte) error
 func (s *Server) replierFor(kind wire.Kind) replier {
 	switch kind {
 	case codec.KindKeys, codec.KindTaggedKeys, codec.KindAsk:
-		return s.Peers.Reply
+		return s.cfg.Peers.Reply
 	}
 	return (*wire.Conn).Reply
 }
@@ -93,8 +93,8 @@ func (s *Server) replyWith(send replier, c *wire.Conn, id uint32, body []byte) (
 	s.traces.answered(c, id, nil)
 	err := send(c, id, body)
 	if err != nil {
-		s.Peers.Dropped.Add(1)
-		s.Log.Debug("cluster: answer dropped", "err", err)
+		s.cfg.Peers.CountDropped()
+		s.cfg.Log.Debug("cluster: answer dropped", "err", err)
 	}
 	return errors.Is(err, wire.ErrOverloaded)
 }
@@ -103,7 +103,7 @@ func (s *Server) replyWith(send replier, c *wire.Conn, id uint32, body []byte) (
 func (s *Server) appendAnswer(b []byte, a *protocol.Answer) []byte {
 	digest := uint64(0)
 	if a.Status == protocol.NotMine {
-		digest = s.Members.View().Table.Digest
+		digest = s.cfg.Members.View().Table.Digest
 	}
 	return codec.AppendAnswer(b, a, digest)
 }

@@ -36,7 +36,7 @@ func mayPutOff(a *protocol.Answer) bool { return a.Status == protocol.Found && !
 
 // hasNoRoom reports whether an answer of that size would wait for too long.
 func (s *Server) hasNoRoom(c *wire.Conn, size int, limit time.Duration) bool {
-	return size >= longAnswer && s.Peers.ReplyBacklog(c, size).Wait > limit
+	return size >= longAnswer && s.cfg.Peers.ReplyBacklog(c, size).Wait > limit
 }
 
 // putOff tells a reader to ask again.
@@ -47,7 +47,7 @@ func (s *Server) putOff(c *wire.Conn, id uint32) {
 	}
 	s.traces.answered(c, id, errPutOff)
 	if c.Fail(id, codePutOff, "") != nil {
-		s.Peers.Dropped.Add(1)
+		s.cfg.Peers.CountDropped()
 	}
 }
 

@@ -38,7 +38,7 @@ func (s *Server) OnBatch(from protocol.Member, c *wire.Conn, frame []byte) {
 	for first := true; len(frame) > 0; first = false {
 		entry, rest, err := codec.NextEntry(frame)
 		if err != nil {
-			s.Peers.NoteMalformed(from, err)
+			s.cfg.Peers.NoteMalformed(from, err)
 			break
 		}
 		x.lone = first && len(rest) == 0
@@ -54,22 +54,22 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 	switch entry[0] {
 	case codec.EntryState:
 		x.flush(s)
-		s.Members.Meetings.OnState(x.from, entry[1:])
+		s.cfg.Meetings.OnState(x.from, entry[1:])
 	case codec.EntryClears:
 		x.flush(s)
 		s.onClears(x.from, entry[1:])
 	case codec.EntryPing:
 		x.flush(s)
-		s.Members.Pinger.OnPing(x.from, x.conn, entry[1:])
+		s.cfg.Pinger.OnPing(x.from, x.conn, entry[1:])
 	case codec.EntryPong:
 		x.handle(s)
-		s.Members.Pinger.OnPong(x.from, entry[1:])
+		s.cfg.Pinger.OnPong(x.from, entry[1:])
 	case codec.EntryAskLease:
 		x.flush(s)
-		s.Members.BackupLeases.OnAskLease(x.from, entry[1:])
+		s.cfg.BackupLeases.OnAskLease(x.from, entry[1:])
 	case codec.EntryLease:
 		x.handle(s)
-		s.Members.BackupLeases.OnLease(x.from, entry[1:])
+		s.cfg.BackupLeases.OnLease(x.from, entry[1:])
 	case codec.EntryPack:
 		s.onPack(x, entry[1:])
 	default:
@@ -80,17 +80,17 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 // onPack takes the messages of a pack.
 func (s *Server) onPack(x *batch, pack []byte) {
 	x.lone = false // so the answers are packed too
-	err := codec.Unpack(pack, s.Caches, func(m protocol.Message) { s.collect(x, &m) })
+	err := codec.Unpack(pack, s.cfg.Caches, func(m protocol.Message) { s.collect(x, &m) })
 	if err != nil {
-		s.Peers.NoteMalformed(x.from, err)
+		s.cfg.Peers.NoteMalformed(x.from, err)
 	}
 }
 
 // onMessage takes a message of package protocol.
 func (s *Server) onMessage(x *batch, entry []byte) {
-	m, known, err := codec.DecodeMessage(entry, s.Caches)
+	m, known, err := codec.DecodeMessage(entry, s.cfg.Caches)
 	if err != nil {
-		s.Peers.NoteMalformed(x.from, err)
+		s.cfg.Peers.NoteMalformed(x.from, err)
 	}
 	if err != nil || !known {
 		return
@@ -114,13 +114,13 @@ func (s *Server) collect(x *batch, m *protocol.Message) {
 
 // handle lets the slots handle the messages that were collected, in their order. Neighbours of one part share a lock.
 func (x *batch) handle(s *Server) {
-	prefetchFor(s.Store, x.list)
+	prefetchFor(s.cfg.Store, x.list)
 	for rest := x.list; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && slots.Part(&rest[n]) == slots.Part(&rest[0]) {
 			n++
 		}
-		s.Slots.Handle(x.from, rest[:n], func(o *slots.Outcome) { s.act(o, x.conn, x) })
+		s.cfg.Slots.Handle(x.from, rest[:n], func(o *slots.Outcome) { s.act(o, x.conn, x) })
 		rest = rest[n:]
 		if x.rounds++; x.rounds%heldRounds == 0 {
 			x.release()
@@ -169,31 +169,31 @@ func (x *batch) release() {
 // onClear takes a member's message about a clear.
 func (s *Server) onClear(from protocol.Member, c *wire.Conn, m *protocol.Message) {
 	// The sender may not have heard yet that a member is gone.
-	m.Members = slices.DeleteFunc(m.Members, s.Members.Gone)
-	s.Slots.HandleClear(from, m, func(o *slots.Outcome) { s.act(o, c, nil) })
+	m.Members = slices.DeleteFunc(m.Members, s.cfg.Members.Gone)
+	s.cfg.Slots.HandleClear(from, m, func(o *slots.Outcome) { s.act(o, c, nil) })
 }
 
 // onTags takes invalidated tags that another member knows.
 func (s *Server) onTags(_ protocol.Member, body []byte) ([]byte, error) {
-	tags, err := codec.DecodeTags(body, s.Caches)
+	tags, err := codec.DecodeTags(body, s.cfg.Caches)
 	if err != nil {
 		return nil, err
 	}
-	s.Lifecycle.Restarts.DropUpTo(tags.DropUpTo)
-	s.Members.Ends.Merge(tags.Ends)
-	if s.Caches.MergeTags(tags.List); !tags.Compare {
+	s.cfg.Restarts.DropUpTo(tags.DropUpTo)
+	s.cfg.Ends.Merge(tags.Ends)
+	if s.cfg.Caches.MergeTags(tags.List); !tags.Compare {
 		return nil, nil
 	}
-	return codec.AppendTagDigests(nil, s.Store.TagDigests()), nil
+	return codec.AppendTagDigests(nil, s.cfg.Store.TagDigests()), nil
 }
 
 // onClears takes the generations of all caches that another member knows.
 func (s *Server) onClears(from protocol.Member, b []byte) {
 	d := codec.NewDecoder(b)
-	list := codec.DecodeGenerations(&d, s.Caches)
+	list := codec.DecodeGenerations(&d, s.cfg.Caches)
 	if err := d.Err(); err != nil {
-		s.Peers.NoteMalformed(from, err)
+		s.cfg.Peers.NoteMalformed(from, err)
 		return
 	}
-	s.Caches.MergeAll(list)
+	s.cfg.Caches.MergeAll(list)
 }

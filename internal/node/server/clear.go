@@ -14,17 +14,17 @@ func (s *Server) onClientsClear(c *wire.Conn, r wire.Request) error {
 	if err != nil {
 		return err
 	}
-	if !s.Members.Seated() || s.Lifecycle.Restarts.OthersMayHaveSaved() {
+	if !s.cfg.Members.Seated() || s.cfg.Restarts.OthersMayHaveSaved() {
 		s.reply(c, r.ID, &protocol.Answer{Status: protocol.NotExecuted})
 		return nil
 	}
 	scope := protocol.Scope{Cache: cache.AnyCache, Tag: x.Tag} // a tag needs no room in the registry
-	if ns, err := s.Caches.Add(x.Cache); err == nil {
+	if ns, err := s.cfg.Caches.Add(x.Cache); err == nil {
 		scope.Cache = ns.Number
 	} else if x.Tag == 0 {
 		return err
 	}
-	s.Clock.Observe(x.Seen) // the owner of such a version may be away, and its clock ahead
-	s.Slots.Clear(slots.Caller{Waiter: c, Number: r.ID}, scope, s.Clock.Uptime()+s.timeForWrite(r))
+	s.cfg.Clock.Observe(x.Seen) // the owner of such a version may be away, and its clock ahead
+	s.cfg.Slots.Clear(slots.Caller{Waiter: c, Number: r.ID}, scope, s.cfg.Clock.Uptime()+s.timeForWrite(r))
 	return nil
 }

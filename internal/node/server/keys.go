@@ -33,7 +33,7 @@ func (s *Server) onGet(from protocol.Member, c *wire.Conn, r wire.Request) error
 // namespaceOf returns the cache of a read. If this node has never heard of it, it is nil, or
 // is added for the sake of its loader.
 func (s *Server) namespaceOf(g *codec.Get) (*registry.Namespace, error) {
-	if ns := s.Caches.Get(codec.Text(g.Cache)); ns != nil || !g.Load {
+	if ns := s.cfg.Caches.Get(codec.Text(g.Cache)); ns != nil || !g.Load {
 		return ns, nil
 	}
 	return s.added(g.Cache)
@@ -41,7 +41,7 @@ func (s *Server) namespaceOf(g *codec.Get) (*registry.Namespace, error) {
 
 // added returns the cache of that name. It adds the cache if this node has never heard of it.
 func (s *Server) added(name []byte) (*registry.Namespace, error) {
-	ns, err := s.Caches.Add(name)
+	ns, err := s.cfg.Caches.Add(name)
 	if err != nil {
 		return nil, errors.Join(codec.ErrMalformed, err)
 	}
@@ -54,18 +54,18 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 	switch {
 	case ns == nil:
 		a = s.UnheardOf(codec.Text(g.Cache), codec.Text(key))
-	case s.lendsNot(ns, g, key) && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
+	case s.needsNoLease(ns, g, key) && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
 		if !s.putOffAsBackup(c, ns, key, &a) {
 			s.deliver(c, &a, nil) // Memory.Find has checked the authority
 		}
 		return
-	case g.Bare && s.Memory.ReadCopy(ns.Ref(codec.Text(key)), nil).Status == protocol.Missing: // a backup may be sure of a miss
+	case g.Bare && s.cfg.Memory.ReadCopy(ns.Ref(codec.Text(key)), nil).Status == protocol.Missing: // a backup may be sure of a miss
 		a.Status = protocol.Missing
-	case g.Load && !s.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
+	case g.Load && !s.cfg.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
 		a.Status = protocol.Unavailable
 	default:
-		now := s.Clock.Uptime()
-		s.Slots.Get(c, protocol.Get{
+		now := s.cfg.Clock.Uptime()
+		s.cfg.Slots.Get(c, protocol.Get{
 			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Over: g.Over, Deadline: now + atMost,
 			Bare: g.Bare, Extend: g.Extend, Due: g.Due,
 		}, now)
@@ -74,25 +74,25 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 	s.answer(c, &a, nil)
 }
 
-// lendsNot reports whether a read needs neither a lease nor tags: it wants none, or this node is not yet
+// needsNoLease reports whether a read needs neither a lease nor tags: it wants none, or this node is not yet
 // the owner or only the backup.
-func (s *Server) lendsNot(ns *registry.Namespace, g *codec.Get, key []byte) bool {
+func (s *Server) needsNoLease(ns *registry.Namespace, g *codec.Get, key []byte) bool {
 	return g.Near <= 0 || g.Near != protocol.NoLease && s.backsUp(ns, key)
 }
 
 func (s *Server) backsUp(ns *registry.Namespace, key []byte) bool {
-	return s.Slots.Access(ring.SlotOf(ns.Hasher.Hash(codec.Text(key))))&slots.Backing != 0
+	return s.cfg.Slots.Access(ring.SlotOf(ns.Hasher.Hash(codec.Text(key))))&slots.Backing != 0
 }
 
 // UnheardOf answers a read of a cache that has no number here: this node has no entries of
 // it. A read does not add a name. While the slot is being taken the caller tries again:
 // entries of that cache may come with the slot.
 func (s *Server) UnheardOf(name, key string) (a protocol.Answer) {
-	s.Slots.Look(ring.SlotOf(ring.NewHasher(name).Hash(key)), func(slot *protocol.Slot) {
+	s.cfg.Slots.Look(ring.SlotOf(ring.NewHasher(name).Hash(key)), func(slot *protocol.Slot) {
 		switch {
-		case slot.Owner() != s.ID:
+		case slot.Owner() != s.cfg.ID:
 			a.Status = protocol.NotMine
-		case !slot.Active() || s.Caches.Get(name) != nil: // it has come with the slot
+		case !slot.Active() || s.cfg.Caches.Get(name) != nil: // it has come with the slot
 			a.Status = protocol.NotExecuted
 		default:
 			a = slot.Missing(cache.Ref{Cache: registry.Unlisted})
@@ -110,16 +110,16 @@ func (s *Server) onWrite(from protocol.Member, c *wire.Conn, r wire.Request) err
 	if err != nil {
 		return err
 	}
-	w, now := &req.Call, s.Clock.Uptime()
+	w, now := &req.Call, s.cfg.Clock.Uptime()
 	if w.Ref, w.Value, err = s.received(req.Cache, req.Key, w.Value); err != nil {
 		return err
 	}
-	s.Caches.Numbered(w.Ref.Cache).Counts.WritesServed.Add(1)
+	s.cfg.Caches.Numbered(w.Ref.Cache).Counts.WritesServed.Add(1)
 	if w.Keep > 0 {
-		s.Caches.Numbered(w.Ref.Cache).NoteKeepDeleted()
+		s.cfg.Caches.Numbered(w.Ref.Cache).NoteKeepDeleted()
 	}
 	if w.Pinned {
-		_ = s.Caches.Reserve(s.Caches.Name(w.Ref.Cache), w.Reserve, false) // without a reserve, the write is refused as Full
+		_ = s.cfg.Caches.Reserve(s.cfg.Caches.Name(w.Ref.Cache), w.Reserve, false) // without a reserve, the write is refused as Full
 	}
 	if w.Offer.Version != 0 {
 		w.Offer.From = from
@@ -129,16 +129,16 @@ func (s *Server) onWrite(from protocol.Member, c *wire.Conn, r wire.Request) err
 		s.reply(c, r.ID, &protocol.Answer{Status: protocol.Overloaded})
 		return nil
 	}
-	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, *w, now)
+	s.cfg.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, *w, now)
 	return nil
 }
 
 // tooLateForBackups reports whether a value would spend most of its time behind the backlog for a backup, which its
 // caller cannot see. The refusal is final, so an estimate is not enough: earlier bytes must really have waited.
 func (s *Server) tooLateForBackups(w *protocol.WriteCall, left time.Duration) bool {
-	v := s.Members.View()
+	v := s.cfg.Members.View()
 	holders := v.Ring.Holders(ring.SlotOf(w.Ref.Hash))
-	if len(holders) == 0 || v.Holders[holders[0]].ID != s.ID {
+	if len(holders) == 0 || v.Holders[holders[0]].ID != s.cfg.ID {
 		return false
 	}
 	for _, at := range holders[1:] {
@@ -159,13 +159,13 @@ func (s *Server) onLoaded(from protocol.Member, c *wire.Conn, r wire.Request) er
 	if err != nil {
 		return err
 	}
-	l, now := req.Result, s.Clock.Uptime()
+	l, now := req.Result, s.cfg.Clock.Uptime()
 	if l.Ref, l.Value, err = s.received(req.Cache, req.Key, l.Value); err != nil {
 		return err
 	}
-	s.Caches.Numbered(l.Ref.Cache).Counts.LoadsServed.Add(1)
+	s.cfg.Caches.Numbered(l.Ref.Cache).Counts.LoadsServed.Add(1)
 	l.From, l.Deadline = from, now+s.timeFor(r)
-	s.Slots.Loaded(slots.Caller{Waiter: c, Number: r.ID}, l, now)
+	s.cfg.Slots.Loaded(slots.Caller{Waiter: c, Number: r.ID}, l, now)
 	return nil
 }
 
@@ -173,7 +173,7 @@ func (s *Server) onLoaded(from protocol.Member, c *wire.Conn, r wire.Request) er
 func (s *Server) received(cacheName, key, value []byte) (cache.Ref, []byte, error) {
 	ns, err := s.added(cacheName)
 	if err == nil {
-		err = s.CheckValue(len(value))
+		err = s.cfg.CheckValue(len(value))
 	}
 	if err != nil {
 		return cache.Ref{}, nil, err
@@ -183,9 +183,9 @@ func (s *Server) received(cacheName, key, value []byte) (cache.Ref, []byte, erro
 
 // owned answers a read of another member without a near copy, if this node has the value as its owner or backup.
 func (s *Server) owned(ns *registry.Namespace, key string, a *protocol.Answer) bool {
-	gen := s.Caches.Of(ns.Number) // before the entry is read, so it is not newer than that
+	gen := s.cfg.Caches.Of(ns.Number) // before the entry is read, so it is not newer than that
 	var hit cache.Hit
-	if s.Memory.Find(ns, ns.Hasher.Hash(key), key, &hit) == 0 || hit.Kind != cache.Owned {
+	if s.cfg.Memory.Find(ns, ns.Hasher.Hash(key), key, &hit) == 0 || hit.Kind != cache.Owned {
 		return false
 	}
 	*a = protocol.Answer{

@@ -80,11 +80,11 @@ func TestCopyAwaitsTagsOnlyInTheBackground(t *testing.T) {
 			others := peers.New(peers.Config{Store: store, Log: slog.New(slog.DiscardHandler)})
 			others.Set([]roster.Contact{{ID: 2}}) // it never gets the tags
 			s := New(Config{Tasks: tasks.New(), Peers: others})
-			defer s.Tasks.Stop()
+			defer s.cfg.Tasks.Stop()
 			s.slowBytes.Store(taken)
 			begin := time.Now()
 			s.onCopy(2, nil, wire.Request{Timeout: time.Second})
-			s.Tasks.Wait()
+			s.cfg.Tasks.Wait()
 			if took := time.Since(begin); took > 0 != waits {
 				t.Errorf("with %d bytes of slow requests a copy has waited for %v", taken, took)
 			}

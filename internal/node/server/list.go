@@ -38,14 +38,14 @@ func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 	return s.list(x, x.Table, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		// As in Memory.Find, the keys count only if this node has served the slot all the while, and
 		// still has its authority afterwards. The cache's name may have come with the slot.
-		before := s.Slots.Serving(slot)
+		before := s.cfg.Slots.Serving(slot)
 		if s.AwaitsHolders(slot) {
 			return refs, 0, false
 		}
-		if ns := s.Caches.Get(x.Cache); ns != nil {
-			refs, examined = s.Store.AppendKeys(refs, slot, ns.Number)
+		if ns := s.cfg.Caches.Get(x.Cache); ns != nil {
+			refs, examined = s.cfg.Store.AppendKeys(refs, slot, ns.Number)
 			if x.Table != 0 {
-				near := s.Store.AppendSlot(nil, slot, cache.NearOnly)
+				near := s.cfg.Store.AppendSlot(nil, slot, cache.NearOnly)
 				refs, examined = appendRefs(refs, near, ns.Number), examined+len(near)
 			}
 		}
@@ -58,10 +58,10 @@ func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 
 // AwaitsHolders reports whether silent members may have keys of a slot that this node's copy lacks.
 func (s *Server) AwaitsHolders(slot int) (awaits bool) {
-	if s.Members.AwaitsSince() == 0 {
+	if s.cfg.Members.AwaitsSince() == 0 {
 		return false
 	}
-	s.Slots.Look(slot, func(x *protocol.Slot) { awaits = x.AwaitsHolders() })
+	s.cfg.Slots.Look(slot, func(x *protocol.Slot) { awaits = x.AwaitsHolders() })
 	return awaits
 }
 
@@ -77,24 +77,24 @@ func appendRefs(refs []cache.Ref, items []cache.Item, cacheNumber uint32) []cach
 
 // ListTagged is like ListKeys for the keys with a tag, in this node's copies of any role.
 func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
-	if x.End != nil && !s.Members.NoteEnd(&x) {
+	if x.End != nil && !s.cfg.Members.NoteEnd(&x) {
 		return s.stall(x.ListKeys)
 	}
 	var found []uint64
 	p := s.list(x.ListKeys, x.Digest, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
-		before := s.Slots.Serving(slot)
+		before := s.cfg.Slots.Serving(slot)
 		if x.End == nil && s.AwaitsHolders(slot) { // an end also reaches the sessions that come back
 			return refs, 0, false
 		}
-		if ns := s.Caches.Get(x.Cache); ns != nil {
-			refs, examined = s.Store.AppendTagged(refs, slot, ns.Number, x.Tag, x.OrNone)
+		if ns := s.cfg.Caches.Get(x.Cache); ns != nil {
+			refs, examined = s.cfg.Store.AppendTagged(refs, slot, ns.Number, x.Tag, x.OrNone)
 		}
 		for _, ref := range refs {
 			found = append(found, ref.Hash)
 		}
 		return refs, examined, s.copiesCount(slot, before, x.Digest)
 	})
-	if len(x.Slots) > 0 && !s.Lifecycle.Restarts.NoteListing(&x, found) {
+	if len(x.Slots) > 0 && !s.cfg.Restarts.NoteListing(&x, found) {
 		return s.stall(x.ListKeys)
 	}
 	return p
@@ -108,26 +108,26 @@ func (s *Server) stall(x codec.ListKeys) codec.KeysPiece {
 // copiesCount reports whether this node may answer for its copies of a slot, which it has just listed. The caller asks
 // all members of its table. If they have that table and the owner serves, no key is only on its way between them.
 func (s *Server) copiesCount(slot int, before uint32, table uint64) bool {
-	v := s.Members.View()
+	v := s.cfg.Members.View()
 	switch owner := v.Owner(slot); {
 	case v.Table.MembersDigest != table || owner == nil:
 		return false
-	case owner.ID == s.ID:
+	case owner.ID == s.cfg.ID:
 		return s.servedSince(slot, before)
 	}
-	return s.Authority.MayAnswer()
+	return s.cfg.Authority.MayAnswer()
 }
 
 // servedSince reports whether this node has served a slot since Slots.Serving returned before, and has
 // its authority now.
 func (s *Server) servedSince(slot int, before uint32) bool {
-	return before&1 == 1 && s.Slots.Serving(slot) == before && s.Authority.MayAnswer()
+	return before&1 == 1 && s.cfg.Slots.Serving(slot) == before && s.cfg.Authority.MayAnswer()
 }
 
 // list makes a piece of the keys that scan appends for each slot. It stalls where they are not valid. If table
 // is this node's, a caller that asks twice also gets the slots that this node still takes.
 func (s *Server) list(x codec.ListKeys, table uint64, scan func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool)) codec.KeysPiece {
-	v := s.Members.View()
+	v := s.cfg.Members.View()
 	p := codec.KeysPiece{Digest: v.Table.MembersDigest}
 	p.Next = codec.EndPosition
 	bytes, examined := 0, 0
@@ -137,15 +137,15 @@ func (s *Server) list(x codec.ListKeys, table uint64, scan func(refs []cache.Ref
 			p.Next = codec.SlotStart(slot)
 			break
 		}
-		offered := s.Slots.Offered(slot) // the owner knows whether these keys have a value
+		offered := s.cfg.Slots.Offered(slot) // the owner knows whether these keys have a value
 		var keeper protocol.Member
 		if x.Twice && table == p.Digest && !s.AwaitsHolders(slot) {
-			keeper = s.Slots.Keeper(slot)
+			keeper = s.cfg.Slots.Keeper(slot)
 		}
 		found, work, valid := scan(refs[:0], slot)
 		if keeper != 0 && !valid {
-			valid = s.Members.View() == v && s.Authority.MayAnswer()
-			if keeper != s.ID {
+			valid = s.cfg.Members.View() == v && s.cfg.Authority.MayAnswer()
+			if keeper != s.cfg.ID {
 				found = found[:0] // a merge passes through old values
 			}
 		}

@@ -85,7 +85,7 @@ func (m *manyCall) reply(s *Server) {
 		from := len(*buf)
 		*buf = codec.InsertLength(s.appendAnswer(*buf, a), from)
 	}
-	s.replyWith(s.Peers.Reply, m.conn, m.id, *buf)
+	s.replyWith(s.cfg.Peers.Reply, m.conn, m.id, *buf)
 }
 
 func beginsOrEndsLoad(a protocol.Answer) bool {

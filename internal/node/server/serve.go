@@ -33,7 +33,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 			return
 		}
 	}
-	if codec.NeedsAuthority(r.Kind) && !s.Authority.MayAnswer() {
+	if codec.NeedsAuthority(r.Kind) && !s.cfg.Authority.MayAnswer() {
 		s.reply(c, r.ID, &protocol.Answer{Status: protocol.NotExecuted})
 		return
 	}
@@ -55,38 +55,38 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 	case codec.KindCopy:
 		s.onCopy(from, c, r)
 	case codec.KindFetch:
-		s.serveSlow(from, c, r, s.Contents.OnFetch)
+		s.serveSlow(from, c, r, s.cfg.Contents.OnFetch)
 	case codec.KindMembers:
-		s.serveSlow(from, c, r, s.Members.OnMembers)
+		s.serveSlow(from, c, r, s.cfg.Members.OnMembers)
 	case codec.KindTags:
 		s.serveSlow(from, c, r, s.onTags)
 	case codec.KindPrepare:
 		id := r.ID
-		s.Lifecycle.Waves.OnPrepare(from, r.Timeout, func() { s.finish(from, c, codec.KindPrepare, id, nil, nil) })
+		s.cfg.Waves.OnPrepare(from, r.Timeout, func() { s.finish(from, c, codec.KindPrepare, id, nil, nil) })
 	case codec.KindWave:
-		s.serveSlow(from, c, r, s.Lifecycle.Waves.OnOrder)
+		s.serveSlow(from, c, r, s.cfg.Waves.OnOrder)
 	case codec.KindMeet:
-		s.serveSlow(from, c, r, s.Members.Meetings.OnMeet)
+		s.serveSlow(from, c, r, s.cfg.Meetings.OnMeet)
 	case codec.KindFolder:
-		s.serveSlow(from, c, r, s.Lifecycle.Restarts.OnFolder)
+		s.serveSlow(from, c, r, s.cfg.Restarts.OnFolder)
 	case codec.KindReach:
-		s.serveSlow(from, c, r, s.Peers.OnReach)
+		s.serveSlow(from, c, r, s.cfg.Peers.OnReach)
 	case codec.KindRelay:
-		s.serveSlow(from, c, r, s.Peers.OnRelay)
+		s.serveSlow(from, c, r, s.cfg.Peers.OnRelay)
 	case codec.KindTable:
 		id := r.ID
-		s.Clients.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindTable, id, reply, err) })
+		s.cfg.Clients.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindTable, id, reply, err) })
 	case codec.KindClear:
 		err = s.onClientsClear(c, r)
 	case codec.KindService:
 		if r.ID != 0 {
 			err = codec.ErrMalformed
 		} else {
-			s.Service(c, r.Body)
+			s.cfg.Service(c, r.Body)
 		}
 	case codec.KindAsk:
 		id := r.ID
-		err = s.Ask(s.traces.contextOf(s.Tasks.Context(), c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindAsk, id, reply, err) })
+		err = s.cfg.Ask(s.traces.contextOf(s.cfg.Tasks.Context(), c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindAsk, id, reply, err) })
 	default:
 		err = s.onWrite(from, c, r)
 	}
@@ -110,10 +110,10 @@ func (s *Server) refuse(from protocol.Member, c *wire.Conn, id uint32, err error
 	code := codeRefused
 	if errors.Is(err, codec.ErrMalformed) {
 		code = codeMalformed
-		s.Peers.NoteMalformed(from, err)
+		s.cfg.Peers.NoteMalformed(from, err)
 	}
 	if err := c.Fail(id, code, err.Error()); err != nil {
-		s.Log.Debug("cluster: refusal dropped", "err", err)
+		s.cfg.Log.Debug("cluster: refusal dropped", "err", err)
 	}
 }
 
@@ -139,15 +139,15 @@ func (s *Server) serveSlow(from protocol.Member, c *wire.Conn, r wire.Request, f
 // then gets them later, but still before any Grant or Sync.
 func (s *Server) onCopy(from protocol.Member, c *wire.Conn, r wire.Request) {
 	s.inBackground(r.Body, func(body []byte, onReader bool) {
-		if p := s.Peers.Get(from); p != nil && !onReader {
-			ctx, cancel := context.WithTimeout(s.Tasks.Context(), min(r.Timeout/2, maxWait))
+		if p := s.cfg.Peers.Get(from); p != nil && !onReader {
+			ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), min(r.Timeout/2, maxWait))
 			p.AwaitTags(ctx)
 			cancel()
 		}
 		buf := s.pieces.Take()
 		defer s.pieces.Give(buf)
 		var err error
-		*buf, err = s.Contents.OnCopy(*buf, from, body)
+		*buf, err = s.cfg.Contents.OnCopy(*buf, from, body)
 		s.finish(from, c, r.Kind, r.ID, *buf, err)
 	})
 }
@@ -163,7 +163,7 @@ func (s *Server) inBackground(body []byte, answer func(body []byte, onReader boo
 		return
 	}
 	kept := bytes.Clone(body)
-	started := s.Tasks.Go(func(context.Context) { // ends with the answer
+	started := s.cfg.Tasks.Go(func(context.Context) { // ends with the answer
 		defer s.slowBytes.Add(-size)
 		answer(kept, false)
 	})
@@ -176,8 +176,8 @@ func (s *Server) inBackground(body []byte, answer func(body []byte, onReader boo
 // up, so that the caller learns how far the call came.
 func (s *Server) timeFor(r wire.Request) time.Duration {
 	t := r.Timeout
-	if t <= 0 || t > s.RequestTimeout {
-		t = s.RequestTimeout
+	if t <= 0 || t > s.cfg.RequestTimeout {
+		t = s.cfg.RequestTimeout
 	}
 	return t - slots.Margin(t)
 }

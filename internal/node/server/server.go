@@ -25,6 +25,7 @@ import (
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
@@ -43,20 +44,25 @@ type Config struct {
 	ID             protocol.Member
 	RequestTimeout time.Duration
 
-	Log       *slog.Logger
-	Tasks     *tasks.Group
-	Clock     *hlc.Clock
-	Authority *authority.Authority
-	Store     *cache.Store
-	Caches    *registry.Registry
-	Slots     *slots.Slots
-	Peers     *peers.Peers
-	Contents  *contents.Contents
-	Members   *members.Members
-	Lifecycle *lifecycle.Lifecycle
-	Clients   *client.Clients
-	Memory    *memory.Reader
-	Topics    *wake.Topics // the store wakes those of its entries, and a slot that is lost wakes its number
+	Log          *slog.Logger
+	Tasks        *tasks.Group
+	Clock        *hlc.Clock
+	Authority    *authority.Authority
+	Store        *cache.Store
+	Caches       *registry.Registry
+	Ends         *ends.Table
+	Slots        *slots.Slots
+	Peers        *peers.Peers
+	Contents     *contents.Contents
+	Members      *members.Members
+	BackupLeases *members.BackupLeases
+	Meetings     *members.Meetings
+	Pinger       *members.Pinger
+	Restarts     *lifecycle.Restarts
+	Waves        *lifecycle.Waves
+	Clients      *client.Clients
+	Memory       *memory.Reader
+	Topics       *wake.Topics // the store wakes those of its entries, and a slot that is lost wakes its number
 
 	// CheckValue refuses a value that is too long.
 	CheckValue func(size int) error
@@ -73,7 +79,7 @@ type Config struct {
 
 // Server is the answering side of one node. All methods may be called from any goroutine.
 type Server struct {
-	Config
+	cfg       Config
 	buffers   codec.Buffers
 	pieces    codec.Buffers // for the answers to a Copy, which are long
 	batches   sync.Pool     // of *batch
@@ -86,7 +92,7 @@ type Server struct {
 
 // New returns a server.
 func New(cfg Config) *Server {
-	s := &Server{Config: cfg, traces: traces{observe: cfg.Observe}}
+	s := &Server{cfg: cfg, traces: traces{observe: cfg.Observe}}
 	s.batches.New = func() any { return new(batch) }
 	s.manyCalls.New = func() any { return new(manyCall) }
 	return s

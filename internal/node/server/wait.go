@@ -39,12 +39,12 @@ func (s *Server) onWait(from protocol.Member, c *wire.Conn, r wire.Request) erro
 	case r.ID != 0:
 		return codec.ErrMalformed
 	case err != nil:
-		s.Peers.NoteMalformed(from, err)
+		s.cfg.Peers.NoteMalformed(from, err)
 	case w.Step != codec.WaitBegins:
-		s.Topics.Wake(WaitTopic(w.ID, w.Step))
+		s.cfg.Topics.Wake(WaitTopic(w.ID, w.Step))
 	case !s.park(c, w):
 		if err := c.Send(codec.KindWait, codec.Append(nil, codec.Wait{Step: codec.WaitRefused, ID: w.ID})); err != nil {
-			s.Peers.Dropped.Add(1) // the member reads again when its time is over
+			s.cfg.Peers.CountDropped() // the member reads again when its time is over
 		}
 	}
 	return nil
@@ -56,12 +56,12 @@ func (s *Server) park(c *wire.Conn, w codec.Wait) bool {
 		s.parkedWaits.Add(-1)
 		return false
 	}
-	cancelled := s.Topics.Subscribe(WaitTopic(w.ID, codec.WaitCancelled)) // before the next frame is read
+	cancelled := s.cfg.Topics.Subscribe(WaitTopic(w.ID, codec.WaitCancelled)) // before the next frame is read
 	release := func() {
 		cancelled.Close()
 		s.parkedWaits.Add(-1)
 	}
-	started := s.Tasks.Go(func(ctx context.Context) { // ends with the wait or its connection
+	started := s.cfg.Tasks.Go(func(ctx context.Context) { // ends with the wait or its connection
 		defer release()
 		if s.AwaitChange(w, cancelled.Woken, c.Done()) {
 			s.tellOver(ctx, c, w.ID)
@@ -76,7 +76,7 @@ func (s *Server) park(c *wire.Conn, w codec.Wait) bool {
 // tellOver tells a member that its wait is over. While the connection's queue is full it tries again.
 func (s *Server) tellOver(ctx context.Context, c *wire.Conn, id uint64) {
 	body := codec.Append(nil, codec.Wait{Step: codec.WaitOver, ID: id})
-	for end := s.Clock.Uptime() + LongestWait; ctx.Err() == nil && s.Clock.Uptime() < end; {
+	for end := s.cfg.Clock.Uptime() + LongestWait; ctx.Err() == nil && s.cfg.Clock.Uptime() < end; {
 		if err := c.Send(codec.KindWait, body); !errors.Is(err, wire.ErrOverloaded) {
 			return
 		}
@@ -88,20 +88,20 @@ func (s *Server) tellOver(ctx context.Context, c *wire.Conn, id uint64) {
 // when the time is over. It returns false when it receives from one of the channels, or the node closes.
 func (s *Server) AwaitChange(w codec.Wait, cancelled, broken <-chan struct{}) bool {
 	hash := ring.NewHasher(w.Cache).Hash(w.Key)
-	sleeper := s.Topics.Subscribe(hash, uint64(ring.SlotOf(hash)))
+	sleeper := s.cfg.Topics.Subscribe(hash, uint64(ring.SlotOf(hash)))
 	defer sleeper.Close()
-	end := s.Clock.Uptime() + min(w.For, LongestWait)
+	end := s.cfg.Clock.Uptime() + min(w.For, LongestWait)
 	if e := s.valueOf(w, hash); e.Version != w.Version {
 		return true
 	} else if e.Version != 0 {
 		s.subscribeToEnd(sleeper, w.Cache, e.Tags)
 	}
-	isRemovedAgain := subscribeToRemovals(sleeper, w, s.Caches, s.Store)
+	isRemovedAgain := subscribeToRemovals(sleeper, w, s.cfg.Caches, s.cfg.Store)
 	timer := time.NewTimer(LongestWait)
 	defer timer.Stop()
 	for {
-		e, now := s.valueOf(w, hash), s.Clock.Uptime()
-		if e.Version != w.Version || s.Slots.Serving(ring.SlotOf(hash))&1 == 0 || now >= end || isRemovedAgain() {
+		e, now := s.valueOf(w, hash), s.cfg.Clock.Uptime()
+		if e.Version != w.Version || s.cfg.Slots.Serving(ring.SlotOf(hash))&1 == 0 || now >= end || isRemovedAgain() {
 			return true
 		}
 		if e.Expires != 0 {
@@ -115,7 +115,7 @@ func (s *Server) AwaitChange(w codec.Wait, cancelled, broken <-chan struct{}) bo
 			return false
 		case <-broken:
 			return false
-		case <-s.Tasks.Context().Done():
+		case <-s.cfg.Tasks.Context().Done():
 			return false
 		}
 	}
@@ -123,7 +123,7 @@ func (s *Server) AwaitChange(w codec.Wait, cancelled, broken <-chan struct{}) bo
 
 // subscribeToEnd subscribes to what ends a value without touching its key.
 func (s *Server) subscribeToEnd(sleeper *wake.Sleeper, cacheName string, tags []uint64) {
-	sleeper.Add(cache.CacheTopic(s.Caches.Get(cacheName).Number))
+	sleeper.Add(cache.CacheTopic(s.cfg.Caches.Get(cacheName).Number))
 	if len(tags) > 0 {
 		sleeper.Add(tags...)
 		sleeper.Add(cache.AllTags)
@@ -147,8 +147,8 @@ func subscribeToRemovals(sleeper *wake.Sleeper, w codec.Wait, caches *registry.R
 
 // valueOf returns the entry of a key, or the zero entry if it has no value.
 func (s *Server) valueOf(w codec.Wait, hash uint64) cache.Entry {
-	if ns := s.Caches.Get(w.Cache); ns != nil {
-		if e, ok := s.Store.Peek(cache.Ref{Hash: hash, Cache: ns.Number, Key: w.Key}, cache.Owned); ok && !e.Tombstone {
+	if ns := s.cfg.Caches.Get(w.Cache); ns != nil {
+		if e, ok := s.cfg.Store.Peek(cache.Ref{Hash: hash, Cache: ns.Number, Key: w.Key}, cache.Owned); ok && !e.Tombstone {
 			return e
 		}
 	}

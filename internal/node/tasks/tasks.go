@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/backoff"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Group is the goroutines of one node. All methods may be called from any goroutine.
@@ -108,4 +110,21 @@ func Signal(c chan<- struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
+}
+
+// KeysAtATime is how many keys of one call are worked on at the same time, where each needs a
+// request or a function of the application.
+const KeysAtATime = 64
+
+// EachKey calls f for the indexes of a list of keys, for some of them at the same time.
+func EachKey(count int, f func(i int)) {
+	var g errgroup.Group // ends with the calls of f, which have a deadline
+	g.SetLimit(KeysAtATime)
+	for i := range count {
+		g.Go(func() error {
+			f(i)
+			return nil
+		})
+	}
+	_ = g.Wait()
 }

@@ -12,17 +12,17 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
 // Cache is a named cache of values of one type, the same on all nodes. Its
 // methods may be called from any goroutine.
 type Cache[V any] struct {
-	parts   *Parts
+	parts   *Config // of all
 	at      atomic.Pointer[registry.Namespace]
 	o       Options[V]
 	codec   Codec[V]
@@ -39,6 +39,7 @@ type Cache[V any] struct {
 	refreshes *loading.Refreshes // nil without Options.Fresh
 	loads     atomic.Bool        // it has a loader, or was used with GetOrLoad
 
+	all         *Caches
 	completions loading.Completions
 	marks       *marks // nil without Options.ChangeTimeout
 }
@@ -173,8 +174,8 @@ func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, o
 		return c.unsent(err)
 	}
 	endsAtOnce := kind == codec.KindTouch && w.TTL == time.Nanosecond
-	if w.TTL != c.o.TTL && gate.LacksUnit(w.TTL) && !endsAtOnce {
-		c.toldTTL.Do(func() { gate.WarnOfUnit(c.parts.Log, "the TTL of a call", w.TTL, "cache", ns.Name) })
+	if w.TTL != c.o.TTL && timing.LacksUnit(w.TTL) && !endsAtOnce {
+		c.toldTTL.Do(func() { timing.WarnOfUnit(c.parts.Log, "the TTL of a call", w.TTL, "cache", ns.Name) })
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -28,8 +29,8 @@ import (
 const maxChangeRounds = 5
 
 // Change is documented at cluster.Node.Change.
-func Change(ctx context.Context, p *Parts, commit func(context.Context) error, targets ...Target) error {
-	x := &change{parts: p, timeout: gate.MaxTTL}
+func Change(ctx context.Context, all *Caches, commit func(context.Context) error, targets ...Target) error {
+	x := &change{parts: &all.cfg, timeout: gate.MaxTTL}
 	if err := x.addTargets(ctx, commit, targets); err != nil {
 		return x.notRun(err)
 	}
@@ -47,12 +48,12 @@ func Change(ctx context.Context, p *Parts, commit func(context.Context) error, t
 
 // Change is documented at cluster.Cache.Change.
 func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
-	return Change(ctx, c.parts, commit, c.ForKeys(keys...))
+	return Change(ctx, c.all, commit, c.ForKeys(keys...))
 }
 
 // change is one call of Change.
 type change struct {
-	parts   *Parts
+	parts   *Config
 	caches  []*cacheChange
 	timeout time.Duration // the shortest ChangeTimeout of the caches
 }
@@ -162,8 +163,8 @@ func (x *change) release(ctx context.Context, stay bool) {
 	if !started {
 		return
 	}
-	timer := p.Gate.Timer(p.RequestTimeout)
-	defer p.Gate.StopTimer(timer)
+	timer := time.NewTimer(p.RequestTimeout)
+	defer timer.Stop()
 	select {
 	case <-done:
 	case <-timer.C:
@@ -177,7 +178,7 @@ func together[T any](ctx context.Context, items []T, f func(context.Context, T) 
 		return f(ctx, items[0])
 	}
 	g, ctx := errgroup.WithContext(ctx) // its goroutines end with the calls of f, which have a deadline
-	g.SetLimit(gate.KeysAtATime)
+	g.SetLimit(tasks.KeysAtATime)
 	for _, item := range items {
 		g.Go(func() error { return f(ctx, item) })
 	}

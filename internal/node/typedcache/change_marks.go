@@ -57,8 +57,8 @@ type marks struct {
 	creating   atomic.Bool // createCacheEntry runs
 }
 
-func openMarks(p *Parts, name string) (*marks, error) {
-	c, err := NewCache(p, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
+func openMarks(all *Caches, name string) (*marks, error) {
+	c, err := NewCache(all, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: ChangeTimeout needs the cache %q: %w", registry.MarksCache, err)
 	}
@@ -139,10 +139,10 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) (_ []error, tags []
 		entries = append(entries, marksKey(hash))
 	}
 	got, errs := make([]calls.Found, len(entries)), make([]error, len(entries))
-	b := ms.parts.Calls.NewBatch(gate.KeysAtATime)
+	b := ms.parts.Calls.NewBatch(tasks.KeysAtATime)
 	for i, entry := range entries {
 		hash := ns.Hasher.Hash(entry)
-		if ms.parts.Memory.Find(ns, hash, entry, &got[i].Hit) == 0 || ms.parts.Gate.Shut.Load() {
+		if ms.parts.Memory.Find(ns, hash, entry, &got[i].Hit) == 0 || ms.parts.Gate.IsShut() {
 			got[i] = calls.Found{}
 			b.AddRead(*calls.Reading(ns, hash, entry, codec.Want{Near: protocol.NoLease}), &got[i], &errs[i])
 		}
@@ -228,7 +228,7 @@ func (ms *marks) newMark(ns *registry.Namespace, keys []string, tags []uint64) (
 func (ms *marks) roomForKeys() int {
 	const entryBytes = cache.Overhead + 16 + keyMarkBytes // with a key of 16 digits
 	v := ms.parts.Members.View()
-	perMember := int(ms.o.Reserve * float64(ms.parts.Calls.Budget) / entryBytes)
+	perMember := int(ms.o.Reserve * float64(ms.parts.Budget) / entryBytes)
 	return max(perMember, perMember*len(v.Holders)/(v.Backups+1))
 }
 

@@ -107,15 +107,15 @@ func (c *Cache[V]) reportLostField(name string) {
 	if field == "" {
 		return
 	}
-	if _, logged := c.parts.lostFields.LoadOrStore(name, field); !logged {
+	if _, logged := c.all.lostFields.LoadOrStore(name, field); !logged {
 		c.parts.Log.Warn("cluster: JSON leaves out a field, so it comes back empty, and saving such a value erases it. "+
 			"To keep it, set Options.Codec to cluster.AllFields", "cache", name, "type", reflect.TypeFor[V]().String(), "field", field)
 	}
 }
 
 // LostField is documented at cluster.CacheStats.
-func (p *Parts) LostField(cache string) string {
-	if field, ok := p.lostFields.Load(cache); ok {
+func (all *Caches) LostField(cache string) string {
+	if field, ok := all.lostFields.Load(cache); ok {
 		return field.(string)
 	}
 	return ""

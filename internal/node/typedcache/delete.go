@@ -7,9 +7,9 @@ import (
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/removal"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -73,7 +73,7 @@ var errEmptyTag = errors.New("cluster: a tag is empty")
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	ns := c.known()
 	errs := make([]error, len(tags))
-	gate.Each(len(tags), func(i int) {
+	tasks.EachKey(len(tags), func(i int) {
 		if tags[i] == "" {
 			errs[i] = c.parts.Calls.Wrote(ns, errEmptyTag)
 		} else {

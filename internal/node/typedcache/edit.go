@@ -41,7 +41,7 @@ var errUnchanged = errors.New("cluster: nothing to write")
 // bring the tags.
 type editsOf[V any] struct{ c *Cache[V] }
 
-// ReadWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
+// readWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
 func (u *update[V]) readWhole(ctx context.Context, r *round, f *calls.Found) (Item[V], error) {
 	item, err := u.readAtOwner(ctx, r, f)
 	if u.c.loader == nil || !failure.IsMiss(err) {

@@ -20,7 +20,7 @@ func (c *Cache[V]) WithBackfill(tags func(key string, v V) []string) (*Cache[V],
 	o := c.o
 	o.Tags = tags
 	o.BackfillTags = true
-	return NewCache(c.parts, c.Name(), o)
+	return NewCache(c.all, c.Name(), o)
 }
 
 // UpdateFrom is Update for a caller that may have read the value before. Unless the key is contended, the first attempt
@@ -48,7 +48,7 @@ func (c *Cache[V]) ClearedWithin(d time.Duration) bool {
 }
 
 // Staying reports whether the node has not begun to leave or to close.
-func (c *Cache[V]) Staying() bool { return c.parts.Errands.Open() && !c.parts.Gate.Shut.Load() }
+func (c *Cache[V]) Staying() bool { return c.parts.Errands.Open() && !c.parts.Gate.IsShut() }
 
 // Go runs f in a goroutine that Leave waits for, or returns false if the node is not staying. The
 // context of f ends with the node.

@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
+	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // lifetime is the time to live of a value that was loaded now. Values that were loaded together
@@ -41,7 +42,7 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 		if many != nil && (one == nil || len(turns) > 1) {
 			name, get = "a Codec, Tags or TTLOf", c.loadMany(ctx, turns, many)
 		}
-		gate.Each(len(turns), func(i int) { done(i, c.fill(ctx, turns[i], name, get)) })
+		tasks.EachKey(len(turns), func(i int) { done(i, c.fill(ctx, turns[i], name, get)) })
 	}
 	return l
 }

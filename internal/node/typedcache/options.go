@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Options is documented at cluster.Options.
@@ -43,7 +44,8 @@ type Options[V any] struct {
 }
 
 // NewCache opens a cache. Package cluster has checked the options, and has filled in LoadTimeout.
-func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
+func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) {
+	p := &all.cfg
 	if err := gate.CheckName(len(name)); err != nil {
 		return nil, err
 	}
@@ -55,7 +57,7 @@ func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 		}
 	}
 	if own := reflect.TypeFor[V](); own != reflect.TypeFor[[]byte]() {
-		if other, open := p.types.LoadOrStore(name, own); open && other != own {
+		if other, open := all.types.LoadOrStore(name, own); open && other != own {
 			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
 		}
 	}
@@ -70,13 +72,13 @@ func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 			p.Log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
 		}
 	}
-	c := &Cache[V]{parts: p, o: o, codec: o.Codec, running: make(chan struct{}, callback.MaxLoaders)}
+	c := &Cache[V]{parts: p, all: all, o: o, codec: o.Codec, running: make(chan struct{}, callback.MaxLoaders)}
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
 	}
 	if o.ChangeTimeout > 0 {
 		var err error
-		if c.marks, err = openMarks(p, name); err != nil {
+		if c.marks, err = openMarks(all, name); err != nil {
 			return nil, err
 		}
 	}
@@ -101,13 +103,13 @@ func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 
 // warnOfUnits logs the durations that seem to lack their unit.
 func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
-	gate.WarnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
-	gate.WarnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
-	gate.WarnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
-	gate.WarnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
-	gate.WarnOfUnit(log, "Options.ChangeTimeout", o.ChangeTimeout, "cache", name)
-	gate.WarnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
-	gate.WarnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
+	timing.WarnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
+	timing.WarnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
+	timing.WarnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
+	timing.WarnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
+	timing.WarnOfUnit(log, "Options.ChangeTimeout", o.ChangeTimeout, "cache", name)
+	timing.WarnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
+	timing.WarnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
 }
 
 // maxCodecName bounds the name of a codec's type.

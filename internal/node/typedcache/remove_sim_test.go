@@ -11,7 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -59,7 +59,7 @@ func TestSimRemoveFindsAValueOnce(t *testing.T) {
 			bothProtocols(t, 1, func(s *harness.Simulation, _ bool) {
 				nodes, caches, _ := s.Numbers()
 				keys := s.OwnedBy(nodes[0], "numbers", 120)
-				gate.Each(len(keys), func(i int) { storeZero(s, caches[0], keys[i]) })
+				tasks.EachKey(len(keys), func(i int) { storeZero(s, caches[0], keys[i]) })
 				var doubts atomic.Int32
 				var calls sync.WaitGroup
 				for i, key := range keys {
@@ -81,7 +81,7 @@ func TestSimRemoveFindsAValueOnce(t *testing.T) {
 				calls.Wait()
 				s.T.Logf("the fault took %v, and %d of %d keys had a failed call", took, doubts.Load(), len(keys))
 				s.Agreed()
-				gate.Each(len(keys), func(i int) { expectGone(s, caches[1:], keys[i]) })
+				tasks.EachKey(len(keys), func(i int) { expectGone(s, caches[1:], keys[i]) })
 			})
 		})
 	}

@@ -1,7 +1,7 @@
 // Package typedcache has Cache[V], which stands behind cluster.Cache. It applies a cache's options, encodes and decodes
 // its values, and builds Update, Edit and Change from reads and conditional writes. It owns the state of each open cache.
 //
-// It may call the layers in Parts, and read the view and the local store. It sends nothing itself, and never sees a slot.
+// It may call the layers in Config, and read the view and the local store. It sends nothing itself, and never sees a slot.
 package typedcache
 
 import (
@@ -29,9 +29,10 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Parts are what the caches of one node share. cluster.Config explains the settings.
-type Parts struct {
+// Config is what the package needs of the node. cluster.Config explains the settings.
+type Config struct {
 	Errors         failure.ErrorTypes
+	Budget         int64 // Config.Memory
 	NearTTL        time.Duration
 	Observer       callback.Observer
 	RequestTimeout time.Duration
@@ -56,8 +57,14 @@ type Parts struct {
 	Tasks     *tasks.Group
 	Waits     *waiting.Waits
 	WantsKeys func() bool // whether LocalToken should draw
+}
 
-	types sync.Map // by name: the reflect.Type of a cache's values
-
+// Caches is what the caches of one node share.
+type Caches struct {
+	cfg        Config
+	types      sync.Map // by name: the reflect.Type of a cache's values
 	lostFields sync.Map // by the name of a cache, the field that JSON leaves out
 }
+
+// New returns the caches of a node. None is open yet.
+func New(cfg Config) *Caches { return &Caches{cfg: cfg} }

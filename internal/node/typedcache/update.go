@@ -15,6 +15,7 @@ import (
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -270,10 +271,10 @@ func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool)
 // rereads reports whether an Update or an Edit starts over after its read has failed.
 func (u *update[V]) rereads(ctx context.Context, err error) bool {
 	timeLeft := u.c.parts.Clock.Uptime() < u.until && ctx.Err() == nil
-	return errors.Is(err, failure.ErrUnavailable) && gate.ReadsAgain(err, timeLeft)
+	return errors.Is(err, failure.ErrUnavailable) && retry.ReadsAgain(err, timeLeft)
 }
 
-// ConfirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
+// confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
 // the round, it does that for the later callers too. After an error the round has ended.
 func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss calls.OwnersMiss, holds bool) error {
 	read := calls.Op{Namespace: u.namespace, Key: u.key, Hash: r.hash, WriteTimeout: u.c.WriteWait()}

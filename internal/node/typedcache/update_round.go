@@ -24,7 +24,7 @@ const roundFor = 20 * time.Millisecond
 // callers pass it on in the order of their queue, and each applies its function. Only the caller that
 // holds the round may use its fields. Once done is closed, all may read err, version and readTook.
 type round struct {
-	parts     *Parts
+	parts     *Config
 	namespace *registry.Namespace
 	hash      uint64
 	queue     *tasks.Queue // nil: the round has one caller

@@ -24,17 +24,17 @@ const (
 // sleep returns when a key may no longer have the state, or when ctx has ended. It parks a wait at the
 // key's owner. If that is too old or has no room, it only pauses.
 func (w *Waits) sleep(ctx context.Context, o *calls.Op, seen State) {
-	id := ring.Mix(uint64(w.ID)) + w.ids.Add(1)
+	id := ring.Mix(uint64(w.cfg.ID)) + w.ids.Add(1)
 	// Waits that began together are renewed apart.
 	x := codec.Wait{ID: id, Cache: o.Namespace.Name, Key: o.Key, Version: seen.Version, Removals: seen.Removals}
 	x.For = server.LongestWait - time.Duration(ring.Mix(id)%uint64(server.LongestWait/2))
-	v := w.Members.View()
+	v := w.cfg.Members.View()
 	h := v.Owner(ring.SlotOf(o.Hash))
 	if h == nil {
 		return
 	}
 	if h.Peer == nil {
-		w.Server.AwaitChange(x, ctx.Done(), nil)
+		w.cfg.Server.AwaitChange(x, ctx.Done(), nil)
 		return
 	}
 	c := h.Peer.Conn()
@@ -52,14 +52,14 @@ func (w *Waits) sleep(ctx context.Context, o *calls.Op, seen State) {
 // nothing of a connection's limit of requests.
 func (w *Waits) park(ctx context.Context, c *wire.Conn, x codec.Wait, v *members.View, slot int) bool {
 	owner := v.Owner(slot).ID
-	over, refused := w.Topics.Subscribe(server.WaitTopic(x.ID, codec.WaitOver)), w.Topics.Subscribe(server.WaitTopic(x.ID, codec.WaitRefused))
+	over, refused := w.cfg.Topics.Subscribe(server.WaitTopic(x.ID, codec.WaitOver)), w.cfg.Topics.Subscribe(server.WaitTopic(x.ID, codec.WaitRefused))
 	defer over.Close()
 	defer refused.Close()
-	w.Peers.Requests[codec.KindWait].Add(1)
+	w.cfg.Peers.CountRequest(codec.KindWait)
 	if c.Send(codec.KindWait, codec.Append(nil, x)) != nil {
 		return false
 	}
-	late := time.NewTimer(x.For + w.RequestTimeout)
+	late := time.NewTimer(x.For + w.cfg.RequestTimeout)
 	defer late.Stop()
 	for ctx.Err() == nil {
 		select {
@@ -74,7 +74,7 @@ func (w *Waits) park(ctx context.Context, c *wire.Conn, x codec.Wait, v *members
 		case <-ctx.Done():
 		case <-v.Replaced:
 		}
-		v = w.Members.View()
+		v = w.cfg.Members.View()
 		if h := v.Owner(slot); h == nil || h.ID != owner {
 			break
 		}

@@ -33,7 +33,7 @@ func TestWaitRefusals(t *testing.T) {
 				t.Errorf("a long key: %v", err)
 			}
 		}
-		node.Of(n).Typed.Waits.Waiters().Store(waiting.MaxWaiters)
+		node.Of(n).Parts().Waits.Waiters().Store(waiting.MaxWaiters)
 		if _, err := c.Wait(ctx, "key", cluster.Version{}); !errors.Is(err, cluster.ErrOverloaded) || !strings.Contains(err.Error(), "100000") {
 			t.Errorf("over the limit: %v", err)
 		}
@@ -68,7 +68,7 @@ func TestSimWaitAtFullOwner(t *testing.T) {
 	slow.Test(t)
 	harness.Simulate(t, 6, sim.LAN(), func(s *harness.Simulation) {
 		t, nodes := s.T, s.Cluster(2)
-		c, conn := nodes[0].C, node.Of(nodes[0]).Parts().Peers.Get(node.Of(nodes[1]).Typed.ID).Conn()
+		c, conn := nodes[0].C, node.Of(nodes[0]).Parts().Peers.Get(node.Of(nodes[1]).Parts().ID).Conn()
 		key := "0"
 		for i := 1; node.Of(nodes[0]).Parts().Members.View().Owner(ring.SlotOf(node.Of(c).Namespace().Hasher.Hash(key))).Peer == nil; i++ {
 			key = fmt.Sprint(i)

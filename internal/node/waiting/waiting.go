@@ -41,7 +41,7 @@ type Config struct {
 
 // Waits are the calls of Wait and Watch on a node.
 type Waits struct {
-	Config
+	cfg     Config
 	waiters atomic.Int64
 	ids     atomic.Uint64 // counts the waits that were parked at other members
 	// gates limit the reads in flight, so that a Clear does not start thousands at once. Each owner has
@@ -57,7 +57,7 @@ const readsPerGate = 32
 
 // New returns the waits of a node.
 func New(cfg Config) *Waits {
-	w := &Waits{Config: cfg, open: make(map[lookKey]*Look)}
+	w := &Waits{cfg: cfg, open: make(map[lookKey]*Look)}
 	for i := range w.gates {
 		w.gates[i] = make(chan struct{}, readsPerGate)
 	}
@@ -117,7 +117,7 @@ func (w *Waits) Look(ctx context.Context, ns *registry.Namespace, key string, se
 	}
 	select {
 	case <-l.done:
-		if w.Gate.Shut.Load() { // its memory may be empty by now
+		if w.cfg.Gate.IsShut() { // its memory may be empty by now
 			return nil, failure.ErrClosed
 		}
 		return l, nil
@@ -143,9 +143,9 @@ func (w *Waits) join(ns *registry.Namespace, k lookKey) *Look {
 	defer w.mu.Unlock()
 	l := w.open[k]
 	if l == nil {
-		ctx, cancel := context.WithCancel(w.Tasks.Context())
+		ctx, cancel := context.WithCancel(w.cfg.Tasks.Context())
 		l = &Look{lookKey: k, cancel: cancel, done: make(chan struct{})}
-		if !w.Tasks.Go(func(context.Context) { w.run(ctx, ns, l) }) { // ends with its last caller
+		if !w.cfg.Tasks.Go(func(context.Context) { w.run(ctx, ns, l) }) { // ends with its last caller
 			cancel()
 			return nil
 		}
@@ -170,7 +170,7 @@ func (w *Waits) run(ctx context.Context, ns *registry.Namespace, l *Look) {
 	defer close(l.done)
 	defer l.cancel()
 	o := calls.Reading(ns, ns.Hasher.Hash(l.key), l.key, codec.Want{Near: protocol.NoLease})
-	begin := w.Clock.Uptime()
+	begin := w.cfg.Clock.Uptime()
 	if l.seen.Version != Unread {
 		w.sleep(ctx, o, l.seen)
 	}
@@ -186,17 +186,17 @@ func (w *Waits) run(ctx context.Context, ns *registry.Namespace, l *Look) {
 	if l.Err = ctx.Err(); l.Err != nil {
 		return
 	}
-	v := w.Members.View()
-	if l.Err = w.Calls.ReadOnce(ctx, o, &l.Found, &l.Removals); l.Err != nil && !failure.IsMiss(l.Err) && ctx.Err() == nil {
+	v := w.cfg.Members.View()
+	if l.Err = w.cfg.Calls.ReadOnce(ctx, o, &l.Found, &l.Removals); l.Err != nil && !failure.IsMiss(l.Err) && ctx.Err() == nil {
 		ns.Counts.WaitsInDoubt.Add(1)
-		w.Gate.Await(ctx, v, afterFailure)
+		w.cfg.Gate.Await(ctx, v, afterFailure)
 	} else if !l.Differs(l.seen) { // owner and reader may disagree for a while, as during a Clear
-		w.Gate.Await(ctx, v, begin+gate.FirstRetry-w.Clock.Uptime())
+		w.cfg.Gate.Await(ctx, v, begin+gate.FirstRetry-w.cfg.Clock.Uptime())
 	}
 }
 
 func (w *Waits) gateOf(slot int) chan struct{} {
-	if holders := w.Members.View().Ring.Holders(slot); len(holders) > 0 {
+	if holders := w.cfg.Members.View().Ring.Holders(slot); len(holders) > 0 {
 		return w.gates[int(holders[0])%len(w.gates)]
 	}
 	return w.gates[0]

@@ -91,7 +91,7 @@ func (o Order) Append(b []byte) []byte {
 func DecodeOrder(b []byte) (Order, error) {
 	d := codec.NewDecoder(b)
 	o := Order{Op: Op(d.Byte()), Table: d.Uint64()}
-	for range d.UpTo(MaxJoiners + MaxLeavers) {
+	for range d.UpTo(maxJoiners + maxLeavers) {
 		s := Step{ID: d.Member(), To: roster.State(d.Byte()), Name: d.String(), Zone: d.String(), Backups: d.UpTo(roster.MaxBackups)}
 		s.Within = d.Duration()
 		if !s.valid() {

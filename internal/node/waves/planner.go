@@ -15,8 +15,8 @@ import (
 // Limits of a wave's size. Further nodes wait for the next one. Each joiner connects to all others and takes slots from
 // them, while a leaver adds little work.
 const (
-	MaxJoiners = 24
-	MaxLeavers = 256
+	maxJoiners = 24
+	maxLeavers = 256
 	// Among more than manyNodes, the takes of a full wave would delay the heartbeats.
 	manyNodes        = 32
 	joinersAmongMany = 8
@@ -152,7 +152,7 @@ func (p *Planner) steps(now time.Duration, t *protocol.Table) (steps []Step) {
 		case m.Joins() && len(joiners) < mostJoiners && !joiners[m.Name]:
 			joiners[m.Name] = true
 			steps = append(steps, m.Step)
-		case !m.Joins() && leavers < MaxLeavers:
+		case !m.Joins() && leavers < maxLeavers:
 			leavers++
 			steps = append(steps, m.Step)
 		}
@@ -163,9 +163,9 @@ func (p *Planner) steps(now time.Duration, t *protocol.Table) (steps []Step) {
 // mostJoiners lets as many nodes join as leave, if possible, so that the next ring has room for the entries.
 func (p *Planner) mostJoiners(t *protocol.Table) int {
 	if len(t.Reach) <= manyNodes {
-		return MaxJoiners
+		return maxJoiners
 	}
-	return min(max(joinersAmongMany, p.leavers()), MaxJoiners)
+	return min(max(joinersAmongMany, p.leavers()), maxJoiners)
 }
 
 // Report takes the nodes that have answered an order with yes. It returns true if the order's steps are to be made now.

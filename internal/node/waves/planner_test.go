@@ -83,7 +83,7 @@ func TestWhoGoesWhen(t *testing.T) {
 
 func TestWaveIsLimitedAndHasEachNameOnce(t *testing.T) {
 	c := newCluster("")
-	for i := range 4 * MaxJoiners {
+	for i := range 4 * maxJoiners {
 		c.add(protocol.Member(1000+i), fmt.Sprint(i/2))
 	}
 	steps := c.run(Copy, "")

@@ -84,10 +84,10 @@ func (h slowHandoff) run(s *harness.Simulation) {
 		joiner := s.StartOn(s.Host(), "joiner", s.Addrs(), nil)
 		s.Use(joiner)
 		time.Sleep(500 * time.Millisecond) // it has copied a small part by then
-		node.Of(joiner.Node).Parts().Members.Advance(roster.Active)
+		node.Of(joiner.Node).Parts().Steps.Advance(roster.Active)
 	}
 	for _, n := range nodes[min(h.to, h.from):] {
-		node.Of(n.Node).Parts().Members.Advance(roster.Leaving)
+		node.Of(n.Node).Parts().Steps.Advance(roster.Leaving)
 		load.Go(func() { s.Leave(n) })
 	}
 	begin := time.Now()
@@ -222,7 +222,7 @@ func TestSimListingFindsKeysThatMove(t *testing.T) {
 		harness.WaitActive(s.T, client.Node)
 		s.MoveAway(nodes[1], 20*time.Millisecond)
 		s.Net.SetLink(client.Host.Name(), nodes[1].Host.Name(), sim.Link{Latency: 150 * time.Millisecond})
-		node.Of(nodes[1].Node).Parts().Members.Advance(roster.Leaving)
+		node.Of(nodes[1].Node).Parts().Steps.Advance(roster.Leaving)
 		offerCalls(20, 0, time.Second, func(int) error {
 			keys, next, err := client.C.KeysPage(s.T.Context(), 0, 2*movedKeys)
 			if err == nil && next == 0 && len(keys) != movedKeys {
@@ -245,14 +245,14 @@ func TestSimNodeThatHasLeftAnswersNothing(t *testing.T) {
 				time.Sleep(2 * time.Second) // all members count towards the quorum by then
 				s.Isolate(nodes[0])
 				defer s.Kill(nodes[0])
-				members := node.Of(nodes[0].Node).Parts().Members
-				members.Advance(state)
+				parts := node.Of(nodes[0].Node).Parts()
+				parts.Steps.Advance(state)
 				time.Sleep(3 * timing.Default)
 				if err = errors.Join(err, nodes[1].C.Set(ctx, key, []byte("new"))); err != nil {
 					s.T.Fatal(err)
 				}
-				members.Update(func(r *roster.Roster, now time.Duration) { r.Paused(1, now, now) })
-				members.Advance(roster.Left)
+				parts.Members.Update(func(r *roster.Roster, now time.Duration) { r.Paused(1, now, now) })
+				parts.Steps.Advance(roster.Left)
 				if value, err := nodes[0].C.Get(ctx, key); !errors.Is(err, cluster.ErrUnavailable) {
 					s.Errorf("Get returns %q, %v", value, err)
 				}

@@ -36,7 +36,7 @@ func NodeOf[V any](c *cluster.Cache[V]) *cluster.Node {
 func (s *Simulation) KeyBackedUpBy(owner, backup *SimNode) string {
 	v := node.Of(owner).Parts().Members.View()
 	for _, key := range s.OwnedBy(owner, "numbers", 50) {
-		if v.Table.Place(ring.SlotOf(ring.NewHasher("numbers").Hash(key)))[1] == node.Of(backup).Typed.ID {
+		if v.Table.Place(ring.SlotOf(ring.NewHasher("numbers").Hash(key)))[1] == node.Of(backup).Parts().ID {
 			return key
 		}
 	}
