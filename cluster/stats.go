@@ -94,6 +94,8 @@ type CacheStats struct {
 	// Protected says that the cache has a Reserve or KeepDeleted, on this node or on another. Evictions from
 	// such a cache are logged, and are trouble on the dashboard.
 	Protected bool `json:"protected"`
+	// HasLoader says that the cache was opened with a loader on this node, or that one has run here.
+	HasLoader bool `json:"has_loader"`
 	// LostField names an exported field of the values that the default codec leaves out, as for the tag
 	// json:"-". AllFields keeps it.
 	LostField string `json:"lost_field,omitempty"`
@@ -133,6 +135,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		s.CopiesMissing = 0
 	}
 	s.Protected = parts.Caches.Protected(ns)
+	s.HasLoader = s.Loads > 0 || ns.Counts.HasLoader.Load()
 	s.LostField = parts.Typed.LostField(ns.Name)
 	return s
 }

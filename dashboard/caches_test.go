@@ -129,3 +129,16 @@ func TestMarksAreNoReadsOfTheApplication(t *testing.T) {
 		}
 	})
 }
+
+// After a deploy, the new nodes lack backups of values that only their predecessors have loaded.
+func TestLoaderIsKnownBeforeItRuns(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		n := harness.StartNodes(t, 1, nil)[0]
+		pages := open(t, n, "pages", cluster.Options[[]byte]{
+			Load: func(context.Context, string) ([]byte, error) { return nil, nil },
+		})
+		if !pages.Stats().HasLoader {
+			t.Error("the cache's figures do not know of its loader")
+		}
+	})
+}

@@ -63,9 +63,8 @@ type row struct {
 	// Members of v0.3.0 and earlier send neither of these. See cluster.CacheStats.
 	Protected     bool `json:"protected,omitempty"`
 	CopiesMissing int  `json:"copies_missing,omitempty"`
-	// HasLoader says that a loader has run since the node's start. Members of v0.6.0 and earlier do not send it.
-	HasLoader bool `json:"has_loader,omitempty"`
-	// Members of v0.6.0 and earlier do not send this.
+	// Members of v0.6.0 and earlier send neither of these.
+	HasLoader bool   `json:"has_loader,omitempty"`
 	LostField string `json:"lost_field,omitempty"`
 }
 
@@ -193,7 +192,7 @@ func (t *tally) note(now time.Time, s *cluster.Stats) {
 func (t *tally) sum(s *cluster.Stats) (all rows, lost uint64) {
 	all = make(rows)
 	for name, c := range applicationCaches(s) {
-		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, HasLoader: c.Loads > 0, LostField: c.LostField}
+		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, HasLoader: c.HasLoader, LostField: c.LostField}
 	}
 	for _, p := range t.periods {
 		lost += p.lost

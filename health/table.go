@@ -277,7 +277,7 @@ var table = []rule{
 	{
 		name: droppedInDoubt, level: Amber, noun: "value", lasts: 15 * time.Minute,
 		title: "{count} dropped in doubt",
-		means: "After a pause, a partition or a restart, a node dropped entries that may have been deleted. Others may still have them.",
+		means: "After a pause, a partition or a restart, a node dropped entries that may have been deleted. Others may still have them. Full nodes drop loaded values that had no backup.",
 		next:  "Find out why nodes were away or crashed. If they were full, raise -memory (Config.Memory).",
 	},
 	{
