@@ -122,7 +122,7 @@ func (rs *Restarts) dropOnce(version uint64) (count int) {
 	if version <= rs.cfg.Store.DroppedUpTo() {
 		return 0
 	}
-	rs.cfg.Clock.Observe(version) // or the store would refuse this node's next writes
+	rs.cfg.Clock.Raise(version) // or the store would refuse this node's next writes
 	count = rs.cfg.Store.DropUpTo(version)
 	rs.cfg.Extensions.CancelAll()
 	return count
