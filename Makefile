@@ -33,17 +33,10 @@ up: ## the same three nodes, kept running, with a web page that shows them
 quick: vet ## all code builds and passes vet, and the documents' examples and links are right
 	PEERCACHE_TESTS=long $(GO) test -vet=off -count=1 -skip '^TestDocumentCommands$$' ./tests/docs
 
-# Many tests only wait. So more packages run at a time than there are processors, and the longest begin first.
+# Many tests only wait, so more packages run at a time than there are processors.
 PACKAGES_AT_ONCE ?= $(shell expr $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)
-SHORT = $(GO) test -vet=off -count=1 -p $(PACKAGES_AT_ONCE)
-LONGEST = ./redisfront ./cmd/internal/daemon ./pubsub ./tests/demo
-
-# What this leaves out, test-long runs: two dear tests, the slow tests of whole clusters, and their simulations after the first of each file.
-test: export LATER_SIMS = $(shell awk -F '[ ()]' '/^func TestSim/ && seen[FILENAME]++ { print $$2 }' $(NODE:=/*_test.go) tests/cluster/*/*_test.go | paste -sd'|' -)
 test: ## every layer in a short form
-	$(SHORT) -skip '^(TestSimMerge|TestReductionsChangeNothing)$$' $(LONGEST) $$($(NOT_CLUSTERS))
-	PEERCACHE_TESTS= $(SHORT) -skip "^($$LATER_SIMS)$$" $(CLUSTERS)
-	$(MISTAKES) test -vet=off -run TestRulesNeeded ./internal/protocol
+	$(GO) test -count=1 -p $(PACKAGES_AT_ONCE) ./...
 
 test-long: test ## make test, and the long tests below
 	$(MAKE) -j2 virtual-time vet
@@ -86,7 +79,7 @@ upgrade: ## processes of each of RELEASED change to this version: one by one and
 
 # PEERCACHE_TESTS is the switch, see tests/tools/slow. With fewer collections, compiling and simulating
 # take a sixth less time. With "-cpu 1" a simulation takes a fifth less, so two parts run at a time.
-test race sim-seeds sim-mistakes real-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
+race sim-seeds sim-mistakes real-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
 sim-long clusters-long sim-race long sim: export PEERCACHE_TESTS = long
 test test-long test-nightly test-next-go: export GOGC = 400
 TEST = $(GO) test -vet=off -timeout 1h

@@ -15,7 +15,7 @@ import (
 // results. Some modes have enough keys for evictions, and others have many keys with the
 // same hash.
 func TestModel(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	for _, mode := range []modelMode{
 		{name: "all kinds", share: 18_500, sameOf: 1},
 		{name: "mostly owned", share: 18_500, sameOf: 1, owned: true},

@@ -17,7 +17,7 @@ const secretKey, secretValue = "a1b2c3d4e5f6a7b8c9d0", "the value that nobody ma
 
 // Every node shows the whole cluster, and none shows a value or a whole key.
 func TestState(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.Virtual(t, testState)
 }
 
@@ -71,7 +71,7 @@ func testState(t *harness.Bubble) {
 
 // A node that crashes is shown as failed, and its last minutes stay.
 func TestCrash(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.Virtual(t, testCrash)
 }
 
@@ -110,7 +110,7 @@ func testNodeWithoutDashboard(t *harness.Bubble) {
 
 // While nobody looks at a page, the nodes ask each other nothing.
 func TestUnopenedPage(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.Virtual(t, testUnopenedPage)
 }
 

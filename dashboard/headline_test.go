@@ -75,7 +75,7 @@ func testTroubleOfAnotherNode(t *harness.Bubble) {
 
 // The last of three nodes does not say that all is well.
 func TestDoubleCrash(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.Virtual(t, testDoubleCrash)
 }
 

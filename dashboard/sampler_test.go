@@ -12,7 +12,7 @@ import (
 
 // The sampler finds nothing wrong, also while a node crashes.
 func TestSampler(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.Virtual(t, testSampler)
 }
 
@@ -44,7 +44,7 @@ func testSampler(t *harness.Bubble) {
 
 // A stale read is counted, described and logged.
 func TestStaleRead(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.Virtual(t, testStaleRead)
 }
 

@@ -37,7 +37,7 @@ func TestThreeNodesMeetThroughOneSeed(t *testing.T) {
 }
 
 func TestLeftIsToldFromFailed(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	t.Parallel()
 	all := starts(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -67,7 +67,7 @@ func TestLeftIsToldFromFailed(t *testing.T) {
 // connections, and a dead host does not answer at all. Sometimes it takes longer, because a
 // suspicion lasts up to three seconds if no member confirms it.
 func TestDetection(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	for _, silent := range []bool{false, true} {
 		for _, n := range []int{2, 3, 10} {
 			t.Run(fmt.Sprintf("nodes=%d/silent=%v", n, silent), func(t *testing.T) {
@@ -261,7 +261,7 @@ func TestLeaveSpreads(t *testing.T) {
 }
 
 func TestRestartWithAnotherIDAndAddress(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	t.Parallel()
 	all := starts(t, 2)
 	_ = all[1].Close()

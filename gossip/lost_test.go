@@ -13,7 +13,7 @@ import (
 // Without this package, memberlist never reunites the two halves once it has forgotten the
 // dead members.
 func TestHealedSplitFindsItself(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	for _, n := range []int{2, 4, 10} {
 		for _, apart := range []time.Duration{10 * time.Second, 45 * time.Second, 2 * time.Minute} {
 			t.Run(fmt.Sprintf("nodes=%d/apart=%v", n, apart), func(t *testing.T) {

@@ -98,7 +98,7 @@ func TestSought(t *testing.T) {
 
 // A node that has members still finds new ones behind a name.
 func TestNameGrows(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t)
 		dns := &names{known: make(map[string][]netip.Addr)}

@@ -38,7 +38,7 @@ func listen(t *testing.T, f func(net.Conn)) string {
 
 // Seeds returns the outcome for each entry of Join.
 func TestSeeds(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	t.Parallel()
 	member := start(t, Config{ID: "member", Keys: [][]byte{key(1)}})
 	stranger := start(t, Config{ID: "stranger", Keys: [][]byte{key(2)}})

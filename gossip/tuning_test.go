@@ -44,7 +44,7 @@ func TestTune(t *testing.T) {
 // Gossip goes to random members. So in a rare start a node misses some news, and
 // learns it only from the next state exchange. That must not happen twice in a row.
 func TestManyStartAtOnce(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	for range 2 {
 		if startMany(t) <= 5*time.Second {
 			return

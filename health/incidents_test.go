@@ -51,7 +51,7 @@ func TestLossOutlastsEveryProcess(t *testing.T) {
 }
 
 func TestKilledNodeStaysAway(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		s.kill("c")
@@ -310,7 +310,7 @@ func TestMemberWithoutAMonitor(t *testing.T) {
 }
 
 func TestClientHasTheVerdict(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		client := s.startClient()

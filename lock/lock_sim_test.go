@@ -103,7 +103,7 @@ func ownerOf(s *harness.Simulation, name string) *harness.SimNode {
 
 // Each fault hits the holder's node, or the owner of the entry. The clocks are up to 20 minutes apart.
 func TestSimContenders(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			c, r, fenced := newContest(s, 2*time.Second), rand.New(rand.NewPCG(seed, 1)), seed%2 == 0
@@ -145,7 +145,7 @@ func TestSimContenders(t *testing.T) {
 // Connections are reset all the time, so answers to writes are lost. No lock is lost, and none is left
 // behind for its TTL.
 func TestSimLostAnswers(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.Simulate(t, 1, sim.Link{Latency: 5 * time.Millisecond}, func(s *harness.Simulation) {
 		nodes, c, r := s.Cluster(3), newContest(s, time.Hour), rand.New(rand.NewPCG(1, 1))
 		defer c.end()
@@ -203,7 +203,7 @@ func TestSimGivingUpLeavesNoLock(t *testing.T) {
 
 // With the default TTL a holder keeps its lock while the entry's owner hangs, from just before a renewal on.
 func TestSimHolderOutlastsFailover(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		owner, holder := ownerOf(s, "a"), nodes[0]

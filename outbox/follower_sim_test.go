@@ -271,7 +271,7 @@ func restartWithFolders(w *world, meanwhile func()) []*replica {
 }
 
 func TestSimStories(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) { simulate(t, 1, story) })
 	}
@@ -279,7 +279,7 @@ func TestSimStories(t *testing.T) {
 
 // Rows change during random faults. No read after a Wait is behind what was committed before that Wait.
 func TestSimRandomFaults(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	seeds := uint64(1)
 	if slow.IsLong() {
 		seeds = 2

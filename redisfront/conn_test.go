@@ -229,7 +229,7 @@ func testGuestGetsNoQueueForItsReplies(t *harness.Bubble) {
 
 // The connections are in memory, because the limit of open files may be lower.
 func TestTenThousandConnections(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	const count = 10000
 	f := startOne(t, Options{})
 	inUse := func() int64 {

@@ -37,7 +37,7 @@ func liveHeap() int64 {
 }
 
 func TestSessionsThatWereReadStayWithinMemory(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	const budget = 16 << 20
 	ctx := context.Background()
 	_, c := nodeWith(t, budget)

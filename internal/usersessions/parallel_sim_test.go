@@ -43,7 +43,7 @@ func TestSimParallelChangesOfOneSession(t *testing.T) {
 
 // The session's owner hangs while the saves are on their way. Its successor cannot tell which have taken effect.
 func TestSimParallelChangesDuringAHang(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	for name, open := range kinds {
 		if name == "session" { // it never repeats a save over a later one
 			continue

@@ -306,7 +306,7 @@ func play(t *testing.T, open kind, rules, faults map[string]func(*site)) {
 	})
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
-			slow.Test(t)
+			slow.NotShort(t)
 			simulate(t, open, nil, fault)
 		})
 	}

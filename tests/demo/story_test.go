@@ -12,7 +12,7 @@ import (
 
 // A busy machine answers late. The story says how often, and does not fail.
 func TestStoryCountsLateAnswers(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	t.Parallel()
 	sessions, err := readSessions("../../testdata/vendure-sessions.jsonl", time.Now())
 	if err != nil {

@@ -155,7 +155,7 @@ var leaseLengths = []time.Duration{timing.Of(timing.Min).Lease, timing.Of(timing
 const nearDepth = 9
 
 func TestNoNearCopyOutlastsTheOwnersWait(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	way, hits, stales := searchNear(leaseLengths, nearDepth)
 	if way != "" {
 		t.Errorf("a stale copy counts after:%s", way)

@@ -302,7 +302,7 @@ func TestFileOfAnEarlierStopIsRefused(t *testing.T) {
 
 // After a crash at any step, a folder has its old file and its old run, or a later run. A file that it offers is whole.
 func TestCrashAtEveryStep(t *testing.T) {
-	slow.Test(t)
+	slow.NotShort(t)
 	m, errCrash := sample(t), errors.New("crash")
 	for crashAt, err := 1, errCrash; err != nil; crashAt++ {
 		cfg, steps, served := config(t.TempDir()), 0, false

@@ -1,8 +1,10 @@
-// Package slow is the one switch that says which tests run: the variable PEERCACHE_TESTS.
+// Package slow says which tests run. The switch is the variable PEERCACHE_TESTS.
 //
-//	not set  the quick tests                            go test ./...
-//	slow     also those that call Test or Programs      make test
+//	not set  every layer in a short form                go test ./...
+//	slow     also those that call Test                  make test-nightly
 //	long     also those that call Long, at full size    make test-long
+//
+// With -short, go test also skips those that call NotShort or Programs.
 package slow
 
 import (
@@ -13,7 +15,15 @@ import (
 // Switch is the name of the variable.
 const Switch = "PEERCACHE_TESTS"
 
-// Test skips a test that takes a second or more, unless the switch is slow or long.
+// NotShort skips a test that takes a second or more, if go test runs with -short.
+func NotShort(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: run it without -short")
+	}
+}
+
+// Test skips a test that is too slow for the short run, unless the switch is slow or long.
 func Test(t testing.TB) {
 	t.Helper()
 	if level(t) == "" {
@@ -21,11 +31,11 @@ func Test(t testing.TB) {
 	}
 }
 
-// Programs is Test for a test that starts other programs. The race detector does not see into
+// Programs is NotShort for a test that starts other programs. The race detector does not see into
 // those, so a build with it skips the test too.
 func Programs(t testing.TB) {
 	t.Helper()
-	Test(t)
+	NotShort(t)
 	if race {
 		t.Skip("starts programs: run it without -race")
 	}
