@@ -3,8 +3,8 @@ BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
 .PHONY: bench bench-all bench-reads bench-redis bench-full bench-replay bench-hang bench-overload bench-quick one build node micro vet
 
-bench: build node ## all published tables and charts, in 24 minutes at most; rewrites results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most 23m30s -node $(BIN)/peercache $(ARGS)
+bench: build node ## all published tables and charts, in 24 minutes at most, or 40 with TRACES; rewrites results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),40m -traces "$(TRACES)",23m30s) -node $(BIN)/peercache $(ARGS)
 
 bench-all: build ## everything, 5 rounds; writes results/all/
 	$(BIN)/bench -at-most 4h -out results/all $(ARGS)

@@ -127,3 +127,15 @@ func TestReadTrace(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherFormatsAreRefused(t *testing.T) {
+	for name, content := range map[string]string{"lines.txt": "123\n456\n", "trace.xz": "\xfd7zXZ\x00\x00\x04"} {
+		path := filepath.Join(t.TempDir(), name)
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if trace, err := ReadTrace(path); err == nil {
+			t.Errorf("%s is read as %v", name, trace.Reads)
+		}
+	}
+}

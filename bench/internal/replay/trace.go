@@ -1,14 +1,17 @@
 package replay
 
 import (
+	"bytes"
 	"compress/gzip"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // maxReads is how many reads of a file are replayed.
@@ -29,6 +32,9 @@ func ReadTrace(path string) (Trace, error) {
 	if len(data) == 0 || len(data)%4 != 0 {
 		return Trace{}, fmt.Errorf("replay: %s has %d bytes: a trace has one or more numbers of 4 bytes", path, len(data))
 	}
+	if isText(data) {
+		return Trace{}, fmt.Errorf("replay: %s is text: a trace has binary numbers of 4 bytes", path)
+	}
 	name, _, _ := strings.Cut(filepath.Base(path), ".")
 	trace := Trace{Name: name}
 	for number := range slices.Chunk(data, 4) {
@@ -37,6 +43,8 @@ func ReadTrace(path string) (Trace, error) {
 	return trace, nil
 }
 
+func isText(data []byte) bool { return utf8.Valid(data) && bytes.IndexByte(data, 0) < 0 }
+
 func readStart(path string, limit int64) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -44,7 +52,10 @@ func readStart(path string, limit int64) ([]byte, error) {
 	}
 	defer func() { _ = file.Close() }()
 	var content io.Reader = file
-	if filepath.Ext(path) == ".gz" {
+	switch strings.ToLower(filepath.Ext(path)) {
+	case ".xz", ".zst", ".bz2", ".zip", ".7z", ".tar", ".tgz":
+		return nil, errors.New("unpack it first: only gzip is read")
+	case ".gz":
 		content, err = gzip.NewReader(file)
 		if err != nil {
 			return nil, err
