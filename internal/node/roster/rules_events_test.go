@@ -2,10 +2,12 @@ package roster
 
 import (
 	"slices"
+	"time"
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // eventRules concern several parts, so they get a whole Roster.
@@ -129,6 +131,125 @@ var eventRules = map[string]func(*Roster) bool{
 		r.Met(t0, recordOf('f', Active), Terms{}, true, false)
 		r.Effects(false)
 		return !r.Quorum.Answered('f', t0+beat)
+	},
+	"unmet-member-has-not-served": func(r *Roster) bool {
+		r.Paused(1, t0, resumedAt)
+		r.dropSilent(resumedAt, r.Members.list('f', Active, meeting))
+		r.dropSilent(resumedAt, r.Members.list('g', Joining, unmet))
+		return r.Losses.IsAwaited('f') && !r.Losses.IsAwaited('g')
+	},
+	"reports-crash-before-inquiry": func(r *Roster) bool {
+		r.Refused(resumedAt, 'b')
+		first := r.Effects(false)
+		r.Ended(resumedAt, 'b', "goodbye")
+		r.Inquiry.spend(r.Members.Patience())
+		explained := r.Effects(false).Explained
+		return first.Departed[0].Unexplained && len(explained) == 1 && explained[0].Left
+	},
+	"successor-needs-no-inquiry": func(r *Roster) bool {
+		r.Losses.lose(fellSilent, 'b')
+		r.Ended(resumedAt, 'b', "")
+		return r.Losses.IsAwaited('b')
+	},
+	"late-goodbye-ends-no-lease": func(r *Roster) bool {
+		r.Losses.lose(portClosed, 'b')
+		r.switchTable()
+		r.Ended(resumedAt, 'b', "")
+		t := r.Effects(false).Table
+		return t != nil && slices.Equal(t.Ended, []protocol.Member{'b'})
+	},
+	"disowns-listed-member": func(r *Roster) bool {
+		f := recordOf('f', Active)
+		r.Heard(t0, FromOthers, f)
+		r.Disowned(t0, []Absence{{Record: f}}, []Record{f})
+		return !r.Gone('f')
+	},
+	"firewall-drops-for-good": func(r *Roster) bool {
+		r.Detector.beatAt = t0
+		r.Refused(t0, 'b')
+		return r.MayReturn('b') && len(r.Unreachable()) == 1
+	},
+	"any-silence-is-own-absence": func(r *Roster) bool {
+		r.Beat(t0, 2*beat, true, func(id protocol.Member) bool { return id != 'b' })
+		return len(r.Losses.Report()) == 0 && slices.Equal(r.Silent(), []protocol.Member{'b'})
+	},
+	"fenced-table-hides-loss": func(r *Roster) bool {
+		r.Members.self.Fence = 3
+		r.Refused(t0, 'b')
+		return r.newTable().Lost == t0
+	},
+	"lease-shrinks-at-once": func(r *Roster) bool {
+		b := r.Members.others['b']
+		b.Failover = timing.Max
+		r.Members.table = r.newTable()
+		r.dropSilent(t0, b)
+		return r.newTable().Lease == timing.MaxLease
+	},
+	"older-backup-validates": func(r *Roster) bool {
+		r.Members.others['b'].Speaks.Minor = 0
+		return slices.Equal(r.newTable().Older, []protocol.Member{'b'})
+	},
+	"every-joiner-is-a-stranger": func(r *Roster) bool {
+		r.Met(t0, recordOf('f', Active), Terms{Known: true, Served: true}, true, false)
+		t := r.Effects(false).Table
+		return t.HasNewcomers && !t.Anew
+	},
+	"returned-member-replaces": func(r *Roster) bool {
+		r.Members.list('f', Active, meeting).on(cameBack)
+		r.Paused(1, t0, resumedAt)
+		r.Met(resumedAt, recordOf('f', Active), Terms{Served: true}, true, true)
+		return !r.Pause.wasDropped()
+	},
+	"hearsay-moves-member": func(r *Roster) bool {
+		moved := recordOf('b', Active)
+		moved.Peer = "elsewhere:2"
+		r.Heard(t0, FromItself, moved)
+		r.Heard(t0, FromOthers, recordOf('b', Active))
+		return r.Members.others['b'].Peer == moved.Peer
+	},
+	"folders-start-one-by-one": func(r *Roster) bool {
+		r.Await([]protocol.Member{'f', 'g'}) // g is gone
+		r.Heard(t0, FromGossip, recordOf('f', Joining))
+		waited := r.Effects(false).Table == nil
+		r.Met(t0, recordOf('f', Active), Terms{}, false, false)
+		return waited && r.Effects(false).Table != nil
+	},
+	"joint-leave-waits-for-wave": func(r *Roster) bool {
+		r.ExpectWave(t0, map[protocol.Member]State{'a': Leaving, 'b': Leaving})
+		r.LeaveTogether()
+		r.Effects(false)
+		return !r.AwaitsWave()
+	},
+	"wave-replaces-wave": func(r *Roster) bool {
+		r.ExpectWave(t0, map[protocol.Member]State{'f': Active})
+		r.ExpectWave(t0+time.Second, map[protocol.Member]State{'g': Active})
+		r.Tick(t0+WaveWait(1), false)
+		r.Effects(false)
+		return !r.AwaitsWave()
+	},
+	"joins-with-smaller-values": func(r *Roster) bool {
+		for id, o := range r.Members.others {
+			o.MaxValue = int(id)
+		}
+		r.Members.self.MaxValue = 'b'
+		agreed := r.Disagreement() == nil
+		r.Members.self.MaxValue--
+		return agreed && r.Disagreement() != nil
+	},
+	"joins-without-fence": func(r *Roster) bool {
+		r.Members.list('f', Joining, unmet).Fence = 3
+		agreed := r.Disagreement() == nil
+		r.Members.others['b'].Fence = 3
+		return agreed && r.Disagreement() != nil
+	},
+	"folders-dial-late": func(r *Roster) bool {
+		r.Members.self.State = Joining
+		for _, id := range "fghij" {
+			r.Members.list(protocol.Member(id), Joining, unmet)
+		}
+		onlyJoinersWait := r.Members.DialsLater("f") && !r.Members.DialsLater("b")
+		r.SetFolder(1, 1)
+		return onlyJoinersWait && !r.Members.DialsLater("f")
 	},
 }
 

@@ -1,8 +1,10 @@
 package roster
 
 import (
+	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -49,6 +51,39 @@ var lossRules = map[string]func(*Losses) bool{
 		l.lose(fellSilent, 'b')
 		return l.anyMayRun(t0) && !l.anyMayRun(resumedAt)
 	},
+	"losses-stay-for-ever": func(l *Losses) bool {
+		l.lose(fellSilent, 'b')
+		l.spend(resumedAt+MissingFor, beat)
+		return len(l.Report()) == 0
+	},
+	"adopts-longer-patience": func(l *Losses) bool {
+		l.adopt(Loss{ID: 'f', At: t0, WaitLeft: time.Hour})
+		l.spend(t0, l.members.Patience())
+		return !l.IsAwaited('f')
+	},
+	"rumor-restarts-patience": func(l *Losses) bool {
+		l.lose(fellSilent, 'b')
+		l.members.list('b', Active, meeting)
+		l.spend(resumedAt, l.members.Patience())
+		return !l.IsAwaited('b')
+	},
+	"doubt-never-ends": func(*Losses) bool {
+		var d Doubt
+		d.Note(t0, 7)
+		return d.Since(t0) == 7 && d.Since(t0+RememberAfter) == 0
+	},
+	"awaiting-node-shares-no-doubt": func(l *Losses) bool {
+		sharedBefore := l.SharesDoubt()
+		l.lose(fellSilent, 'b')
+		return !sharedBefore && l.SharesDoubt()
+	},
+	"last-heard-is-not-read": func(*Losses) bool {
+		sent := []Loss{{ID: 'b', At: t0, HeardAt: t0 - time.Second, WaitLeft: time.Minute}}
+		d := codec.NewDecoder(AppendLastHeard(AppendLosses(nil, sent, resumedAt), sent, resumedAt))
+		got := DecodeLosses(&d, resumedAt)
+		DecodeLastHeard(&d, got, resumedAt)
+		return !d.Failed() && slices.Equal(got, sent)
+	},
 }
 
 var inquiryRules = map[string]func(*Inquiry) bool{
@@ -86,6 +121,27 @@ var inquiryRules = map[string]func(*Inquiry) bool{
 		q.losses.noteAbsence(q.members.others['b'], resumedAt)
 		return knew && q.mayBeReplaced()
 	},
+	"resumed-node-asks-nobody": func(q *Inquiry) bool {
+		b := q.members.others['b']
+		neededBefore := q.isNeeded(t0, t0, b, false)
+		q.pause.begin(1, t0-time.Minute, t0)
+		return !neededBefore && q.isNeeded(t0, t0, b, false)
+	},
+	"inquiry-never-widens": func(q *Inquiry) bool {
+		q.losses.lose(fellSilent, 'c', 'd', 'e')
+		q.losses.noteAbsence(q.members.others['b'], t0)
+		q.FoundEnded('c')
+		q.begin(t0-beat, false)
+		return q.mayBeReplaced()
+	},
+	"majority-looks-up": func(q *Inquiry) bool {
+		q.losses.lose(fellSilent, 'e')
+		q.FoundEnded('e')
+		for _, o := range q.members.others {
+			q.losses.noteAbsence(o, resumedAt+beat)
+		}
+		return !q.mayBeReplaced()
+	},
 }
 
 var missingRules = map[string]func(*Missing) bool{
@@ -105,6 +161,31 @@ var missingRules = map[string]func(*Missing) bool{
 		a, b := recordOf('a', Active), recordOf('b', Active)
 		a.ID, b.ID = 'x', 'y'
 		m.Adopt(t0, []Absence{{a, resumedAt}, {b, resumedAt}, {m.members.self, resumedAt}})
+		return !m.Any(t0)
+	},
+	"missing-are-unbounded": func(m *Missing) bool {
+		list := make([]Absence, MaxMissing+1)
+		for i := range list {
+			list[i] = Absence{Record{ID: protocol.Member(1000 + i)}, resumedAt}
+		}
+		m.Adopt(t0, list)
+		return len(m.reported) == MaxMissing
+	},
+	"last-report-ends-absence": func(m *Missing) bool {
+		f := recordOf('f', Active)
+		m.Adopt(t0, []Absence{{f, t0 + 2*MissingFor}, {f, t0 + beat}})
+		return m.Any(resumedAt) && !m.Any(t0+MissingFor)
+	},
+	"misses-member-that-has-left": func(m *Missing) bool {
+		f := recordOf('f', Active)
+		m.members.keep(t0, &departed{Record: f, fate: saidGoodbye})
+		m.Adopt(t0, []Absence{{f, resumedAt}})
+		return !m.Any(t0)
+	},
+	"misses-found-member": func(m *Missing) bool {
+		f := recordOf('f', Active)
+		m.Adopt(t0, []Absence{{f, resumedAt}})
+		m.found(&f)
 		return !m.Any(t0)
 	},
 }

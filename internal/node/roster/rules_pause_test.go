@@ -115,6 +115,65 @@ var pauseRules = map[string]func(*Pause) bool{
 		first := p.decide(false)
 		return first.retake && !p.decide(false).retake && p.Merging()
 	},
+	"pause-counts-from-meeting": func(p *Pause) bool {
+		p.noteBypass(resumedAt)
+		p.begin(1, t0, resumedAt)
+		return p.wasLong()
+	},
+	"bypassed-writes-go-on": func(p *Pause) bool {
+		p.noteBypass(t0)
+		return p.noteTable(nil).Bypassed
+	},
+	"remnant-beside-older": func(p *Pause) bool {
+		p.members.list('f', Active, voter).Speaks.Minor = 4
+		p.resumeDropped(resumedAt)
+		p.decide(false)
+		return p.noteTable(nil).BesideOlder && !p.isResuming()
+	},
+	"short-pause-needs-no-merge": func(p *Pause) bool {
+		p.resumeDropped(t0 + time.Second)
+		return p.decide(false).retake
+	},
+	"impatient-node-needs-no-merge": func(p *Pause) bool {
+		p.members.SetPatience(0)
+		p.resumeDropped(resumedAt)
+		return p.decide(false).retake
+	},
+	"inquiry-withdraws-offer": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		p.decide(false)
+		return !p.decide(true).retake
+	},
+	"short-pause-always-holds": func(p *Pause) bool {
+		p.resumeDropped(t0 + time.Second)
+		p.losses.lose(fellSilent, 'e')
+		return p.judgeCopies(false) == keepCopies
+	},
+	"forgotten-loss-is-in-reach": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		p.losses.lose(portClosed, 'd', 'e')
+		clear(p.losses.lost)
+		return p.judgeCopies(false) == dropCopies
+	},
+	"fenced-minority-is-patient": func(p *Pause) bool {
+		p.members.self.Fence = 1
+		p.members.others['b'].lease.lastPing.Patience = timing.DefaultPatience
+		p.begin(1, t0, resumedAt)
+		return !p.cannotHaveServedAlone([]protocol.Member{'b'})
+	},
+	"silent-member-has-ended": func(p *Pause) bool {
+		p.members.others['b'].lease.lastPing.Patience = timing.DefaultPatience
+		p.begin(1, t0, t0+time.Minute)
+		p.losses.lose(fellSilent, 'b')
+		return !p.cannotHaveServedAlone([]protocol.Member{'b'})
+	},
+	"joiners-must-report": func(p *Pause) bool {
+		p.loseTwo(t0+beat, t0+beat)
+		p.losses.noteAbsence(p.members.others['b'], resumedAt)
+		p.losses.noteAbsence(p.members.others['c'], resumedAt)
+		p.members.list('f', Joining, unmet)
+		return p.failedBeforeDrop('d')
+	},
 }
 
 // resumeDropped ends a pause in which the others have dropped this node.

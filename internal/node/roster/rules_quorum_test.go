@@ -51,6 +51,24 @@ var quorumRules = map[string]func(*Quorum) bool{
 		q.losses.lose(fellSilent, 'b')
 		return !q.members.AnswersNoMore('b')
 	},
+	"fenced-newcomer-has-no-vote": func(q *Quorum) bool {
+		q.members.self.Fence = 3
+		q.members.list('f', Active, nonvoter)
+		q.members.list('g', Active, meeting)
+		return q.Votes('f') && !q.Votes('g')
+	},
+	"pings-older-member": func(q *Quorum) bool {
+		q.members.others['b'].Speaks.Minor = 4
+		return !q.Pings('b') && q.Pings('c')
+	},
+	"warns-of-good-fence": func(q *Quorum) bool {
+		var out Effects
+		q.members.self.Fence = 3
+		q.checkFence(t0, &out)
+		q.members.self.Fence = 2
+		q.checkFence(t0+beat, &out)
+		return out.FenceTooLow == 0
+	},
 }
 
 var detectorRules = map[string]func(*Detector) bool{
@@ -83,6 +101,16 @@ var detectorRules = map[string]func(*Detector) bool{
 		d.dueAfter("b")
 		d.quorum.Answered('b', resumedAt)
 		return d.lastHeard(resumedAt, d.members.others['b']) == resumedAt
+	},
+	"late-for-ever": func(d *Detector) bool {
+		d.noteOwnPause()
+		d.dueAfter("")
+		return d.witnesses() == 5
+	},
+	"silence-outlasts-pause": func(d *Detector) bool {
+		d.members.others['b'].watch.silent = 5 * beat
+		d.noteOwnPause()
+		return d.members.others['b'].watch.silent == 0
 	},
 }
 
