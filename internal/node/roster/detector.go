@@ -99,6 +99,7 @@ func (d *Detector) isDue(now time.Duration, o *other, silentMembers int) bool {
 	return o.watch.waited >= d.members.Patience()
 }
 
+// mayDropSoon reports whether a silent member is so close to its drop that even a crowd dials it.
 func (d *Detector) mayDropSoon(o *other) bool {
 	if d.members.isPatient() && d.witnesses() < d.witnessesNeeded() {
 		return o.watch.waited+d.times.Silence >= d.members.Patience()

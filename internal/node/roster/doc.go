@@ -16,12 +16,13 @@
 //   - After 1.5 s of silence, if a quorum are witnesses: members that were heard all the while, and have run on time.
 //     Otherwise the fault may be this node's own, so it waits for the whole patience of 15 s (Detector).
 //   - If this node has never heard it: when gossip reports it dead and a dial fails, or another member has dropped it.
+//     One that only other members have named is forgotten after 15 s.
 //
 // # When does a node stop serving?
 //
 //   - When no quorum has answered its pings of the last 1.4 s, so before the others can drop it. A quorum is half of
-//     the members, or the fixed count of Config.Fence, "the fence" (Quorum). Without the fence, a minority serves again
-//     when it has dropped the others after the patience.
+//     the members, or the fixed count of Config.Fence, "the fence" (Quorum). Without the fence, both halves of an even
+//     split serve, and a minority serves again when it has dropped the others after the patience.
 //   - After a pause of over 1 s, until each member has answered or is gone, and its copies are kept or dropped (Pause).
 //
 // Package authority enforces both, from Effects.Quorum and Pause.Behind.
@@ -32,6 +33,14 @@
 // that each owner repeats the take, and the newer writes win that merge. But such writes may exist only on members that
 // are now out of reach, if those are more than the backups or may have served alone. The node then holds its copies back
 // while they may return, and drops them after that. Members that failed before they could drop it do not count (unmerged.go).
+//
+// Only a pause of 1.25 s or more can make a node drop its copies. A node that was starved or cut off offers them for the merge.
+// If others have gone on for a pause of a day, it always drops them, because their deletions are forgotten.
+//
+// # What if there is no patience?
+//
+// It may be switched off, and there is none beside a member before protocol 5.5. Then a drop needs no witnesses, and
+// only the fence demands a quorum. Beside such a member, a paused node drops the copies that need a merge (older.go).
 //
 // # Which failure is each further rule for?
 //

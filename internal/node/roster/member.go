@@ -125,9 +125,9 @@ func (o *other) isUnheard() bool { return o != nil && o.InTable() && !o.isAdmitt
 // drops counts how often each of two members has dropped the other. A dropped member must take its slots anew before its
 // pings are answered again. So terms tell it the count, and its pings say which count it has acted upon.
 type drops struct {
-	byUs    uint64
-	byThem  uint64 // as its last terms have said
-	handled uint64 // what byThem was when the slots last got a table
+	byUs    uint64 // how often this node has dropped the member
+	byThem  uint64 // how often the member has dropped this node, according to its last terms
+	handled uint64 // how many of the member's drops this node has answered by taking its slots anew
 }
 
 // fate says what is known about the process of a member that is gone. It only grows.

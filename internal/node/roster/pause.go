@@ -94,7 +94,10 @@ func (p *Pause) on(e event) {
 // Behind reports whether this node may not serve yet after a pause.
 func (p *Pause) Behind() bool { return p.phase != caughtUp }
 
+// isResuming reports whether an absence lasts. Unlike Behind, it stays true while the node serves again and its copies are merged.
 func (p *Pause) isResuming() bool { return p.Behind() || p.copies != untouched }
+
+// hasOffered reports whether takes may have got copies from before the absence.
 func (p *Pause) hasOffered() bool { return p.copies == merging || p.copies == withdrawn }
 
 // wasLong reports whether the node is resuming from a pause in which others may have dropped it.

@@ -49,7 +49,8 @@ func (p *Pause) judgeCopies(inquiring bool) verdict {
 	return dropCopies
 }
 
-// judgeWithoutPause decides for a node that has run all the while. It waits if all holders of a newer write may be silent.
+// judgeWithoutPause decides for a node that was not paused, or too briefly to be dropped for that. It waits if all holders
+// of a newer write may be silent.
 func (p *Pause) judgeWithoutPause() verdict {
 	away := p.outOfReach()
 	if p.wasDropped() && len(away) > p.members.table.Backups && slices.ContainsFunc(away, p.mayCome) {
