@@ -244,9 +244,7 @@ var eventRules = map[string]func(*Roster) bool{
 	},
 	"folders-dial-late": func(r *Roster) bool {
 		r.Members.self.State = Joining
-		for _, id := range "fghij" {
-			r.Members.list(protocol.Member(id), Joining, unmet)
-		}
+		r.Members.listCrowd()
 		onlyJoinersWait := r.Members.DialsLater("f") && !r.Members.DialsLater("b")
 		r.SetFolder(1, 1)
 		return onlyJoinersWait && !r.Members.DialsLater("f")
@@ -274,5 +272,29 @@ var waveRules = map[string]func(*wave) bool{
 		defersDropper := w.defers(f, mine, Terms{Drops: 1})
 		f.on(cameBack)
 		return !defersDropper && !w.defers(f, mine, Terms{})
+	},
+	"resume-waits-for-wave": func(w *wave) bool {
+		w.begin(t0, map[protocol.Member]State{'f': Active})
+		w.expireTerms()
+		return w.isOver()
+	},
+	"wave-awaits-unknown-leaver": func(w *wave) bool {
+		w.begin(t0, map[protocol.Member]State{'f': Leaving})
+		return w.isOver()
+	},
+	"wave-hides-next-step": func(w *wave) bool {
+		w.begin(t0, map[protocol.Member]State{'f': Active})
+		return w.before(&w.members.list('f', Leaving, voter).Record).State == Leaving
+	},
+	"wave-ends-before-terms": func(w *wave) bool {
+		w.begin(t0, map[protocol.Member]State{'f': Active})
+		w.members.list('f', Active, meeting)
+		return !w.isOver()
+	},
+	"joiner-awaits-terms-of-wave": func(w *wave) bool {
+		w.members.self.State = Joining
+		w.begin(t0, map[protocol.Member]State{'f': Active})
+		w.members.list('f', Active, unmet)
+		return w.isOver()
 	},
 }

@@ -84,6 +84,29 @@ var lossRules = map[string]func(*Losses) bool{
 		DecodeLastHeard(&d, got, resumedAt)
 		return !d.Failed() && slices.Equal(got, sent)
 	},
+	"awaits-beside-older": func(l *Losses) bool {
+		l.members.others['c'].Speaks.Minor = 4
+		l.lose(fellSilent, 'b')
+		return !l.IsAwaited('b')
+	},
+	"crash-keeps-goodbyes-circling": func(l *Losses) bool {
+		l.lose(portClosed, 'b')
+		return !l.anyMayRun(t0)
+	},
+	"return-keeps-rest-of-wait": func(l *Losses) bool {
+		l.note(Loss{ID: 'b', At: t0, WaitLeft: beat})
+		l.spend(t0, beat)
+		return l.Report()[0].WaitLeft == l.members.Patience()
+	},
+	"return-revives-wait": func(l *Losses) bool {
+		l.note(Loss{ID: 'b', At: t0})
+		l.spend(t0, beat)
+		return !l.IsAwaited('b')
+	},
+	"ignores-stranger-that-gave-up": func(l *Losses) bool {
+		l.members.keep(t0, &departed{Record: Record{ID: 'f', State: Left, GaveUp: true}, fate: saidGoodbye})
+		return l.adopt(Loss{ID: 'f'})
+	},
 }
 
 var inquiryRules = map[string]func(*Inquiry) bool{
@@ -142,6 +165,47 @@ var inquiryRules = map[string]func(*Inquiry) bool{
 		}
 		return !q.mayBeReplaced()
 	},
+	"fenced-joiner-was-away": func(q *Inquiry) bool {
+		q.members.self.State, q.members.self.Fence = Joining, 3
+		return !q.isNeeded(resumedAt, resumedAt, q.members.others['b'], true)
+	},
+	"asks-after-inquiry": func(q *Inquiry) bool {
+		q.begin(t0, false)
+		var out Effects
+		q.end(&out)
+		q.pursue(&out)
+		return len(out.Ask) == 0
+	},
+	"one-answer-ends-inquiry": func(q *Inquiry) bool {
+		for last := range q.members.others {
+			q.begin(t0, false)
+			for id := range q.members.others {
+				q.Asked(id, q.round, id != last)
+			}
+			q.pursue(new(Effects))
+			if !q.open {
+				return false
+			}
+		}
+		return true
+	},
+	"inquiry-awaits-joiner": func(q *Inquiry) bool {
+		awaitsJoiner := q.awaitsAdmission(q.members.list('f', Joining, unmet))
+		q.members.self.State = Joining
+		return !awaitsJoiner && !q.awaitsAdmission(q.members.list('g', Active, unmet))
+	},
+	"hearsay-knows-joiners": func(q *Inquiry) bool {
+		q.losses.lose(fellSilent, 'b', 'c', 'd', 'e')
+		q.members.list('f', Active, meeting).listing = hearsay
+		q.FoundEnded('b')
+		return q.mayBeReplaced()
+	},
+	"inquires-about-returned-member": func(q *Inquiry) bool {
+		q.losses.lose(fellSilent, 'b')
+		q.members.list('b', Active, meeting)
+		q.FoundEnded('b')
+		return !q.open
+	},
 }
 
 var missingRules = map[string]func(*Missing) bool{
@@ -187,5 +251,23 @@ var missingRules = map[string]func(*Missing) bool{
 		m.Adopt(t0, []Absence{{f, resumedAt}})
 		m.found(&f)
 		return !m.Any(t0)
+	},
+	"misses-admitted-member": func(m *Missing) bool {
+		m.members.others['b'].on(cameBack)
+		return !m.Any(t0)
+	},
+	"expired-absences-take-room": func(m *Missing) bool {
+		for i := range MaxMissing {
+			m.reported[protocol.Member(1000+i)] = Absence{Until: t0}
+		}
+		m.Adopt(t0, []Absence{{recordOf('f', Active), resumedAt}})
+		return m.Any(t0)
+	},
+	"seeks-again": func(m *Missing) bool {
+		return !m.tick(t0, true)
+	},
+	"joiner-tells-that-it-seeks": func(m *Missing) bool {
+		m.seeks, m.members.self.State = true, Joining
+		return !m.tick(t0, true)
 	},
 }

@@ -174,6 +174,68 @@ var pauseRules = map[string]func(*Pause) bool{
 		p.members.list('f', Joining, unmet)
 		return p.failedBeforeDrop('d')
 	},
+	"merge-unsettles-loss": func(p *Pause) bool {
+		p.losses.adopt(Loss{ID: 'f', WaitLeft: time.Minute})
+		p.losses.noteTable(nil, false)
+		p.resumeDropped(resumedAt)
+		p.losses.noteTable(nil, true)
+		return len(p.outOfReach()) == 0
+	},
+	"holds-for-joiners": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		p.members.listCrowd()
+		return p.judgeCopies(false) == keepCopies
+	},
+	"holds-for-heard-members": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		p.members.list('f', Active, meeting).watch.begun = true
+		p.members.list('g', Active, meeting).watch.begun = true
+		return p.judgeCopies(false) == keepCopies
+	},
+	"short-pause-resets-beside-older": func(p *Pause) bool {
+		p.members.others['b'].Speaks.Minor = 4
+		p.resumeDropped(t0 + time.Second)
+		return !p.decide(false).retake
+	},
+	"held-table-forgets-merge": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		p.decide(false)
+		p.decide(false)
+		return p.noteTable(nil).Unmerged
+	},
+	"merged-before-offer": func(p *Pause) bool {
+		p.noteBypass(t0)
+		p.Merged()
+		return p.decide(false).retake
+	},
+	"stranger-holds-table": func(p *Pause) bool {
+		p.noteTerms(Terms{}, true)
+		p.losses.lose(fellSilent, 'd', 'e')
+		return p.judgeCopies(false) == keepCopies
+	},
+	"short-pause-holds-undropped": func(p *Pause) bool {
+		p.begin(1, t0, t0+time.Second)
+		p.losses.lose(fellSilent, 'd', 'e')
+		return p.judgeCopies(false) == keepCopies
+	},
+	"one-unheard-member-holds": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		p.members.list('f', Active, meeting)
+		return len(p.outOfReach()) == 0
+	},
+	"absent-member-counts-twice": func(p *Pause) bool {
+		p.losses.lose(fellSilent, 'e')
+		p.resumeDropped(resumedAt)
+		p.members.list('e', Active, meeting)
+		return p.judgeCopies(false) == keepCopies
+	},
+	"earlier-awaited-always-counts": func(p *Pause) bool {
+		p.losses.adopt(Loss{ID: 'f', WaitLeft: time.Minute})
+		p.losses.noteTable(nil, false)
+		p.begin(1, t0, resumedAt)
+		p.losses.lose(portClosed, 'e')
+		return p.judgeCopies(false) == keepCopies
+	},
 }
 
 // resumeDropped ends a pause in which the others have dropped this node.

@@ -69,6 +69,18 @@ var quorumRules = map[string]func(*Quorum) bool{
 		q.checkFence(t0+beat, &out)
 		return out.FenceTooLow == 0
 	},
+	"older-node-needs-quorum": func(q *Quorum) bool {
+		q.members.self.Speaks.Minor = 4
+		return q.size() == 0
+	},
+	"pings-back-for-ever": func(q *Quorum) bool {
+		q.members.list('f', Active, nonvoter)
+		return q.NeverAnswered('f') && !q.NeverAnswered('b')
+	},
+	"start-is-an-answer": func(q *Quorum) bool {
+		q.losses.lose(fellSilent, 'b', 'c', 'd', 'e')
+		return !q.wasInTouch(beat, beat, q.members.list('f', Active, nonvoter))
+	},
 }
 
 var detectorRules = map[string]func(*Detector) bool{
@@ -111,6 +123,25 @@ var detectorRules = map[string]func(*Detector) bool{
 		d.members.others['b'].watch.silent = 5 * beat
 		d.noteOwnPause()
 		return d.members.others['b'].watch.silent == 0
+	},
+	"crowd-probes-nobody": func(d *Detector) bool {
+		d.members.listCrowd()
+		var out Effects
+		d.judge(t0, d.countSilence(t0, 2*beat, true, func(id protocol.Member) bool { return id != 'b' }), &out)
+		return len(out.ProbeByGossip) == 1
+	},
+	"impatient-crowd-dials-at-once": func(d *Detector) bool {
+		d.members.SetPatience(0)
+		overdue := d.countSilence(t0, 2*beat, true, func(protocol.Member) bool { return false })
+		return !d.mayDropSoon(overdue[0])
+	},
+	"merge-delays-failover": func(d *Detector) bool {
+		d.members.SetPatience(0)
+		d.pause.begin(1, t0, resumedAt)
+		d.pause.noteTerms(Terms{Behind: true}, true)
+		d.pause.CaughtUp(1)
+		d.pause.decide(false)
+		return d.dueAfter("b") == 6*beat
 	},
 }
 

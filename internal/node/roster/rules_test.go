@@ -10,7 +10,7 @@ import (
 )
 
 // The files rules_*_test.go have a case for each rule that the search does not reach. A case gets one part of node a, without
-// a Roster around it, and reports whether that does what is right. It has the name of the mistake that it finds.
+// a Roster around it if it can, and reports whether that does what is right. It has the name of the mistake that it finds.
 
 const (
 	t0        = time.Hour // b, c, d and e have just answered
@@ -27,6 +27,12 @@ func allRules() map[string]func() bool {
 	addRules(all, waveRules, func() *wave { return &wave{members: newDirectory()} })
 	addRules(all, missingRules, func() *Missing { return &Missing{members: newDirectory(), reported: map[protocol.Member]Absence{}} })
 	addRules(all, eventRules, newRoster)
+	addRules(all, startRules, newRoster)
+	addRules(all, goneRules, newRoster)
+	addRules(all, listRules, newRoster)
+	addRules(all, recordRules, newRoster)
+	addRules(all, meetRules, newRoster)
+	addRules(all, ageRules, newRoster)
 	return all
 }
 
