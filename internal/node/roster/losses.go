@@ -160,7 +160,7 @@ func (l *Losses) adopt(loss Loss) bool {
 		return false
 	}
 	own := l.lost[loss.ID]
-	if own != nil && own.unheard && !own.inquired {
+	if own != nil && own.unheard {
 		own.WaitLeft = min(own.WaitLeft, loss.WaitLeft)
 	}
 	g := l.members.gone[loss.ID]
