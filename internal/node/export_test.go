@@ -41,8 +41,9 @@ func (i NodeInside) Set(ctx context.Context, name, key string, value []byte) (ui
 	if err != nil {
 		return 0, protocol.Answer{}, err
 	}
-	o := calls.WriteOp{Op: calls.Op{Kind: codec.KindSet, Namespace: ns, Key: key, Hash: ns.Hasher.Hash(key)}}
+	var o calls.WriteOp
+	o.Init(codec.KindSet, ns, key, 0, false)
 	o.Write.Value = value
 	err = i.Calls.Write(ctx, &o)
-	return o.Hash, o.Answer, err
+	return o.Hash, o.Answer(), err
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -46,7 +45,7 @@ func (e *Engine) makeAttempt(ctx context.Context, o *Op, w *protocol.WriteCall, 
 		return
 	}
 	if w == nil {
-		givers, backup := e.giversOf(o, t.view, when.Now), o.hedgesAt(t)
+		givers, backup := e.giversOf(o, t.view, when.Now), t.backupFor(o)
 		if len(givers) > 0 || backup != nil {
 			e.readHedged(ctx, o, a, t, givers, backup, when)
 			return
@@ -69,19 +68,12 @@ func (e *Engine) makeAttempt(ctx context.Context, o *Op, w *protocol.WriteCall, 
 // route finds the key's owner in the current table. If it returns false, the attempt has ended here.
 func (e *Engine) route(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, now time.Duration) bool {
 	t.view = e.cfg.Members.View()
-	cleared, unknown := e.clearedWhileWaiting(o, w, now-o.begun)
-	if cleared {
-		t.err = nil
-		a.Status = protocol.Deleted
-		return false
+	x := obstacles{fenced: e.cfg.Authority.FencedOff()}
+	x.cleared, x.behind = e.clearedWhileWaiting(o, w, now-o.begun)
+	if w != nil && w.Pinned {
+		x.unsupported = t.view.Compat.CheckPinning()
 	}
-	t.err = e.barred(w, t.view)
-	if t.err != nil {
-		t.barred = true
-		return false
-	}
-	if unknown {
-		t.err = errBehind
+	if x.endAttempt(a, t) {
 		return false
 	}
 	if o.Namespace.Number == registry.Unlisted {
@@ -95,20 +87,9 @@ func (e *Engine) route(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *atte
 	return true
 }
 
-// barred returns an error if this node may not make the call at all.
-func (e *Engine) barred(w *protocol.WriteCall, v *members.View) error {
-	if e.cfg.Authority.FencedOff() {
-		return failure.ErrFenced
-	}
-	if w != nil && w.Pinned {
-		return v.Compat.CheckPinning()
-	}
-	return nil
-}
-
 // begin hands a call to its owner, and does not wait. t.request.Flush must follow before any wait.
 func (e *Engine) begin(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
-	if o.Kind == codec.KindSet && !t.admit(o, len(w.Value), when) {
+	if o.kind == codec.KindSet && !t.admit(o, len(w.Value), when) {
 		return
 	}
 	if o.ends != 0 {
@@ -139,7 +120,7 @@ func (e *Engine) beginRemoteRead(ctx context.Context, o *Op, t *attempt, when ga
 	want := o.Want
 	want.Extend = e.wantsExtension(o, when.Now)
 	body := codec.AppendGet(room[:0], o.Namespace.Name, o.Key, &want)
-	t.request, err = t.owner.Peer.Start(ctx, o.Kind, body, nil, when.Left(), when.SlowAfter)
+	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.Left(), when.SlowAfter)
 	return err
 }
 
@@ -156,7 +137,7 @@ func (e *Engine) beginRemoteWrite(ctx context.Context, o *Op, w *protocol.WriteC
 	w.Offer = t.offer
 	*buf = codec.AppendWrite((*buf)[:0], o.Namespace.Name, o.Key, w)
 	w.Offer = protocol.Offer{} // it holds for this attempt alone
-	t.request, err = t.owner.Peer.StartWrite(ctx, o.Kind, ring.SlotOf(o.Hash), len(w.Value), *buf, when.Left())
+	t.request, err = t.owner.Peer.StartWrite(ctx, o.kind, ring.SlotOf(o.Hash), len(w.Value), *buf, when.Left())
 	return err
 }
 
@@ -196,7 +177,7 @@ func (e *Engine) finish(ctx context.Context, o *Op, a *protocol.Answer, t *attem
 		err = e.takeReply(reply, o, a, t)
 	}
 	t.err = err
-	if err != nil && o.Kind == codec.KindGet && server.IsPutOff(err) {
+	if err != nil && o.kind == codec.KindGet && server.IsPutOff(err) {
 		t.notePutOff(o, gate.Timing{Now: e.cfg.Clock.Uptime(), Deadline: deadline})
 	}
 	if t.offer.Version != 0 && !mayBeExecuted(a, err) {
@@ -210,7 +191,7 @@ func (e *Engine) takeReply(reply []byte, o *Op, a *protocol.Answer, t *attempt) 
 	if err := e.DecodeAnswer(reply, a, t.owner.ID); err != nil {
 		return err
 	}
-	if o.Kind == codec.KindGet && e.listed(o, a) {
+	if o.kind == codec.KindGet && e.listed(o, a) {
 		t.fill.Ref.Cache = o.Namespace.Number
 		e.endRead(&t.fill, a, o.Want.Load)
 	}

@@ -25,7 +25,7 @@ import (
 func (e *Engine) ReadCopy(ctx context.Context, o *Op, f *Found) (answered bool, err error) {
 	a := e.cfg.Memory.ReadCopy(o.Ref(), func(now time.Duration) protocol.Answer { return e.awaitCopy(ctx, o.Ref(), now) })
 	switch {
-	case e.cfg.Gate.IsShut(): // as in hit
+	case e.cfg.Gate.IsShut(): // as in Hit
 	case a.Status == protocol.Missing && o.Want.Bare:
 		return true, failure.ErrNotFound
 	case a.Status == protocol.Found:
@@ -58,7 +58,7 @@ func (e *Engine) offer(o *Op, w *protocol.WriteCall, owner *peers.Peer, now time
 		return protocol.Offer{}
 	}
 	write := *w
-	write.Op = codec.OpOf(o.Kind)
+	write.Op = codec.OpOf(o.kind)
 	write.Ref = o.Ref()
 	return e.cfg.Slots.Offer(&write, now)
 }

@@ -148,7 +148,7 @@ func (b *Batch) send(ctx context.Context) {
 			c.ctx, c.end = b.engine.cfg.Callbacks.Observe(ctx, callback.StepCall, c.step, c.Namespace.Name)
 		}
 	}
-	when := b.engine.cfg.Gate.TimingFromNow(ctx, first.WriteTimeout)
+	when := b.engine.cfg.Gate.TimingFromNow(ctx, first.writeTimeout)
 	if b.waiting == nil { // too many calls wait, so each must find room for itself
 		for i := range b.calls {
 			b.goOnAlone(&b.calls[i], when)
@@ -172,24 +172,21 @@ func (b *Batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
 		c := &b.calls[i]
 		w, t := c.writeOrNil(), &c.attempt
 		if w != nil && e.setAtOnce(&c.WriteOp, when.Now) {
-			b.deliver(c, nil, e.AnswerError(&c.Answer))
+			b.deliver(c, nil, e.AnswerError(&c.answer))
 			continue
 		}
 		c.begun = when.Now
-		routed := e.route(&c.Op, w, &c.Answer, t, when.Now)
-		if routed && w == nil && t.isRemote() {
+		routed := e.route(&c.Op, w, &c.answer, t, when.Now)
+		x := batched{isRead: w == nil, crowded: parked >= b.limit}
+		if routed {
+			x.remote, x.readsFirst = t.isRemote(), t.readsFirst(&c.Op)
+			x.arriving = x.isRead && !x.remote && len(e.giversOf(&c.Op, t.view, when.Now)) > 0
+		}
+		switch x.way() {
+		case inGroup:
 			groups = b.addToGroup(groups, c)
 			continue
-		}
-		if w == nil && parked >= b.limit { // each read that waits at this node takes memory
-			later = append(later, c)
-			continue
-		}
-		if w == nil && routed && len(e.giversOf(&c.Op, t.view, when.Now)) > 0 { // alone it is hedged
-			later = append(later, c)
-			continue
-		}
-		if routed && t.readsFirst(&c.Op) {
+		case aloneLater:
 			later = append(later, c)
 			continue
 		}
@@ -197,7 +194,7 @@ func (b *Batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
 			e.cfg.HotKeys.NoteRead(c.Namespace.Name, c.Key)
 		}
 		if routed {
-			e.begin(c.ctx, &c.Op, w, &c.Answer, t, when)
+			e.begin(c.ctx, &c.Op, w, &c.answer, t, when)
 		}
 		if t.local != nil && len(t.local) == 0 {
 			parked++
@@ -238,15 +235,15 @@ func (b *Batch) finishFirstAttempts(when gate.Timing) {
 		}
 		inTime = inTime && t.endsBefore(timer.C)
 		if inTime {
-			e.finish(c.ctx, &c.Op, &c.Answer, t, when.Deadline)
+			e.finish(c.ctx, &c.Op, &c.answer, t, when.Deadline)
 		}
 		switch {
 		case !inTime || t.err != nil:
 			b.goOnAlone(c, when)
-		case c.found == nil && c.Answer.Status == protocol.Written:
+		case c.found == nil && c.answer.Status == protocol.Written:
 			c.end.With(nil)
-		case c.found != nil && !e.needsAnother(&c.Op, &c.Answer, t):
-			b.deliver(c, t.owner, e.AnswerError(&c.Answer))
+		case c.found != nil && !e.needsAnother(&c.Op, &c.answer, t):
+			b.deliver(c, t.owner, e.AnswerError(&c.answer))
 		default:
 			b.goOnAlone(c, when)
 		}
@@ -261,7 +258,7 @@ func (b *Batch) goOnAlone(inBatch *batchCall, when gate.Timing) {
 	b.alone.Go(func() error { // ends by the call's deadline
 		w, t := c.writeOrNil(), &c.attempt
 		if t.inBatch {
-			err := e.attemptUntilAnswered(c.ctx, &c.Op, w, &c.Answer, t, when)
+			err := e.attemptUntilAnswered(c.ctx, &c.Op, w, &c.answer, t, when)
 			b.deliver(&c, t.owner, err)
 			return nil
 		}
@@ -271,13 +268,13 @@ func (b *Batch) goOnAlone(inBatch *batchCall, when gate.Timing) {
 				return nil
 			}
 		}
-		c.Answer = protocol.Answer{}
+		c.answer = protocol.Answer{}
 		send := e.SendToOwner
 		if counted && b.lent.CompareAndSwap(false, true) { // otherwise a batch of one call would count twice
 			defer b.lent.Store(false)
 			send = e.sendCounted
 		}
-		owner, err := send(c.ctx, &c.Op, w, &c.Answer)
+		owner, err := send(c.ctx, &c.Op, w, &c.answer)
 		b.deliver(&c, owner, err)
 		return nil
 	})
@@ -286,7 +283,7 @@ func (b *Batch) goOnAlone(inBatch *batchCall, when gate.Timing) {
 // deliver gives the caller the result of a call's last attempt.
 func (b *Batch) deliver(c *batchCall, owner *members.Holder, err error) {
 	if c.found != nil {
-		*c.err = b.engine.heard(&c.Op, owner, &c.Answer, err, c.found)
+		*c.err = b.engine.heard(&c.Op, owner, &c.answer, err, c.found)
 	} else {
 		*c.err = b.engine.concludeWrite(c.ctx, &c.WriteOp, err)
 	}

@@ -120,7 +120,7 @@ func (b *Batch) finishTogether(g readGroup, t *groupAttempt) (putOff bool) {
 	*t.buf = reply // the next reply of this size has room
 	answers := codec.NewDecoder(reply)
 	for _, c := range g.calls {
-		a := &c.Answer
+		a := &c.answer
 		if err := e.DecodeAnswer(answers.Bytes(), a, g.owner.ID); err != nil {
 			continue
 		}

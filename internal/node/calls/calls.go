@@ -9,16 +9,15 @@
 //   - attempt.go routes, begins and finishes one attempt. here.go does that at this node.
 //   - hedge.go also asks a backup if the owner is slow.
 //   - batch.go makes the first attempts of many calls together.
+//   - decide.go has the decisions of all these, as functions of plain values.
 //   - errors.go turns the last answer into the caller's error.
 //   - older.go has what is done only for members of an older version.
 package calls
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -88,30 +87,54 @@ func New(cfg Config) *Engine {
 // A call is passed as three parts: o says which key, w is the write, and a gets the answer. A read has no w,
 // and so takes less stack. In w, the fields Call, Op, Ref and Deadline are left to the engine.
 
-// Op is a call on one key, from the application until it is answered.
+// Op is a call on one key, from the application until it is answered. Its exported fields are the arguments that
+// its constructor got. Only this package changes it.
 type Op struct {
-	Kind         wire.Kind // codec.KindGet, or that of a write
+	kind         wire.Kind // codec.KindGet, or that of a write
 	Namespace    *registry.Namespace
 	Key          string
 	Hash         uint64
 	Want         codec.Want    // of a read
 	past         retry.Past    // of its attempts
-	Claims       bool          // it is a Set with IfAbsent that reads first, see hang.go
-	WriteTimeout time.Duration // of a write: Options.WriteTimeout; of a read: see ReadWithin
+	claims       bool          // it is a Set with IfAbsent that reads first, see hang.go
+	writeTimeout time.Duration // of a write: Options.WriteTimeout; of a read: see ReadWithin
 	begun        time.Duration // when its time has begun
 	ends         time.Duration // when the value of a bounded write ends (typedcache/life.go)
-	Followed     time.Duration // how long a read has waited for others, see ReadWithOthers
+	followed     time.Duration
 }
 
 // Reading returns the read of a key.
 func Reading(ns *registry.Namespace, hash uint64, key string, want codec.Want) *Op {
-	return &Op{Kind: codec.KindGet, Namespace: ns, Key: key, Hash: hash, Want: want}
+	return &Op{kind: codec.KindGet, Namespace: ns, Key: key, Hash: hash, Want: want}
 }
 
 // Deleting returns the Delete of a key.
 func Deleting(ns *registry.Namespace, hash uint64, key string, writeTimeout time.Duration) Op {
-	return Op{Kind: codec.KindDelete, Namespace: ns, Key: key, Hash: hash, WriteTimeout: writeTimeout}
+	return Op{kind: codec.KindDelete, Namespace: ns, Key: key, Hash: hash, writeTimeout: writeTimeout}
 }
+
+// Touching returns the Touch of o's key.
+func (o *Op) Touching() Op {
+	return Op{kind: codec.KindTouch, Namespace: o.Namespace, Key: o.Key, Hash: o.Hash}
+}
+
+// AsLoad turns a read that was not sent into a load, which may outlive the caller's key.
+func (o *Op) AsLoad(ns *registry.Namespace, nearTTL time.Duration) Op {
+	load := Reading(ns, o.Hash, strings.Clone(o.Key), codec.Want{Near: nearTTL, Load: true, Over: o.Want.Over})
+	load.followed = o.followed
+	return *load
+}
+
+// NextWait returns the read with which a load waits for another reader's turn.
+func (o *Op) NextWait() Op {
+	wait := *o
+	wait.Want.Wait = true
+	o.followed = 0 // it shortens only the first wait
+	return wait
+}
+
+// Followed returns how long a read has waited for others, see ReadWithOthers.
+func (o *Op) Followed() time.Duration { return o.followed }
 
 // HasLongKey reports whether the key is too long for a cache, so that only a loader can answer.
 func (o *Op) HasLongKey() bool { return len(o.Key) > gate.MaxKey }
@@ -123,9 +146,9 @@ func (o *Op) Ref() cache.Ref {
 // waiting returns the count that the call is part of while it waits.
 func (o *Op) waiting() *registry.Waiting {
 	switch {
-	case o.WriteTimeout == 0:
+	case o.writeTimeout == 0:
 		return o.Namespace.Waiting
-	case o.Kind == codec.KindGet:
+	case o.kind == codec.KindGet:
 		return &o.Namespace.Patient
 	}
 	return &o.Namespace.Lasting
@@ -146,11 +169,11 @@ func (e *Engine) sendCounted(ctx context.Context, o *Op, w *protocol.WriteCall, 
 	if w == nil {
 		e.cfg.HotKeys.NoteRead(o.Namespace.Name, o.Key)
 	}
-	when := e.cfg.Gate.TimingFromNow(ctx, o.WriteTimeout)
-	o.begun = when.Now - o.Followed
-	if o.Followed > 0 {
+	when := e.cfg.Gate.TimingFromNow(ctx, o.writeTimeout)
+	o.begun = when.Now - o.followed
+	if o.followed > 0 {
 		when.Deadline = min(when.Deadline, o.begun+e.cfg.RequestTimeout)
-		o.Followed = 0
+		o.followed = 0
 	}
 	var t attempt
 	err := e.attemptUntilAnswered(ctx, o, w, a, &t, when)
@@ -189,59 +212,23 @@ func (e *Engine) attemptUntilAnswered(ctx context.Context, o *Op, w *protocol.Wr
 	if gaveUp == nil {
 		gaveUp = e.cfg.Gate.Interrupted(ctx)
 	}
-	timedOut := errors.Is(cmp.Or(gaveUp, t.err), context.DeadlineExceeded)
-	switch {
-	case errors.Is(t.err, wire.ErrBroken) && e.cfg.Gate.IsShut(): // a member that hears the goodbye closes the connection
-		return failure.ErrClosed
-	case timedOut && e.cfg.Members.InMinority():
-		return fmt.Errorf("%w: %w", failure.ErrMinority, failure.ErrTimeout)
-	case timedOut && unknown:
-		return ErrHoldersTimeout
-	case gaveUp == nil, errors.Is(gaveUp, failure.ErrTimeout) && errors.Is(t.err, wire.ErrOverloaded):
-		return failure.CallError(t.err, t.owner.Name)
-	case errors.Is(gaveUp, failure.ErrClosed):
-		return failure.ErrClosed
-	case heldBack && errors.Is(gaveUp, context.DeadlineExceeded):
-		return errHeldBack
-	}
-	return unanswered(t.owner, gaveUp)
+	return noAnswer{
+		owner: t.owner, last: t.err, gaveUp: gaveUp, heldBack: heldBack, unknown: unknown,
+		shut: e.cfg.Gate.IsShut(), inMinority: e.cfg.Members.InMinority(),
+	}.callersError()
 }
 
-// outcomeOf describes a finished attempt for retry.Attempt.Again.
+// outcomeOf describes a finished attempt for the loop.
 func (e *Engine) outcomeOf(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, deadline time.Duration) gate.Outcome {
-	x := retry.Attempt{
-		Call:    o.repetition(w),
-		Lasting: o.WriteTimeout > 0,
-		Remote:  t.isRemote(),
-		Err:     t.err,
-		Status:  a.Status,
-		Exists:  a.Exists,
+	var left time.Duration
+	if o.writeTimeout > 0 { // other calls need not read the clock
+		left = deadline - e.cfg.Clock.Uptime()
 	}
-	if x.Lasting {
-		x.TimeLeft = deadline-e.cfg.Clock.Uptime() > gate.LastRetry+slots.Margin(o.WriteTimeout)
-	}
-	return gate.Outcome{Attempt: x, View: t.view}
+	return gate.Outcome{Attempt: o.describe(w, a, t, left), View: t.view}
 }
 
 // needsAnother reports whether a finished attempt of a read would be repeated.
 func (e *Engine) needsAnother(o *Op, a *protocol.Answer, t *attempt) bool {
 	again, _ := e.outcomeOf(o, nil, a, t, 0).Again()
 	return again
-}
-
-// repetition says what a second execution of the call would do.
-func (o *Op) repetition(w *protocol.WriteCall) retry.Call {
-	switch {
-	case w == nil && o.Want.Load:
-		return retry.Load
-	case w == nil:
-		return retry.Read
-	case o.Kind == codec.KindDelete && w.If.Kind == protocol.Always:
-		return retry.Delete
-	case w.Stamp.Version != 0:
-		return retry.Stamped
-	case w.If.Read.Entry != 0:
-		return retry.Replacement
-	}
-	return retry.Write
 }

@@ -62,15 +62,15 @@ func unanswered(h *members.Holder, why error) error {
 // ErrUnproved ends a write that was sent again, and refused. The first attempt may be the reason.
 var ErrUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", failure.ErrUnavailable)
 
-// AdmitDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
-func (o *WriteOp) AdmitDoubt(err error) error {
-	if err == nil || o.WriteTimeout == 0 || o.past != retry.InDoubt {
+// admitDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
+func (o *WriteOp) admitDoubt(err error) error {
+	if err == nil || o.writeTimeout == 0 || o.past != retry.InDoubt {
 		return err
 	}
-	if errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrClosed) || o.Answer.Status == protocol.Partial {
+	if errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrClosed) || o.answer.Status == protocol.Partial {
 		return err // it leaves open what was done
 	}
-	o.Answer = protocol.Answer{Status: protocol.Unavailable}
+	o.answer = protocol.Answer{Status: protocol.Unavailable}
 	return ErrUnproved
 }
 

@@ -23,7 +23,7 @@ import (
 func (e *Engine) giversOf(o *Op, v *members.View, now time.Duration) []*members.Holder {
 	slot := ring.SlotOf(o.Hash)
 	givers := v.Givers(slot, now)
-	if len(givers) == 0 || o.needsOwner() || e.cfg.Slots.Access(slot)&slots.Served != 0 {
+	if len(givers) == 0 || !o.hedgesAtGivers(e.cfg.Slots.Access(slot)&slots.Served != 0) {
 		return nil
 	}
 	return givers

@@ -7,7 +7,6 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/gate"
-	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -22,13 +21,7 @@ var errOwnerSilent = fmt.Errorf("cluster: the key's owner seems to hang: %w", wi
 
 // awaitsOwner reports whether a write that may wait is held back.
 func (t *attempt) awaitsOwner(o *Op) bool {
-	return o.WriteTimeout > 0 && t.owner.Peer.Overdue()
-}
-
-// readsFirst reports whether an attempt begins with readBeforeClaim. After an attempt that may have been
-// executed, a read decides nothing, because the value may be that attempt's.
-func (t *attempt) readsFirst(o *Op) bool {
-	return o.Claims && t.isRemote() && o.past != retry.InDoubt
+	return o.writeTimeout > 0 && t.owner.Peer.Overdue()
 }
 
 // readBeforeClaim reports whether a claim is sent now. If not, the attempt has ended.

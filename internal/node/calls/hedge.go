@@ -25,14 +25,9 @@ import (
 // hedgeAfter is how long a read waits for an owner that is not known to be slow.
 const hedgeAfter = 20 * time.Millisecond
 
-// needsOwner reports whether no other member may answer a read. Only the owner knows an entry's tags, and decides about loads.
-func (o *Op) needsOwner() bool {
-	return o.Want.Near == protocol.NoLease || o.Want.Over != 0 || o.Want.Wait
-}
-
-// hedgesAt returns the backup that may answer a read instead of another member that owns its key, or nil.
-func (o *Op) hedgesAt(t *attempt) *members.Holder {
-	if !t.isRemote() || o.needsOwner() {
+// backupFor returns the backup that may answer a read instead of its owner, or nil.
+func (t *attempt) backupFor(o *Op) *members.Holder {
+	if !o.hedgesAtBackup(t.isRemote()) {
 		return nil
 	}
 	return t.view.OtherBackup(ring.SlotOf(o.Hash))
@@ -47,7 +42,7 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 	t.request.Flush()
 	if !t.isSlow() {
 		e.finish(ctx, o, a, t, when.Deadline)
-		if t.wasPutOff() || t.err == nil && decides(a) {
+		if t.ownersReply(a) != replyNone {
 			return
 		}
 	}
@@ -55,7 +50,7 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 	ns.Counts.Hedged.Add(1)
 	var spare *spareAnswer
 	var ownerPutOff atomic.Bool
-	read := Op{Kind: codec.KindGet, Namespace: ns, Key: o.Key, Hash: o.Hash, Want: codec.Want{Bare: o.Want.Bare}, begun: when.Now}
+	read := Op{kind: codec.KindGet, Namespace: ns, Key: o.Key, Hash: o.Hash, Want: codec.Want{Bare: o.Want.Bare}, begun: when.Now}
 	deadline := when.Deadline
 	others := startRace(ctx, func(ctx context.Context) bool {
 		spare = firstAnswer(ctx, givers, backup, func(ctx context.Context, h *members.Holder) *spareAnswer {
@@ -66,12 +61,9 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 
 	t.request.Ctx = others.ctx
 	e.finish(others.ctx, o, a, t, deadline)
-	answered, grace := t.err == nil && decides(a), time.Duration(0)
-	if t.wasPutOff() {
-		ownerPutOff.Store(true)
-		answered, grace = true, (deadline-e.cfg.Clock.Uptime())/2
-	}
-	if !others.end(t.owner.Peer, answered, grace) {
+	reply := t.ownersReply(a)
+	ownerPutOff.Store(reply == replyPutOff)
+	if !others.end(t.owner.Peer, reply, deadline-e.cfg.Clock.Uptime()) {
 		return
 	}
 
@@ -107,7 +99,7 @@ func (e *Engine) readSpare(ctx context.Context, read Op, h *members.Holder, dead
 			break
 		}
 	}
-	if t.err == nil && (a.Status == protocol.Found || read.Want.Bare && a.Status == protocol.Missing) {
+	if t.err == nil && read.acceptsSpare(a.Status) {
 		return &spareAnswer{a, h}
 	}
 	return nil
@@ -135,14 +127,10 @@ func startRace(ctx context.Context, second func(context.Context) bool) *race {
 }
 
 // end follows the end of the request to the owner, which is nil for this node. It waits for the second request, and
-// reports whether that has made up for the first.
-//
-// An owner that puts a read off has answered, but the second request gets the time grace to bring the value.
-func (r *race) end(owner *peers.Peer, answered bool, grace time.Duration) (won bool) {
+// reports whether that has made up for the first. left is the time that the call still has.
+func (r *race) end(owner *peers.Peer, reply ownersReply, left time.Duration) (won bool) {
 	defer r.cancel()
-	if !answered {
-		grace = gate.LastRetry // the backup may hang, and there may be a new owner to ask
-	}
+	answered, grace := reply != replyNone, reply.grace(left)
 	if grace > 0 {
 		defer time.AfterFunc(grace, r.cancel).Stop()
 	} else {
@@ -153,15 +141,6 @@ func (r *race) end(owner *peers.Peer, answered bool, grace time.Duration) (won b
 		owner.Slow.Store(!answered)
 	}
 	return won
-}
-
-// decides reports whether an owner's answer to a read says what became of the key.
-func decides(a *protocol.Answer) bool {
-	switch a.Status {
-	case protocol.NotMine, protocol.NotExecuted, protocol.Unavailable, protocol.Overloaded, protocol.Fenced:
-		return false
-	}
-	return true
 }
 
 // askHedged is askTogether, with the help of the backups if the owner is slow.
@@ -191,11 +170,7 @@ func (b *Batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 
 	t.request.Ctx = others.ctx
 	putOff = b.finishTogether(g, &t)
-	if putOff {
-		others.end(g.owner.Peer, true, b.engine.cfg.Gate.Timeout(ctx)/2)
-	} else {
-		others.end(g.owner.Peer, g.isDone(), 0)
-	}
+	others.end(g.owner.Peer, replyOf(putOff, g.isDone()), b.engine.cfg.Gate.Timeout(ctx))
 	for i := range spare {
 		c := g.calls[i]
 		if !c.done && spare[i].counts {

@@ -40,7 +40,7 @@ func (e *Engine) beginHere(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *
 	}
 	e.stamp(o, w, false)
 	write := *w
-	write.Op = codec.OpOf(o.Kind)
+	write.Op = codec.OpOf(o.kind)
 	write.Ref = o.Ref()
 	write.Ref.Key = strings.Clone(o.Key) // the write may outlive its call
 	write.Deadline = deadline
@@ -48,10 +48,10 @@ func (e *Engine) beginHere(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *
 }
 
 // setAtOnce carries out a plain Set without the engine, if this node owns the key and no other member is
-// concerned. It reports whether it has. The result is in o.Answer then.
+// concerned. It reports whether it has. The result is in o.answer then.
 func (e *Engine) setAtOnce(o *WriteOp, now time.Duration) bool {
 	served := e.cfg.Slots.Access(ring.SlotOf(o.Hash))&slots.Served != 0
-	if o.Kind != codec.KindSet || !served || e.cfg.Members.View().Ring.Backups() > 0 || !e.cfg.Authority.MayAnswerAt(now) {
+	if o.kind != codec.KindSet || !served || e.cfg.Members.View().Ring.Backups() > 0 || !e.cfg.Authority.MayAnswerAt(now) {
 		return false
 	}
 	o.Write.Ref = o.Ref()
@@ -59,8 +59,8 @@ func (e *Engine) setAtOnce(o *WriteOp, now time.Duration) bool {
 	if version == 0 {
 		return false
 	}
-	o.Answer.Status, o.Answer.Version = protocol.Written, version
-	e.cfg.Server.Guard(&o.Answer)
+	o.answer.Status, o.answer.Version = protocol.Written, version
+	e.cfg.Server.Guard(&o.answer)
 	return true
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// ManyRead is a GetMany on this node. hashes, got and errs are beside keys.
+// ManyRead is a GetMany on this node. Hashes, Got and Errs are beside Keys.
 type ManyRead struct {
 	engine    *Engine
 	Namespace *registry.Namespace
@@ -101,6 +101,13 @@ func (r *ManyRead) Op(i int) Op {
 		key = strings.Clone(key)
 	}
 	return *Reading(r.Namespace, r.Hashes[i], key, r.want)
+}
+
+// Reloading returns the load that replaces the value which was found for a key.
+func (r *ManyRead) Reloading(i int) Op {
+	o := r.Op(i)
+	o.Want.Over = r.Got[i].Version
+	return o
 }
 
 // ask asks the owners for keys.

@@ -37,7 +37,7 @@ func (e *Engine) dropOwnCopies(ctx context.Context, of *Op) {
 // dropAtBackup sends a Delete that depends on the version 1, which no value has. The owner removes the key
 // at the backup before it refuses that, unless it has an entry.
 func (e *Engine) dropAtBackup(ctx context.Context, of *Op) error {
-	o := Deleting(of.Namespace, of.Hash, of.Key, of.WriteTimeout)
+	o := Deleting(of.Namespace, of.Hash, of.Key, of.writeTimeout)
 	never := &protocol.WriteCall{If: protocol.UnchangedSince(protocol.Basis{Entry: 1})}
 	_, err := e.SendToOwner(ctx, &o, never, new(protocol.Answer))
 	if errors.Is(err, failure.ErrChanged) {

@@ -64,7 +64,7 @@ func knowsOffers(owner *peers.Peer) bool {
 // setAtOlderOwner goes on with a Set whose condition the owner cannot decide. It reads the key, decides
 // here, and sends a write that depends on the read. The read can be repeated while the owner hangs.
 func (e *Engine) setAtOlderOwner(ctx context.Context, o *WriteOp) error {
-	deadline := o.begun + max(e.cfg.RequestTimeout, o.WriteTimeout)
+	deadline := o.begun + max(e.cfg.RequestTimeout, o.writeTimeout)
 	ctx, cancel := requestctx.WithTimeout(ctx, deadline-e.cfg.Clock.Uptime())
 	defer cancel()
 	needsValue := o.Write.If.Kind == protocol.IfPresent
@@ -78,25 +78,25 @@ func (e *Engine) setAtOlderOwner(ctx context.Context, o *WriteOp) error {
 		case errors.Is(err, failure.ErrFenced):
 			return failure.ErrFenced // without ErrNotFound
 		case !hasValue && !failure.IsMiss(err):
-			return o.AdmitDoubt(err)
+			return o.admitDoubt(err)
 		case o.past == retry.InDoubt && (!hasValue || f.Version > o.Write.Stamp.Version): // an attempt at a former owner may be the cause
 			return ErrUnproved
 		case needsValue && !hasValue:
-			o.Answer = protocol.Answer{Status: protocol.Missing, DeletionKnown: f.Deleted, AtBackup: f.Miss.atBackup}
+			o.answer = protocol.Answer{Status: protocol.Missing, DeletionKnown: f.Deleted, AtBackup: f.Miss.atBackup}
 			return failure.ErrNotFound
 		case !needsValue && hasValue:
-			o.Answer = protocol.Answer{Status: protocol.Changed}
+			o.answer = protocol.Answer{Status: protocol.Changed}
 			return failure.ErrChanged
 		}
 		next := WriteOp{Op: o.Op, Write: o.Write}
 		next.past = retry.StampRefused
-		next.Claims = false
+		next.claims = false
 		next.Write.Stamp = protocol.Stamp{}
 		next.Write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
-		_, err = e.SendToOwner(ctx, &next.Op, &next.Write, &next.Answer)
-		err = next.AdmitDoubt(err)
+		_, err = e.SendToOwner(ctx, &next.Op, &next.Write, &next.answer)
+		err = next.admitDoubt(err)
 		if !errors.Is(err, failure.ErrChanged) {
-			o.Answer = next.Answer
+			o.answer = next.answer
 			return err
 		}
 	}
@@ -106,7 +106,7 @@ func (e *Engine) setAtOlderOwner(ctx context.Context, o *WriteOp) error {
 // of the time. These lose against other writers, are not repeated, and end with their deadline. So
 // if none succeeds, a plain Delete follows.
 func (e *Engine) removeAtOlderOwner(ctx context.Context, del Op) (bool, error) {
-	counting, cancel := requestctx.WithTimeout(ctx, e.cfg.Gate.TimeoutWith(ctx, del.WriteTimeout)/2)
+	counting, cancel := requestctx.WithTimeout(ctx, e.cfg.Gate.TimeoutWith(ctx, del.writeTimeout)/2)
 	defer cancel()
 	for { // the owner's answers set the pace
 		removed, err := e.removeIfUnchanged(counting, del)
@@ -118,7 +118,7 @@ func (e *Engine) removeAtOlderOwner(ctx context.Context, del Op) (bool, error) {
 		}
 	}
 	o := WriteOp{Op: del}
-	if _, err := e.SendToOwner(ctx, &o.Op, &o.Write, &o.Answer); err != nil {
+	if _, err := e.SendToOwner(ctx, &o.Op, &o.Write, &o.answer); err != nil {
 		return false, err
 	}
 	return false, fmt.Errorf("%w: its owner speaks protocol 5.0, and no conditional deletion succeeded", ErrUncounted)
@@ -132,8 +132,8 @@ func (e *Engine) removeIfUnchanged(ctx context.Context, del Op) (removed bool, e
 		return false, err
 	}
 	o := WriteOp{Op: del}
-	o.WriteTimeout = 0 // ErrChanged must prove that this call has removed nothing
+	o.writeTimeout = 0 // ErrChanged must prove that this call has removed nothing
 	o.Write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
-	_, err = e.SendToOwner(ctx, &o.Op, &o.Write, &o.Answer)
+	_, err = e.SendToOwner(ctx, &o.Op, &o.Write, &o.answer)
 	return f.Version != 0, err
 }

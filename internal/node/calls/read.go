@@ -97,7 +97,7 @@ type Found struct {
 	Grant   *Grant            // this node is to load the value
 	Loading bool              // another reader does
 	Awaited *TurnID           // the turn of that reader
-	Landing *sharedReadResult // if other readers may have the same answer
+	shared  *sharedReadResult // if other readers may have the same answer
 
 	IncompleteFrom jsonvalue.Origin // of a decoded value that is incomplete
 	ForUpdate      bool             // set before the read: an update may repeat it, and counts a failure itself

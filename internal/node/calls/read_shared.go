@@ -44,12 +44,21 @@ type sharedReadResult struct {
 	done  chan struct{}
 	found Found // zero unless another member has sent a value; set before done is closed
 
-	Decoded atomic.Pointer[any] // the form of found.Value, once a reader has decoded it
+	decoded atomic.Pointer[any] // the form of found.Value, once a reader has decoded it
 }
 
-// Brought reports whether these are the bytes of the answer. l may be nil.
-func (l *sharedReadResult) Brought(value []byte) bool {
-	return l != nil && bytes.Equal(l.found.Value, value)
+// IsShared reports whether other readers have got the bytes of f.Value from the same answer.
+func (f *Found) IsShared() bool { return f.shared != nil && bytes.Equal(f.shared.found.Value, f.Value) }
+
+// ShareDecoded leaves the decoded value to those readers. IsShared must be true.
+func (f *Found) ShareDecoded(form any) { f.shared.decoded.Store(&form) }
+
+// SharedDecoded returns what one of them has left.
+func (f *Found) SharedDecoded() (form any, ok bool) {
+	if !f.IsShared() || f.shared.decoded.Load() == nil {
+		return nil, false
+	}
+	return *f.shared.decoded.Load(), true
 }
 
 func (all *flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
@@ -72,7 +81,7 @@ func (fl *flight) land(f *Found, now time.Duration) {
 	defer fl.mu.Unlock()
 	if l := fl.result; l != nil {
 		if f.Source.peer != "" {
-			f.Landing = l
+			f.shared = l
 			l.found = *f
 		}
 		close(l.done)
@@ -129,7 +138,7 @@ func (e *Engine) ReadWithOthers(ctx context.Context, o *Op, f *Found) bool {
 	if limit <= 0 {
 		return false
 	}
-	defer func() { o.Followed = min(e.cfg.Clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
+	defer func() { o.followed = min(e.cfg.Clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
 	timer := e.timers.start(limit)
 	defer e.timers.stop(timer)
 	if !earlier.bringsValue(ctx, timer) {

@@ -17,7 +17,7 @@ import (
 // A read that may wait begins like any other. Only once that has timed out does it count among the reads that
 // outlast a member that hangs. These have their own limit, and so leave room for other reads and for writes.
 
-// ReadWithin is read for a call that may take that long, if that is more than RequestTimeout.
+// ReadWithin is Read for a call that may take that long, if that is more than RequestTimeout.
 func (e *Engine) ReadWithin(ctx context.Context, o *Op, f *Found, timeout time.Duration) error {
 	err := e.Read(ctx, o, f)
 	if err == nil || timeout == 0 {
@@ -29,7 +29,7 @@ func (e *Engine) ReadWithin(ctx context.Context, o *Op, f *Found, timeout time.D
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, left)
 	defer cancel()
-	o.WriteTimeout = left
+	o.writeTimeout = left
 	*f = Found{}
 	return e.Read(ctx, o, f)
 }
@@ -55,7 +55,7 @@ func (r *ManyRead) askWithin(ctx context.Context, keys []int, timeout time.Durat
 			continue
 		}
 		o := r.Op(i)
-		o.WriteTimeout = left
+		o.writeTimeout = left
 		r.Got[i] = Found{}
 		b.AddRead(o, &r.Got[i], &r.Errs[i])
 	}

@@ -15,7 +15,7 @@ import (
 
 // isLastingSet reports whether a call is a Set with a WriteTimeout that depends on no read.
 func (o *Op) isLastingSet(w *protocol.WriteCall) bool {
-	return o.WriteTimeout > 0 && o.Kind == codec.KindSet && w.If.Kind != protocol.IfUnchanged
+	return o.writeTimeout > 0 && o.kind == codec.KindSet && w.If.Kind != protocol.IfUnchanged
 }
 
 // stamp gives the next attempt of a write the stamp that its past asks for.
@@ -24,7 +24,7 @@ func (e *Engine) stamp(o *Op, w *protocol.WriteCall, remote bool) {
 		return
 	}
 	if o.past == retry.InDoubt {
-		w.Stamp.Within = max(o.WriteTimeout, e.cfg.RequestTimeout)
+		w.Stamp.Within = max(o.writeTimeout, e.cfg.RequestTimeout)
 		return
 	}
 	w.Stamp = protocol.Stamp{}

@@ -17,24 +17,42 @@ import (
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // WriteOp is a call that writes a key.
 type WriteOp struct {
 	Op
-	Write  protocol.WriteCall // see calls.go
-	Answer protocol.Answer    // of the key's owner
+	Write  protocol.WriteCall // the caller's arguments, see calls.go
+	answer protocol.Answer    // of the key's owner
+}
+
+// Init makes *o a write of a key. With waitForFailover, a Set that already has the condition IfAbsent is a claim (hang.go).
+func (o *WriteOp) Init(kind wire.Kind, ns *registry.Namespace, key string, writeTimeout time.Duration, waitForFailover bool) {
+	o.Op = Op{kind: kind, Namespace: ns, Key: key, Hash: ns.Hasher.Hash(key), writeTimeout: writeTimeout}
+	o.claims = waitForFailover && o.Write.If.Kind == protocol.IfAbsent
+}
+
+func (o *WriteOp) IsSet() bool { return o.kind == codec.KindSet }
+
+// Answer returns that of the key's owner, after Engine.Write.
+func (o *WriteOp) Answer() protocol.Answer { return o.answer }
+
+// WriteUnread is Write, but sends even a claim without reading the key first.
+func (e *Engine) WriteUnread(ctx context.Context, o *WriteOp) error {
+	o.claims = false
+	return e.Write(ctx, o)
 }
 
 // Write brings a write to the key's owner, and returns the caller's error.
 func (e *Engine) Write(ctx context.Context, o *WriteOp) (err error) {
-	ctx, end := e.cfg.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.Kind), o.Namespace.Name)
+	ctx, end := e.cfg.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.kind), o.Namespace.Name)
 	defer func() { end.With(err) }()
 	o.Namespace.Counts.Writes.Add(1)
 	if e.setAtOnce(o, e.cfg.Clock.Uptime()) {
-		return e.Wrote(o.Namespace, e.AnswerError(&o.Answer))
+		return e.Wrote(o.Namespace, e.AnswerError(&o.answer))
 	}
-	_, err = e.SendToOwner(ctx, &o.Op, &o.Write, &o.Answer)
+	_, err = e.SendToOwner(ctx, &o.Op, &o.Write, &o.answer)
 	return e.concludeWrite(ctx, o, err)
 }
 
@@ -43,18 +61,18 @@ func (e *Engine) concludeWrite(ctx context.Context, o *WriteOp, err error) error
 	if errors.Is(err, errNoConditions) {
 		err = e.setAtOlderOwner(ctx, o)
 	} else if !o.unmet() {
-		err = o.AdmitDoubt(err)
+		err = o.admitDoubt(err)
 	}
-	switch status := o.Answer.Status; status {
+	switch status := o.answer.Status; status {
 	case protocol.Missing:
 		if o.Write.If.Kind == protocol.IfPresent {
-			err = whyMissing(&o.Answer)
+			err = whyMissing(&o.answer)
 		}
-		err = cmp.Or(e.ConfirmMiss(ctx, &o.Op, missOf(&o.Answer)), err)
+		err = cmp.Or(e.ConfirmMiss(ctx, &o.Op, missOf(&o.answer)), err)
 	case protocol.Changed, protocol.Deleted:
 		o.Namespace.Counts.Refused.Add(1)
 		if status == protocol.Deleted {
-			e.NoteDeleted(o.Namespace, o.Answer.DeletionKnown)
+			e.NoteDeleted(o.Namespace, o.answer.DeletionKnown)
 		}
 		// The owner may have evicted the value that the caller has read. The next read asks it.
 		e.cfg.Store.Drop(o.Ref(), cache.NearOnly)
@@ -159,13 +177,22 @@ func LeftUntil(end, now time.Duration) time.Duration {
 
 var ErrUncounted = fmt.Errorf("%w: the key is deleted, but it is not known whether it had a value", failure.ErrUnavailable)
 
-// Remove sends a Delete that reports. A repeated one that finds no value proves nothing, because the
+// Remove is Write for a Delete, and reports whether the key had a value.
+func (e *Engine) Remove(ctx context.Context, o *WriteOp) (found bool, err error) {
+	ctx, end := e.cfg.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.kind), o.Namespace.Name)
+	defer func() { end.With(err) }()
+	o.Namespace.Counts.Writes.Add(1)
+	found, err = e.sendRemove(ctx, o)
+	return found, e.Wrote(o.Namespace, o.admitDoubt(err))
+}
+
+// sendRemove sends a Delete that reports. A repeated one that finds no value proves nothing, because the
 // first attempt may have removed it.
-func (e *Engine) Remove(ctx context.Context, o *WriteOp) (bool, error) {
-	deadline := e.cfg.Clock.Uptime() + e.cfg.Gate.TimeoutWith(ctx, o.WriteTimeout)
+func (e *Engine) sendRemove(ctx context.Context, o *WriteOp) (bool, error) {
+	deadline := e.cfg.Clock.Uptime() + e.cfg.Gate.TimeoutWith(ctx, o.writeTimeout)
 	o.Write.Reports = true
-	_, err := e.SendToOwner(ctx, &o.Op, &o.Write, &o.Answer)
-	removed, known := o.Answer.Removed()
+	_, err := e.SendToOwner(ctx, &o.Op, &o.Write, &o.answer)
+	removed, known := o.answer.Removed()
 	if errors.Is(err, errNoReports) {
 		ctx, cancel := requestctx.WithTimeout(ctx, deadline-e.cfg.Clock.Uptime())
 		defer cancel()
@@ -175,7 +202,7 @@ func (e *Engine) Remove(ctx context.Context, o *WriteOp) (bool, error) {
 	switch {
 	case err != nil:
 		return false, err
-	case o.Answer.RemovedUnknown():
+	case o.answer.RemovedUnknown():
 		return false, ErrRemovedUnknown
 	case !known || o.past == retry.InDoubt && !removed:
 		return false, fmt.Errorf("%w: the owner's answer was lost", ErrUncounted)
@@ -186,11 +213,11 @@ func (e *Engine) Remove(ctx context.Context, o *WriteOp) (bool, error) {
 // unmet reports whether the owner has said that the key has no value to replace, or has one although it
 // must not. It checks the stamp first, so no earlier attempt has taken effect either.
 func (o *WriteOp) unmet() bool {
-	switch o.Answer.Status {
+	switch o.answer.Status {
 	case protocol.Missing:
 		return o.Write.If.Kind == protocol.IfPresent
 	case protocol.Changed:
-		return o.Answer.Exists
+		return o.answer.Exists
 	}
 	return false
 }

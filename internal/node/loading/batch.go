@@ -128,8 +128,7 @@ func (ls *Loads) LoadMissing(ctx context.Context, r *calls.ManyRead, missing []i
 func (ls *Loads) Reload(ctx context.Context, r *calls.ManyRead, unusable []int, l *Loader) {
 	batch := make([]*Load, len(unusable))
 	for j, i := range unusable {
-		batch[j] = &Load{Op: r.Op(i), singly: true}
-		batch[j].Want.Over = r.Got[i].Version
+		batch[j] = &Load{Op: r.Reloading(i), singly: true}
 	}
 	asking, cancel := requestctx.WithTimeout(ctx, ownerTimeout)
 	defer cancel()

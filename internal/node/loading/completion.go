@@ -25,22 +25,25 @@ const (
 )
 
 // Completion is this node's attempt to complete one version of a value. All its callers share it.
-// The first caller owns the fields until it closes done.
+// The first caller owns the fields until it closes Done.
 type Completion struct {
 	Load
 	private bool // it must not replace the stored value
 	Done    chan struct{}
-	until   time.Duration // when later callers stop using the result; guarded by completions.mu
+	until   time.Duration // when later callers stop using the result; guarded by Completions.mu
 }
 
 // Completions has those that run, and those whose result still counts. The zero value is ready for use.
 type Completions struct {
-	Tagged bool // the cache has Options.Tags
+	tagged bool // the cache has Options.Tags
 
 	mu    sync.Mutex // guards the fields below
 	byKey map[string]*Completion
 	bytes int // added since byKey was empty
 }
+
+// NewCompletions returns those of a cache with Options.Tags, or without.
+func NewCompletions(tagged bool) Completions { return Completions{tagged: tagged} }
 
 // Join returns the completion of a version. If that is new, the caller must pass it to RunCompletions.
 func (cs *Completions) Join(o *calls.Op, private bool, now time.Duration) (_ *Completion, isNew bool) {
@@ -103,7 +106,7 @@ func (ls *Loads) RunCompletions(ctx context.Context, cs *Completions, l *Loader,
 			keep = pauseAfterMiss
 		case x.Err != nil:
 			keep = pauseAfterFailure
-		case x.private && !cs.Tagged: // the result may have a tag whose invalidation spares the stored value
+		case x.private && !cs.tagged: // the result may have a tag whose invalidation spares the stored value
 			keep = gate.MaxTTL
 		}
 		if x.Found.Expires != 0 {

@@ -198,7 +198,7 @@ func (ls *Loads) expireOlder(ctx context.Context, t *Turn) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
-	touch := calls.Op{Kind: codec.KindTouch, Namespace: t.Namespace, Key: t.Key, Hash: t.Hash}
+	touch := t.Touching()
 	_, _ = ls.cfg.Calls.SendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.Want.Over})}, new(protocol.Answer))
 }
 

@@ -174,8 +174,7 @@ func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp 
 		case o.Want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, pause.Next())
 		}
-		awaited, waiting := f.Awaited, *o
-		o.Followed = 0 // it shortens only the first wait
+		awaited, waiting := f.Awaited, o.NextWait()
 		by.detach(ctx)
 		f, err = tasks.Share(ctx, &o.Namespace.Turns, o.Key, func() (asked, error) { return ls.awaitTurn(waiting, by, awaited) })
 		if err == nil && !f.Loading {
@@ -196,7 +195,6 @@ func (ls *Loads) awaitTurn(o calls.Op, by *caller, awaited *calls.TurnID) (asked
 	if by.hasLeft() || ls.failedTurns.errorOf(*awaited) != nil {
 		return asked{Found: calls.Found{Loading: true}}, nil
 	}
-	o.Want.Wait = true
 	f, err := ls.askTurn(context.WithoutCancel(by.values), o, by)
 	text, failed := ls.cfg.Errors.AsLoad(err)
 	if failure.IsMiss(err) || failed && text != errHung.Error() && text != errUnfit.Error() {
@@ -253,7 +251,7 @@ func (ls *Loads) loadAlone(ctx context.Context, o calls.Op, by *caller) (asked, 
 // askOwner asks the owner, and starts the loader if this node has the turn.
 func (ls *Loads) askOwner(ctx context.Context, o *calls.Op, by *caller) (f asked, err error) {
 	limit := ownerTimeoutOf(ctx)
-	asking, cancel := requestctx.WithTimeout(ctx, max(limit-o.Followed, limit/2))
+	asking, cancel := requestctx.WithTimeout(ctx, max(limit-o.Followed(), limit/2))
 	defer cancel()
 	err = ls.cfg.Calls.Read(asking, o, &f.Found)
 	f.turn = grantedTurn(*o, &f.Found)

@@ -109,9 +109,7 @@ func (c *Cache[V]) prepareSet(ctx context.Context, key string, v V, only protoco
 			o.Write.Borrowed = true
 		}
 	}
-	err = c.buildSet(ctx, key, v, opts, o)
-	o.Claims = c.o.WaitForFailover && o.Write.If.Kind == protocol.IfAbsent
-	return err
+	return c.buildSet(ctx, key, v, opts, o)
 }
 
 // buildSet makes *o a call that stores a value.
@@ -162,7 +160,7 @@ func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, o
 	if err != nil {
 		return c.unsent(err)
 	}
-	o.Op = calls.Op{Kind: kind, Namespace: ns, Key: key, Hash: ns.Hasher.Hash(key), WriteTimeout: c.WriteWait()}
+	o.Init(kind, ns, key, c.WriteWait(), c.o.WaitForFailover)
 	w := &o.Write
 	w.Keep = c.o.KeepDeleted
 	if c.o.NeverEvict && kind != codec.KindDelete {
@@ -231,6 +229,6 @@ func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V,
 	if err := c.parts.Calls.Write(ctx, &o); err != nil {
 		return 0, err
 	}
-	sum, err := strconv.ParseInt(string(o.Answer.Value), 10, 64)
+	sum, err := strconv.ParseInt(string(o.Answer().Value), 10, 64)
 	return V(sum), err
 }

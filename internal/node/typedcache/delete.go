@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -50,11 +49,7 @@ func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err erro
 	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
 		return false, err
 	}
-	ctx, end := c.parts.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.Kind), o.Namespace.Name)
-	defer func() { end.With(err) }()
-	o.Namespace.Counts.Writes.Add(1)
-	found, err = c.parts.Calls.Remove(ctx, &o)
-	return found, c.parts.Calls.Wrote(o.Namespace, o.AdmitDoubt(err))
+	return c.parts.Calls.Remove(ctx, &o)
 }
 
 // Clear is documented at cluster.Cache.Clear.

@@ -46,8 +46,7 @@ func (c *Cache[V]) Create(ctx context.Context, key string, v V, ttl time.Duratio
 	if err := c.prepareSet(ctx, key, v, IfAbsent().only, opts, &o); err != nil {
 		return err
 	}
-	o.Claims = false
-	return c.parts.Calls.Write(ctx, &o)
+	return c.parts.Calls.WriteUnread(ctx, &o)
 }
 
 // Sets is the writes of a SetMany, for a caller that gets them one by one. The zero value has none.

@@ -3,7 +3,6 @@ package typedcache
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
@@ -101,9 +100,8 @@ func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loading.Loa
 	if err != nil {
 		return err
 	}
-	o := calls.Reading(ns, read.Hash, strings.Clone(read.Key), codec.Want{Near: c.parts.NearTTL, Load: true, Over: read.Want.Over})
-	o.Followed = read.Followed
-	*f, err = c.parts.Loads.Load(ctx, o, l)
+	o := read.AsLoad(ns, c.parts.NearTTL)
+	*f, err = c.parts.Loads.Load(ctx, &o, l)
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/timing"
 )
@@ -88,7 +89,7 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 	if o.KeepDeleted > 0 {
 		c.known().NoteKeepDeleted()
 	}
-	c.completions.Tagged = o.Tags != nil
+	c.completions = loading.NewCompletions(o.Tags != nil)
 	c.plain = o.Clone == nil && o.Fresh == 0
 	if o.Fresh > 0 {
 		c.refreshes = p.Loads.NewRefreshes(o.Fresh, o.MaxRefreshes)

@@ -277,8 +277,8 @@ func (u *update[V]) rereads(ctx context.Context, err error) bool {
 // confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
 // the round, it does that for the later callers too. After an error the round has ended.
 func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss calls.OwnersMiss, holds bool) error {
-	read := calls.Op{Namespace: u.namespace, Key: u.key, Hash: r.hash, WriteTimeout: u.c.WriteWait()}
-	err := r.parts.Calls.ConfirmMiss(ctx, &read, miss)
+	drop := calls.Deleting(u.namespace, r.hash, u.key, u.c.WriteWait())
+	err := r.parts.Calls.ConfirmMiss(ctx, &drop, miss)
 	if !holds {
 		return err
 	}

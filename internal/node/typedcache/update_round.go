@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/calls"
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/permits"
@@ -77,7 +76,7 @@ func (r *round) add(ctx context.Context, w *result) {
 	if failure.HasRetries(ctx) {
 		r.traced = failure.WithRetries(r.traced)
 	}
-	r.state = state{value: w.Write.Value, found: w.Kind == codec.KindSet, expires: w.expires, tags: w.Write.Tags}
+	r.state = state{value: w.Write.Value, found: w.IsSet(), expires: w.expires, tags: w.Write.Tags}
 }
 
 // send brings a result to the key's owner.
@@ -121,7 +120,7 @@ func (r *round) commit(ctx context.Context) {
 	switch r.err = r.send(ctx, r.write); {
 	case r.err == nil:
 		r.version = Version{}
-		r.version.on.Entry = r.write.Answer.Version
+		r.version.on.Entry = r.write.Answer().Version
 	case errors.Is(r.err, failure.ErrChanged):
 		r.namespace.Streaks.Contended(r.hash)
 	default:

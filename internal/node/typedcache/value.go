@@ -76,10 +76,8 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loading.Loader, f *calls.
 // that have waited for the same value share the decoding of the first.
 func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, f *calls.Found) any {
 	value := f.Value
-	if f.Landing.Brought(value) {
-		if decoded := f.Landing.Decoded.Load(); decoded != nil {
-			return *decoded
-		}
+	if decoded, ok := f.SharedDecoded(); ok {
+		return decoded
 	}
 	if decoded := c.parts.Store.Decoded(cache.Owned, hash, number, key, value); decoded != nil {
 		return decoded
@@ -89,11 +87,10 @@ func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, f *ca
 
 // share leaves v to the other readers of the same answer, which may have brought no near copy.
 func (c *Cache[V]) share(f *calls.Found, v V) {
-	if !f.Landing.Brought(f.Value) || c.o.Weigher != nil && c.o.Weigher(v) < 0 {
+	if !f.IsShared() || c.o.Weigher != nil && c.o.Weigher(v) < 0 {
 		return
 	}
-	var form any = v
-	f.Landing.Decoded.Store(&form)
+	f.ShareDecoded(v)
 }
 
 // keep puts the decoded form of the value v beside its bytes, and charges the memory that it takes.
