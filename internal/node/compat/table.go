@@ -87,7 +87,7 @@ func (t *Table) check(known bool, purpose string) error {
 	return TooOld(purpose, t.oldest.Name, t.oldest.Speaks)
 }
 
-// WithoutWideMessages names a member that lacks Peer.HasWideMessages, and is empty if there is none.
+// WithoutWideMessages names a member that lacks Peer.hasWideMessages, and is empty if there is none.
 func (t *Table) WithoutWideMessages() string {
 	if t.all.hasWideMessages() {
 		return ""

@@ -37,7 +37,7 @@ type Decision struct {
 	Fault   *Fault            // of Refuse
 	With    []protocol.Member // of Resume
 	Missing []Need            // needed nodes that have not come
-	Keepers []uint64          // see Verdict
+	Keepers []uint64          // see verdict
 	// Trusted are the needed nodes that the file is used without, or will be after the wait, only because of DataTrust.
 	Trusted []Need
 	// Excused: the file is used without the missing nodes, or will be after the wait.
@@ -120,7 +120,7 @@ func (s *Situation) judge(othersServe bool) Decision {
 			file.Needs[i].Fate = Stopped
 		}
 	}
-	v := Judge(&file, others)
+	v := judgeFile(&file, others)
 	if v.Fault != nil {
 		return Decision{Step: Refuse, Fault: v.Fault}
 	}

@@ -80,7 +80,7 @@ func TestDecide(t *testing.T) {
 
 func TestStatusEncoding(t *testing.T) {
 	s := note("a", 3, Saved, need("b", 1, Died)).overridden().is(Resuming, 'b').late()
-	s.Sequence, s.Age, s.File, s.Failure, s.At = 5, time.Second, 7, "full", time.UnixMicro(stop.UnixMicro())
+	s.Sequence, s.Age, s.File, s.failure, s.At = 5, time.Second, 7, "full", time.UnixMicro(stop.UnixMicro())
 	s.Renamed, s.Leaves, s.DropUpTo, s.History = true, true, 9, sampleHistory()
 	b := s.Append(nil)
 	if got, err := DecodeStatus(s.ID, b); err != nil || !reflect.DeepEqual(got, s) {
@@ -92,7 +92,7 @@ func TestStatusEncoding(t *testing.T) {
 		if (err == nil) != (size == older) {
 			t.Errorf("%d of %d bytes: %v", size, len(b), err)
 		}
-		if size == older && (got.From != s.Run || len(got.Trusted) > 0) {
+		if size == older && (got.From != s.Run || len(got.trusted) > 0) {
 			t.Errorf("an older node's history is %+v", got.History)
 		}
 	}

@@ -79,7 +79,7 @@ func (f *Folder) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 		return nil, unreadable(entriesFile, err)
 	}
 	image := NewImage(m)
-	image.beganEmpty = slices.ContainsFunc(f.found.Expected, func(x Absentee) bool { return x.Absence == Skipped && x.Folder != anyFolder })
+	image.beganEmpty = slices.ContainsFunc(f.found.Expected, func(x Absentee) bool { return x.absence == Skipped && x.Folder != anyFolder })
 	failed := f.readFile(entriesFile, entriesFile, *f.keys.Load(), func(r *frameReader) *Fault {
 		return image.read(ctx, r, f.found.File, f.Age())
 	})
@@ -156,7 +156,7 @@ func (f *Folder) Leave(needs []Need, history History, m *Memory) (r Result, err 
 		r.Values, err = f.save(n, m, now)
 	}
 	if err != nil {
-		n.Failure = err.Error()
+		n.failure = err.Error()
 		_ = f.remove(entriesFile) // to make room; the next run removes it otherwise
 		_ = f.writeNote(n)        // or the next run says that the node ended while it wrote
 		return r, err

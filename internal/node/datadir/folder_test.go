@@ -72,9 +72,9 @@ var sampleNeeds = []Need{need("b", 2, Stopped), need("c", 1, Died).ago(time.Minu
 // sampleHistory has one of everything. It is in testdata, so it never changes.
 func sampleHistory() History {
 	h := History{
-		From: 1, Lineage: 13, Era: 14, Crashed: true, LostAt: time.UnixMicro(stop.UnixMicro() - 1), Clock: 2, Table: Table{ID: 3, Members: 5, Fence: 4, Spare: 1},
-		Expected: []Absentee{{Name: "b", Folder: 6, Run: 7, Absence: Late, For: time.Hour}},
-		Trusted:  []Absentee{{Name: "c", Folder: 8, Run: 9, Version: 10, Era: 13, For: time.Minute}},
+		From: 1, Lineage: 13, Era: 14, crashed: true, lostAt: time.UnixMicro(stop.UnixMicro() - 1), Clock: 2, Table: Table{ID: 3, Members: 5, Fence: 4, Spare: 1},
+		Expected: []Absentee{{Name: "b", Folder: 6, Run: 7, absence: Late, For: time.Hour}},
+		trusted:  []Absentee{{Name: "c", Folder: 8, Run: 9, version: 10, era: 13, For: time.Minute}},
 	}
 	h.Listed.add(Listing{Cache: "sessions", Tag: 11, OrNone: true, Found: []uint64{12}}, 14)
 	return h

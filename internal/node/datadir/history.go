@@ -17,18 +17,18 @@ type History struct {
 	Lineage uint64
 	// Era rises each time that the cluster starts, and when a member goes. It begins at the time of day, because an empty folder has none.
 	Era uint64
-	// Crashed says that the run before From did not leave in order.
-	Crashed bool
-	// LostAt is the time of the note of the run before From.
-	LostAt time.Time
+	// crashed says that the run before From did not leave in order.
+	crashed bool
+	// lostAt is the time of the note of the run before From.
+	lostAt time.Time
 	// Clock is the node's newest version when it left.
 	Clock uint64
 	// Table is the last table in which a member could confirm writes.
 	Table Table
 	// Expected are the runs for whose files the memory has kept its deletions.
 	Expected []Absentee
-	// Trusted are the runs that were missing when the memory was restored. Nobody knows whether later ones have served.
-	Trusted []Absentee
+	// trusted are the runs that were missing when the memory was restored. Nobody knows whether later ones have served.
+	trusted []Absentee
 	// Listed is what was listed by tag while files were expected.
 	Listed Listings
 }
@@ -63,10 +63,10 @@ const anyFolder = 0
 type Absentee struct {
 	Name        string
 	Folder, Run uint64
-	Absence     Absence
-	// Version is above all entries of the stop for a trusted run, and below all of the cluster's for anyFolder.
-	Version uint64
-	Era     uint64        // that ended when a trusted run stopped, or when an expected run went
+	absence     Absence
+	// version is above all entries of the stop for a trusted run, and below all of the cluster's for anyFolder.
+	version uint64
+	era     uint64        // that ended when a trusted run stopped, or when an expected run went
 	For     time.Duration // how much longer it counts, from the time of the note
 }
 
@@ -88,35 +88,35 @@ func (n *Note) LoseMemory() {
 	if n.From > n.Run {
 		return
 	}
-	n.History = History{From: n.Run + 1, Era: n.Era, Crashed: n.Stage == Voided, Clock: n.Clock}
+	n.History = History{From: n.Run + 1, Era: n.Era, crashed: n.Stage == Voided, Clock: n.Clock}
 	if n.Run > 0 {
-		n.LostAt = n.At
+		n.lostAt = n.At
 	}
 }
 
 func (h *History) append(b []byte) []byte {
 	lostAt := uint64(0)
-	if !h.LostAt.IsZero() {
-		lostAt = uint64(h.LostAt.UnixMicro())
+	if !h.lostAt.IsZero() {
+		lostAt = uint64(h.lostAt.UnixMicro())
 	}
-	b = appendNumbers(b, h.From, h.Lineage, h.Era, bits(h.Crashed), lostAt, h.Clock)
+	b = appendNumbers(b, h.From, h.Lineage, h.Era, bits(h.crashed), lostAt, h.Clock)
 	b = appendNumbers(b, h.Table.ID, uint64(h.Table.Members), uint64(h.Table.Fence), uint64(h.Table.Spare))
 	b = appendAbsentees(b, h.Expected)
-	b = appendAbsentees(b, h.Trusted)
+	b = appendAbsentees(b, h.trusted)
 	return h.Listed.append(b)
 }
 
 func decodeHistory(d *codec.Decoder) History {
 	var h History
 	h.From, h.Lineage, h.Era = d.Uvarint(), d.Uvarint(), d.Uvarint()
-	codec.SetFlags(byte(d.Uvarint()), &h.Crashed)
+	codec.SetFlags(byte(d.Uvarint()), &h.crashed)
 	if lostAt := d.Uvarint(); lostAt != 0 {
-		h.LostAt = time.UnixMicro(int64(lostAt))
+		h.lostAt = time.UnixMicro(int64(lostAt))
 	}
 	h.Clock = d.Uvarint()
 	h.Table = Table{ID: d.Uvarint(), Members: d.UpTo(maxNeeds), Fence: d.UpTo(maxNeeds), Spare: d.UpTo(maxNeeds)}
 	h.Expected = decodeAbsentees(d)
-	h.Trusted = decodeAbsentees(d)
+	h.trusted = decodeAbsentees(d)
 	h.Listed = decodeListings(d)
 	return h
 }
@@ -126,7 +126,7 @@ func appendAbsentees(b []byte, list []Absentee) []byte {
 	b = appendNumbers(b, uint64(len(list)))
 	for _, x := range list {
 		b = codec.AppendString(b, x.Name)
-		b = appendNumbers(b, x.Folder, x.Run, uint64(x.Absence), x.Version, x.Era)
+		b = appendNumbers(b, x.Folder, x.Run, uint64(x.absence), x.version, x.era)
 		b = codec.AppendDuration(b, x.For)
 	}
 	return b
@@ -135,8 +135,8 @@ func appendAbsentees(b []byte, list []Absentee) []byte {
 func decodeAbsentees(d *codec.Decoder) (list []Absentee) {
 	for range d.UpTo(maxNeeds) {
 		list = append(list, Absentee{
-			Name: d.String(), Folder: d.Uvarint(), Run: d.Uvarint(), Absence: Absence(d.UpTo(int(Departed))),
-			Version: d.Uvarint(), Era: d.Uvarint(), For: d.Duration(),
+			Name: d.String(), Folder: d.Uvarint(), Run: d.Uvarint(), absence: Absence(d.UpTo(int(Departed))),
+			version: d.Uvarint(), era: d.Uvarint(), For: d.Duration(),
 		})
 	}
 	return list

@@ -66,10 +66,10 @@ func (l *Ledger) Meet(h *History, now time.Duration) {
 	_, expectsAny := l.expected[anyFolder]
 	maps.DeleteFunc(l.expected, func(folder uint64, x absentee) bool {
 		theirs := func(y Absentee) bool { return y.Folder == folder || y.Folder == anyFolder }
-		return x.Absence.lacksFile() && !slices.ContainsFunc(h.Expected, theirs)
+		return x.absence.lacksFile() && !slices.ContainsFunc(h.Expected, theirs)
 	})
 	for _, x := range h.Expected {
-		if expectsAny && x.Absence == Late && !l.returned[x.Folder] {
+		if expectsAny && x.absence == Late && !l.returned[x.Folder] {
 			l.expected.put(x, now)
 		}
 	}
@@ -78,33 +78,33 @@ func (l *Ledger) Meet(h *History, now time.Duration) {
 
 // Learn adds the trusted runs and the listings of another memory.
 func (l *Ledger) Learn(h *History, since time.Duration) {
-	for _, x := range h.Trusted {
+	for _, x := range h.trusted {
 		if l.returned[x.Folder] {
 			continue
 		}
-		x.Version = max(x.Version, l.trusted[x.Folder].Version)
+		x.version = max(x.version, l.trusted[x.Folder].version)
 		l.trusted.put(x, since)
 	}
-	l.listed.Merge(&h.Listed)
+	l.listed.merge(&h.Listed)
 }
 
 // Expect notes that the cluster serves without the files of these runs, and will merge them when they come.
 func (l *Ledger) Expect(needs []Need, why Absence, now time.Duration) {
 	for _, x := range needs {
-		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: why, For: LostFor}, now)
+		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: why, For: LostFor}, now)
 	}
 }
 
 // ExpectAny is Expect for all files that are older than a version. A node with an empty folder does not know who has one.
 func (l *Ledger) ExpectAny(version uint64, now, period time.Duration) {
-	l.expected.put(Absentee{Folder: anyFolder, Absence: Skipped, Version: version, For: period}, now)
+	l.expected.put(Absentee{Folder: anyFolder, absence: Skipped, version: version, For: period}, now)
 }
 
 // Trust notes that the cluster serves entries up to a version, although later runs of these nodes may have deleted some.
 func (l *Ledger) Trust(needs []Need, version, era uint64, now time.Duration) {
 	for _, x := range needs {
 		if old, known := l.trusted[x.Folder]; !known || old.Run != x.Run {
-			l.trusted.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Version: version, Era: era, For: LostFor}, now)
+			l.trusted.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, version: version, era: era, For: LostFor}, now)
 			l.keepExpecting(x.Folder, now+LostFor)
 		}
 	}
@@ -112,7 +112,7 @@ func (l *Ledger) Trust(needs []Need, version, era uint64, now time.Duration) {
 
 // keepExpecting keeps the deletions for a node that has parted before the stop. A later run of it may bring a file.
 func (l *Ledger) keepExpecting(folder uint64, until time.Duration) {
-	if x, known := l.expected[folder]; known && x.Absence == Departed {
+	if x, known := l.expected[folder]; known && x.absence == Departed {
 		x.until = until
 		l.expected[folder] = x
 	}
@@ -121,15 +121,15 @@ func (l *Ledger) keepExpecting(folder uint64, until time.Duration) {
 // Lost notes that a member is gone without a goodbye. It may have had the only record of a deletion, so no file of an
 // earlier stop is safe any more. The member itself may have saved, like one side of a partition.
 func (l *Ledger) Lost(x Need, era uint64, now time.Duration) {
-	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.Absence.lacksFile() })
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.absence.lacksFile() })
 	if x.Folder != anyFolder {
-		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: CutOff, Era: era, For: LostFor}, now)
+		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: CutOff, era: era, For: LostFor}, now)
 	}
 }
 
 // Left notes that a member with a folder has said goodbye.
 func (l *Ledger) Left(x Need, era uint64, now time.Duration) {
-	l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: Departed, Era: era, For: NeededFor}, now)
+	l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: Departed, era: era, For: NeededFor}, now)
 }
 
 // ExpectOnly stops expecting all other files, because the memory lacks deletions for them.
@@ -141,7 +141,7 @@ func (l *Ledger) ExpectOnly(folders ...uint64) {
 
 // Resumed notes that a node was present when the cluster resumed, so that no file is to come from it.
 func (l *Ledger) Resumed(n *Note) {
-	if x, known := l.expected[n.Folder]; known && x.Absence == CutOff && n.From > x.Run {
+	if x, known := l.expected[n.Folder]; known && x.absence == CutOff && n.From > x.Run {
 		l.dropParted()
 	}
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool {
@@ -152,7 +152,7 @@ func (l *Ledger) Resumed(n *Note) {
 // dropParted stops expecting the runs that have parted from this memory, because a lost run has taken deletions with it.
 // Lost has dropped the files of the stops before that.
 func (l *Ledger) dropParted() {
-	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return !x.Absence.lacksFile() })
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return !x.absence.lacksFile() })
 }
 
 // Member notes that a run is in the cluster, so that no file is to come from its folder or under its name. If it
@@ -162,7 +162,7 @@ func (l *Ledger) Member(run Need) {
 		if folder == anyFolder || folder != run.Folder && x.Name != run.Name {
 			continue
 		}
-		if x.Absence == CutOff && (folder != run.Folder || x.Run != run.Run) {
+		if x.absence == CutOff && (folder != run.Folder || x.Run != run.Run) {
 			l.dropParted()
 		}
 		delete(l.expected, folder)
@@ -172,10 +172,10 @@ func (l *Ledger) Member(run Need) {
 // Came notes that a node serves with the memory of a note. It reports whether that is a file which the cluster has lacked.
 func (l *Ledger) Came(n *Note) (lacked bool) {
 	x, known := l.expected[n.Folder]
-	if known && x.Absence == CutOff && n.From <= x.Run && n.Run >= x.Run {
+	if known && x.absence == CutOff && n.From <= x.Run && n.Run >= x.Run {
 		delete(l.expected, n.Folder)
 	}
-	return known && x.Absence.lacksFile() && n.Stage == Saved
+	return known && x.absence.lacksFile() && n.Stage == Saved
 }
 
 // Returned notes that a node has decided with which memory it serves. If that lacks a run which this cluster has
@@ -190,12 +190,12 @@ func (l *Ledger) Returned(s *Status) *Missed {
 	}
 	delete(l.trusted, s.Folder)
 	if s.From > x.Run+1 {
-		l.DropUpTo = max(l.DropUpTo, x.Version)
+		l.DropUpTo = max(l.DropUpTo, x.version)
 	}
 	if s.Run == x.Run && s.Phase < Serving {
 		return nil
 	}
-	return &Missed{Listings: s.Listed, Era: x.Era, Version: x.Version}
+	return &Missed{Listings: s.Listed, era: x.era, version: x.version}
 }
 
 // Listed notes a listing by tag, if a file may come.
@@ -211,7 +211,7 @@ func (l *Ledger) Expects() bool { return len(l.expected) > 0 }
 // Lacking returns the sorted names of the nodes without whose files the cluster has begun to serve, as far as they are known.
 func (l *Ledger) Lacking() (names []string) {
 	for _, x := range l.expected {
-		if x.Absence.lacksFile() && x.Folder != anyFolder {
+		if x.absence.lacksFile() && x.Folder != anyFolder {
 			names = append(names, x.Name)
 		}
 	}
@@ -233,7 +233,7 @@ func (l *Ledger) Prune(now time.Duration) {
 
 // Fill writes the ledger into a history.
 func (l *Ledger) Fill(h *History, now time.Duration) {
-	h.Expected, h.Trusted = l.expected.list(now), l.trusted.list(now)
+	h.Expected, h.trusted = l.expected.list(now), l.trusted.list(now)
 	h.Listed = Listings{}
-	h.Listed.Merge(&l.listed)
+	h.Listed.merge(&l.listed)
 }

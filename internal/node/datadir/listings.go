@@ -67,8 +67,8 @@ func (l *Listings) addTag(tag, era uint64) {
 	}
 }
 
-// Merge adds the listings of another memory.
-func (l *Listings) Merge(other *Listings) {
+// merge adds the listings of another memory.
+func (l *Listings) merge(other *Listings) {
 	l.overflown = max(l.overflown, other.overflown)
 	for tag, era := range other.tags {
 		l.addTag(tag, era)
@@ -80,7 +80,7 @@ func (l *Listings) Merge(other *Listings) {
 
 // WithEnds returns a copy that also has the listings behind some ended sessions.
 func (l *Listings) WithEnds(records []ends.Record, era uint64) (all Listings) {
-	all.Merge(l)
+	all.merge(l)
 	for _, r := range records {
 		all.addTag(r.Tag, era)
 	}
@@ -101,13 +101,13 @@ func (l *Listings) missed(cacheName string, it *cache.Item, era uint64) bool {
 // Missed are the listings of a memory that has served without the entries of a stop.
 type Missed struct {
 	Listings
-	Era     uint64 // the one that the stop has ended
-	Version uint64 // above those entries
+	era     uint64 // the one that the stop has ended
+	version uint64 // above those entries
 }
 
 // Covers reports whether those listings should have found a value.
 func (x *Missed) Covers(cacheName string, it *cache.Item) bool {
-	return it.Entry.Version <= x.Version && x.missed(cacheName, it, x.Era)
+	return it.Entry.Version <= x.version && x.missed(cacheName, it, x.era)
 }
 
 // DropMissed removes the values that those listings should have found. It returns their number.

@@ -32,8 +32,8 @@ type Note struct {
 	At     time.Time // when the run left, or when it began if it is Voided
 	File   uint64    // random: the name of the file for an override
 	Needs  []Need
-	// Failure says why the file was not completed, if the node lived to say so.
-	Failure string
+	// failure says why the file was not completed, if the node lived to say so.
+	failure string
 	// Overridden: an operator has named this file. It is never true on the disk.
 	Overridden bool
 	History
@@ -75,27 +75,27 @@ func (n *Note) knows(folder, run uint64) bool {
 // MayHaveFile reports whether a needed run may have saved copies at this note's stop. One that was not in the last table
 // has handed them over, or the others have failed over.
 func (n *Note) MayHaveFile(need Need) bool {
-	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == need.Folder && x.Era == 0 })
+	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == need.Folder && x.era == 0 })
 }
 
 // Skipped reports whether the note's memory has begun empty without a needed run, and still waits for its file.
 func (n *Note) Skipped(need Need) bool {
 	return slices.ContainsFunc(n.Expected, func(x Absentee) bool {
-		return x.Absence == Skipped && x.Folder == need.Folder && x.Run == need.Run
+		return x.absence == Skipped && x.Folder == need.Folder && x.Run == need.Run
 	})
 }
 
 // Lacks reports whether the note's memory has begun to serve without the file of a needed node.
 func (n *Note) Lacks(need Need) bool {
-	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Absence.lacksFile() && x.Folder == need.Folder })
+	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.absence.lacksFile() && x.Folder == need.Folder })
 }
 
 // Missed returns the listings that another memory has answered without the entries of this note's file.
 func (n *Note) Missed(by *History) *Missed {
-	missed := &Missed{Listings: by.Listed, Era: n.Era, Version: math.MaxUint64}
+	missed := &Missed{Listings: by.Listed, era: n.Era, version: math.MaxUint64}
 	for _, x := range by.Expected {
-		if x.Folder == n.Folder && x.Era != 0 { // they have parted before the stop
-			missed.Era = x.Era
+		if x.Folder == n.Folder && x.era != 0 { // they have parted before the stop
+			missed.era = x.era
 		}
 	}
 	return missed
@@ -113,7 +113,7 @@ func bits(flags ...bool) uint64 { return uint64(codec.Flags(flags...)) }
 
 // append encodes all but the History.
 func (n *Note) append(b []byte) []byte {
-	b = codec.AppendString(codec.AppendString(b, n.Name), n.Failure)
+	b = codec.AppendString(codec.AppendString(b, n.Name), n.failure)
 	b = appendNumbers(b, n.Folder, n.Run, uint64(n.Stage), uint64(n.At.UnixMicro()), n.File, uint64(len(n.Needs)))
 	for _, x := range n.Needs {
 		b = codec.AppendDuration(appendNumbers(codec.AppendString(b, x.Name), x.Folder, x.Run, uint64(x.Fate)), x.For)
@@ -123,7 +123,7 @@ func (n *Note) append(b []byte) []byte {
 
 func decodeNote(d *codec.Decoder) Note {
 	n := Note{
-		Name: d.String(), Failure: d.String(), Folder: d.Uvarint(), Run: d.Uvarint(), Stage: Stage(d.UpTo(int(Reading))),
+		Name: d.String(), failure: d.String(), Folder: d.Uvarint(), Run: d.Uvarint(), Stage: Stage(d.UpTo(int(Reading))),
 		At: time.UnixMicro(int64(d.Uvarint())), File: d.Uvarint(),
 	}
 	for range d.UpTo(maxNeeds) {

@@ -171,7 +171,7 @@ func (f *Folder) assess() {
 		n.LoseMemory()
 		return
 	case Saving:
-		f.fault = fault(Unsaved, "the file was not completed: %s", cmp.Or(n.Failure, "the node ended while it wrote"))
+		f.fault = fault(Unsaved, "the file was not completed: %s", cmp.Or(n.failure, "the node ended while it wrote"))
 	case Reading:
 		f.fault = fault(Interrupted, "the node ended while it read the file")
 	case Saved:

@@ -11,8 +11,8 @@ import (
 //
 // A node voids its folder before it serves, and that counts a run. So a folder shows which runs there have been.
 
-// Verdict says what stands between a file and its use.
-type Verdict struct {
+// verdict says what stands between a file and its use.
+type verdict struct {
 	Fault *Fault // if it is not nil, the file is never used
 	// Missing are needed nodes that have not come, and Emptied those that have come with another folder. Nobody knows
 	// whether they have served since.
@@ -21,28 +21,28 @@ type Verdict struct {
 	Keepers []uint64
 }
 
-// Judge applies the rule to the file of a note. others are the notes of all other nodes that have started.
-func Judge(file *Note, others []Note) Verdict {
+// judgeFile applies the rule to the file of a note. others are the notes of all other nodes that have started.
+func judgeFile(file *Note, others []Note) verdict {
 	j := judge{file: file, others: others, needs: slices.Clone(file.Needs)}
 	j.overridden = file.Overridden || slices.ContainsFunc(others, func(o Note) bool {
 		return o.Overridden && !o.serves && o.knows(file.Folder, file.Run)
 	})
 	for i := range others {
 		if f := j.stranger(&others[i]); f != nil {
-			return Verdict{Fault: f}
+			return verdict{Fault: f}
 		}
 	}
 	for i := 0; i < len(j.needs); i++ { // the list grows
 		if f := j.need(j.needs[i]); f != nil {
-			return Verdict{Fault: f}
+			return verdict{Fault: f}
 		}
 	}
-	return j.Verdict
+	return j.verdict
 }
 
-// judge is the state of Judge.
+// judge is the state of judgeFile.
 type judge struct {
-	Verdict
+	verdict
 	file       *Note
 	others     []Note
 	needs      []Need // those of the file, and the runs that it has not heard of
@@ -55,7 +55,7 @@ func (j *judge) stranger(o *Note) *Fault {
 	if needed || !o.serves && (o.Run == 0 || !o.At.After(j.file.At)) {
 		return nil
 	}
-	if o.LostAt.After(j.file.At) {
+	if o.lostAt.After(j.file.At) {
 		return servedSince(o)
 	}
 	return j.keeper(o)
@@ -89,7 +89,7 @@ func (j *judge) need(need Need) *Fault {
 
 // firstLaterRun returns the first run of a needed node that may have confirmed a write which the file lacks.
 func (j *judge) firstLaterRun(need Need, o *Note) uint64 {
-	crashed := o.Crashed && o.From == need.Run+1
+	crashed := o.crashed && o.From == need.Run+1
 	if j.overridden || need.Fate == Stopped || need.Fate == Died && crashed {
 		return need.Run + 1
 	}
@@ -121,7 +121,7 @@ func (j *judge) keeper(o *Note) *Fault {
 		j.Keepers = append(j.Keepers, o.Folder)
 	}
 	for _, x := range o.Expected {
-		if x.Absence != Departed {
+		if x.absence != Departed {
 			j.needUnknown(x.Name, x.Folder, x.Run)
 		}
 	}
@@ -150,19 +150,19 @@ func (j *judge) needUnknown(name string, folder, run uint64) {
 func (n *Note) expects(file *Note) (why Absence, ok bool) {
 	for _, x := range n.Expected {
 		if x.Folder == file.Folder && x.Run <= file.Run {
-			return x.Absence, true
+			return x.absence, true
 		}
 	}
 	// With a clock that is behind, the versions of its deletions could be below those of the file.
 	// These may be ahead of the time of its stop.
 	newest := max(hlc.At(file.At), file.Clock)
-	return Skipped, slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == anyFolder && x.Version >= newest })
+	return Skipped, slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == anyFolder && x.version >= newest })
 }
 
 // lacksRun reports whether a file is from a run that the memory of a note has trusted not to exist. The file has the only
 // record of that run's deletions, so without it the memory would have to drop all that it has restored.
 func (n *Note) lacksRun(file *Note) bool {
-	return slices.ContainsFunc(n.Trusted, func(x Absentee) bool { return x.Folder == file.Folder && x.Run < file.Run })
+	return slices.ContainsFunc(n.trusted, func(x Absentee) bool { return x.Folder == file.Folder && x.Run < file.Run })
 }
 
 func servedSince(o *Note) *Fault {

@@ -26,7 +26,7 @@ func note(name string, run uint64, stage Stage, needs ...Need) Note {
 func (n Note) keeps(from uint64, why Absence, files ...Need) Note {
 	n.History = History{From: from}
 	for _, x := range files {
-		n.Expected = append(n.Expected, Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: why, For: LostFor})
+		n.Expected = append(n.Expected, Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: why, For: LostFor})
 	}
 	return n
 }
@@ -38,7 +38,7 @@ func (n Note) leftAt(ahead time.Duration) Note {
 }
 
 func (n Note) expectsAnySince(d time.Duration) Note {
-	n.Expected = append(n.Expected, Absentee{Folder: anyFolder, Absence: Skipped, Version: hlc.At(stop.Add(d))})
+	n.Expected = append(n.Expected, Absentee{Folder: anyFolder, absence: Skipped, version: hlc.At(stop.Add(d))})
 	return n
 }
 
@@ -102,7 +102,7 @@ func TestJudge(t *testing.T) {
 		"an override of a file of this stop":         {file(b, c), []Note{note("b", 1, Saved, a, c).overridden()}, ""},
 		"an override of a file of another one":       {file(c), []Note{note("b", 1, Saved).later(-time.Hour).overridden()}, "c"},
 	} {
-		v := Judge(&x.file, x.others)
+		v := judgeFile(&x.file, x.others)
 		var words []string
 		for _, x := range v.Missing {
 			words = append(words, x.Name)

@@ -31,7 +31,7 @@ type Host struct {
 	Memory         int64 // the node's budget for entries
 	// MaxValue returns the longest value that the cluster takes now.
 	MaxValue func() int
-	// OlderMember names a member without compat.Peer.HasWideMessages, and is empty if there is none.
+	// OlderMember names a member as compat.Table.WithoutWideMessages does, and is empty if there is none.
 	OlderMember func() string
 	// Members lists the other members of the table, and Clients the clients that are connected.
 	// Both leave out the nodes whose version knows no services.
