@@ -37,11 +37,11 @@ func (p Peer) HasKeys() bool         { return p.minor >= 2 } // KindKeys and Kin
 func (p Peer) HasCertainty() bool    { return p.minor >= 2 } // protocol.Answer.DeletionKnown and Exists
 func (p Peer) HasReports() bool      { return p.minor >= 2 } // protocol.WriteCall.Reports
 func (p Peer) HasStamps() bool       { return p.minor >= 2 } // protocol.WriteCall.Stamp; older owners cannot read such a write
-func (p Peer) hasPinnedValues() bool { return p.minor >= 2 } // older owners cannot read a write of one, and older members evict them
+func (p Peer) HasPinnedValues() bool { return p.minor >= 2 } // older owners cannot read a write of one, and older members evict them
 func (p Peer) HasWaits() bool        { return p.minor >= 2 } // KindWait
 func (p Peer) HasClients() bool      { return p.minor >= 2 } // KindTable and KindClear
 func (p Peer) HasZones() bool        { return p.minor >= 2 } // records have a zone, and backups are placed by it
-func (p Peer) hasBackupReads() bool  { return p.minor >= 2 } // backups answer reads, and owners wait for their leases
+func (p Peer) HasBackupReads() bool  { return p.minor >= 2 } // backups answer reads, and owners wait for their leases
 
 // Protocol 5.3, of v0.3.0.
 
@@ -50,7 +50,7 @@ func (p Peer) HasFolders() bool      { return p.minor >= 3 } // records name a d
 func (p Peer) HasClientClock() bool  { return p.minor >= 3 } // a client's request for the table has its time of day
 func (p Peer) HasCacheNames() bool   { return p.minor >= 3 } // the service of KindAsk that lists caches
 func (p Peer) HasTallies() bool      { return p.minor >= 3 } // the service of KindAsk that counts keys
-func (p Peer) hasListedCopies() bool { return p.minor >= 3 } // ListKeys.Table
+func (p Peer) HasListedCopies() bool { return p.minor >= 3 } // ListKeys.Table
 func (p Peer) HasServices() bool     { return p.minor >= 3 } // KindService
 
 // Protocol 5.4, of v0.4.0. Older members skip its protocol.Message.Freed and Ancestors.
@@ -60,7 +60,7 @@ func (p Peer) HasValidates() bool     { return p.minor >= 4 } // protocol.Valida
 func (p Peer) HasMoreBackups() bool   { return p.minor >= 4 } // records may ask for 3 or 4 backups
 func (p Peer) HasSharing() bool       { return p.minor >= 4 } // KindShare
 func (p Peer) HasFailover() bool      { return p.minor >= 4 } // records have a Failover, leases and pings say their length, and near copies need a lease
-func (p Peer) hasWideMessages() bool  { return p.minor >= 4 } // pubsub has payloads over 1 MiB, more than 4,096 patterns, and sharded channels
+func (p Peer) HasWideMessages() bool  { return p.minor >= 4 } // pubsub has payloads over 1 MiB, more than 4,096 patterns, and sharded channels
 func (p Peer) HasResumingLinks() bool { return p.minor >= 4 } // a link of pubsub resumes where the last one has ended
 func (p Peer) HasAudits() bool        { return p.minor >= 4 } // the service of KindAsk that counts keys by slot
 
@@ -69,11 +69,11 @@ func (p Peer) HasAudits() bool        { return p.minor >= 4 } // the service of 
 func (p Peer) HasRemovals() bool      { return p.minor >= 5 } // protocol.ByLoader and WriteCall.Expires, and the service of KindAsk that ends loads
 func (p Peer) HasPatience() bool      { return p.minor >= 5 } // members ping without the fence too, and a paused member keeps its copies
 func (p Peer) HasWaves() bool         { return p.minor >= 5 } // KindWave
-func (p Peer) hasExtensions() bool    { return p.minor >= 5 } // Lease.Extends, Want.Extend and protocol.Answer.Extended
+func (p Peer) HasExtensions() bool    { return p.minor >= 5 } // Lease.Extends, Want.Extend and protocol.Answer.Extended
 func (p Peer) HasPutOff() bool        { return p.minor >= 5 } // a read whose value has no room on the connection is refused with a code of its own
 func (p Peer) HasLanes() bool         { return p.minor >= 5 } // nodes open further connections to members, and KindLane
 func (p Peer) HasEnds() bool          { return p.minor >= 5 } // TagFilter.End and Tags.Ends, and a take deletes ended sessions
-func (p Peer) hasEarlyListings() bool { return p.minor >= 5 } // ListKeys.Twice, and the service of KindAsk that counts the keys of a giver
+func (p Peer) HasEarlyListings() bool { return p.minor >= 5 } // ListKeys.Twice, and the service of KindAsk that counts the keys of a giver
 func (p Peer) HasPacks() bool         { return p.minor >= 5 } // EntryPack
 
 // Protocol 5.6, of v0.6.0.
@@ -84,7 +84,7 @@ func (p Peer) HasGaveUp() bool     { return p.minor >= 6 } // a goodbye says whe
 
 // Protocol 5.7.
 
-func (p Peer) hasCacheFloors() bool { return p.minor >= 7 } // each cache has its own floor; older members get the highest
-func (p Peer) hasCacheMarks() bool  { return p.minor >= 7 } // loads read the marks of their whole cache; older members skip codec.Wait.Removals
+func (p Peer) HasCacheFloors() bool { return p.minor >= 7 } // each cache has its own floor; older members get the highest
+func (p Peer) HasCacheMarks() bool  { return p.minor >= 7 } // loads read the marks of their whole cache; older members skip codec.Wait.Removals
 func (p Peer) HasLastHeard() bool   { return p.minor >= 7 } // a report of lost members says when each was last heard
 func (p Peer) HasDrops() bool       { return p.minor >= 7 } // Tags.DropUpTo

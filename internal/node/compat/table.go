@@ -54,28 +54,28 @@ func ForTable(members, joiners []Record, backups int) Table {
 // Joining nodes own nothing, so they do not count for these decisions.
 
 func (t *Table) Zones() bool      { return t.members.HasZones() }      // backups are placed by zones
-func (t *Table) Extensions() bool { return t.members.hasExtensions() } // near copies may be extended
+func (t *Table) Extensions() bool { return t.members.HasExtensions() } // near copies may be extended
 
 // Joining nodes count for all other decisions.
 
-func (t *Table) ListedCopies() bool  { return t.all.hasListedCopies() }  // a listing without a filter asks the backups too
-func (t *Table) EarlyListings() bool { return t.all.hasEarlyListings() } // a listing may go on while slots move
+func (t *Table) ListedCopies() bool  { return t.all.HasListedCopies() }  // a listing without a filter asks the backups too
+func (t *Table) EarlyListings() bool { return t.all.HasEarlyListings() } // a listing may go on while slots move
 func (t *Table) Ends() bool          { return t.all.HasEnds() }          // a listing by tag may name the sessions that end
 func (t *Table) Removals() bool      { return t.all.HasRemovals() }      // a retried removal can tell a loader's write from a Set
 func (t *Table) Waves() bool         { return t.all.HasWaves() }         // nodes join and leave together
-func (t *Table) CacheFloors() bool   { return t.all.hasCacheFloors() }   // a full node evicts backups of loaded values first
+func (t *Table) CacheFloors() bool   { return t.all.HasCacheFloors() }   // a full node evicts backups of loaded values first
 
 // CacheMarks reports whether a Change may mark a whole cache in place of its keys.
-func (t *Table) CacheMarks() bool { return t.all.hasCacheMarks() }
+func (t *Table) CacheMarks() bool { return t.all.HasCacheMarks() }
 
 // BackupsRead reports whether so many backups of a slot answer reads. A member of protocol 5.0 would not wait
 // for their leases when it takes a slot, and one before 5.4 only for that of a single backup.
 func (t *Table) BackupsRead(backups int) bool {
-	return backups == 1 && t.all.hasBackupReads() || backups > 1 && t.all.HasValidates()
+	return backups == 1 && t.all.HasBackupReads() || backups > 1 && t.all.HasValidates()
 }
 
 // CheckPinning returns an error if a member would evict pinned entries.
-func (t *Table) CheckPinning() error { return t.check(t.all.hasPinnedValues(), "for NeverEvict") }
+func (t *Table) CheckPinning() error { return t.check(t.all.HasPinnedValues(), "for NeverEvict") }
 
 // CheckBoundedTouch returns an error if a member would let a Touch put off the end of a value.
 func (t *Table) CheckBoundedTouch() error { return t.check(t.all.HasBounds(), "for Touch with TTLOf") }
@@ -87,9 +87,9 @@ func (t *Table) check(known bool, purpose string) error {
 	return TooOld(purpose, t.oldest.Name, t.oldest.Speaks)
 }
 
-// WithoutWideMessages names a member that lacks Peer.hasWideMessages, and is empty if there is none.
+// WithoutWideMessages names a member that lacks Peer.HasWideMessages, and is empty if there is none.
 func (t *Table) WithoutWideMessages() string {
-	if t.all.hasWideMessages() {
+	if t.all.HasWideMessages() {
 		return ""
 	}
 	return t.oldest.Name
