@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/address"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Start starts a node and returns when it serves. ctx must have a deadline. Without progress it gives up at stuckAt. See
@@ -20,6 +21,9 @@ func Start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 	n, err := listen(opening, cfg)
 	if err != nil {
 		return nil, err
+	}
+	if err := requestctx.Check(); err != nil {
+		n.log.Warn("cluster: with this version of Go, a loader may see another request's values in a web framework's context: upgrade peercache", "err", err)
 	}
 	if cfg.Env.JoinsLater {
 		n.tasks.Go(func(ctx context.Context) { _ = n.join(ctx) }) // ends with the node
