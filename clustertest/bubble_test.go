@@ -142,3 +142,24 @@ func TestPauseNeedsABubble(t *testing.T) {
 		t.Errorf("it says %q", f.said)
 	}
 }
+
+func TestPauseFailsCallsOnlyWithProductionsTimeout(t *testing.T) {
+	for _, asInProduction := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := clustertest.Start(t, 3, func(c *cluster.Config) {
+				if asInProduction {
+					c.RequestTimeout = cluster.DefaultRequestTimeout
+				}
+			})
+			c := open(t, nodes[0], cluster.Options[string]{})
+			key := "k"
+			for nodes[0].Where(c.Name(), key).Owner != nodes[2].Name() {
+				key += "k"
+			}
+			clustertest.Pause(t, nodes[2])
+			if err := c.Delete(t.Context(), key); (err != nil) != asInProduction {
+				t.Errorf("with production's timeout %v, Delete returns %v", asInProduction, err)
+			}
+		})
+	}
+}
