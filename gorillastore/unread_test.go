@@ -18,8 +18,8 @@ import (
 // beginUnread begins a request whose read of the session fails, on a replica that has to ask another.
 func beginUnread(t *testing.T, stores []*Store, cookie *http.Cookie) (*Store, *request) {
 	t.Helper()
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
+	ended, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
 	q := &request{t: t, r: httptest.NewRequest("GET", "/", nil)}
 	q.r.AddCookie(cookie)
 	for _, s := range stores {

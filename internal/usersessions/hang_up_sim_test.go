@@ -62,3 +62,28 @@ func TestSimAbandonedViewUndoesNoLogout(t *testing.T) {
 		})
 	}
 }
+
+// A logout first reads its session, and its visitor may have left by then. With Gin, that read is in the handler.
+func TestSimLogoutOutlastsAHangUpBeforeItsRead(t *testing.T) {
+	for name, open := range kinds {
+		if name == "session" { // after a failed read, its application asks the database
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			simulate(t, open, nil, func(s *site) {
+				gone, hangUp := context.WithCancel(s.ctx)
+				hangUp()
+				for range 10 { // so that b has no copy of some
+					token := s.loginAt("ada")
+					r, err := s.b.begin(gone, token)
+					if err != nil {
+						s.t.Error(err)
+						return
+					}
+					s.save(r, "", "")
+					s.want("", "", token)
+				}
+			})
+		})
+	}
+}

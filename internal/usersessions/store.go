@@ -79,9 +79,15 @@ func (s *Store[V]) NewLocalToken(keyOf func(token string) string) string {
 }
 
 // Find returns the session of a request. If there is none for certain, it returns no error. If usable
-// is not nil, a session that it rejects counts as none.
+// is not nil, a session that it rejects counts as none. The request may be a logout, so without a database the read
+// goes on if the client does not wait, until the deadline of ctx.
 func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) (item typedcache.Item[V], found bool, err error) {
 	item, err = s.Cache.Find(ctx, token)
+	if err != nil && !miss.Is(err) && !s.cfg.Database && ctx.Err() == context.Canceled {
+		detached, cancel := Detach(ctx) // only now, because it allocates
+		item, err = s.Cache.Find(detached, token)
+		cancel()
+	}
 	if err == nil && (usable == nil || usable(item.Value)) {
 		s.Hold(token)
 		return item, true, nil
