@@ -10,14 +10,11 @@ import (
 )
 
 // NewCollector returns a collector for a follower. To register several, label each with prometheus.WrapRegistererWith.
-func NewCollector(follower *outbox.Follower) prometheus.Collector { return collector{follower.Stats} }
+func NewCollector(follower *outbox.Follower) prometheus.Collector {
+	return prometheus.CollectorFunc(func(out chan<- prometheus.Metric) { collect(follower.Stats(), out) })
+}
 
-type collector struct{ stats func() outbox.Stats }
-
-func (c collector) Describe(descs chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, descs) }
-
-func (c collector) Collect(out chan<- prometheus.Metric) {
-	s := c.stats()
+func collect(s outbox.Stats, out chan<- prometheus.Metric) {
 	send := func(kind prometheus.ValueType, name, help string, value float64) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("peercache_outbox_"+name, help, nil, nil), kind, value)
 	}

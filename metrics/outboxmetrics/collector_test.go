@@ -14,12 +14,12 @@ import (
 
 func TestMetricsHaveTheStatsAndAreDocumented(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(collector{func() outbox.Stats {
-		return outbox.Stats{
+	registry.MustRegister(prometheus.CollectorFunc(func(out chan<- prometheus.Metric) {
+		collect(outbox.Stats{
 			Working: true, OldestRecord: 2 * time.Second, SinceSuccess: 3 * time.Second,
 			Outside: 4, Unfollowed: 5, Applied: 6, Dropped: 7, Clears: 8, Failures: 9,
-		}
-	}})
+		}, out)
+	}))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
