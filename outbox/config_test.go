@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -36,6 +37,7 @@ func TestBadArguments(t *testing.T) {
 		}
 		member := w.Join("member")
 		expect("got nil", member, nil)
+		expect("got nil", member, (*cluster.Cache[int])(nil))
 		expect("was not given", member)
 		expect("no rule names", member, member.C, member.Keep)
 		client := w.StartClient("client", w.Addrs())

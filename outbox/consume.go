@@ -17,14 +17,14 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 	if !maps.Equal(views, f.loop.views) {
 		earlier = nil
 	}
-	f.loop.views, f.loop.applied = views, make(map[int64]bool)
+	f.loop.views, f.loop.applied = views, make(map[identity]bool)
 	deletable := make(map[string][]int64)
 	for name, list := range records {
-		pending := slices.DeleteFunc(slices.Clone(list), func(r record) bool { return earlier[r.ID] })
+		pending := slices.DeleteFunc(slices.Clone(list), func(r record) bool { return earlier[r.identity] })
 		err = errors.Join(err, f.apply(ctx, name, pending))
 		for _, r := range list {
-			if earlier[r.ID] || f.loop.applied[r.ID] {
-				f.loop.applied[r.ID] = true
+			if earlier[r.identity] || f.loop.applied[r.identity] {
+				f.loop.applied[r.identity] = true
 				deletable[name] = append(deletable[name], r.ID)
 			}
 		}
@@ -55,8 +55,7 @@ func (f *Follower) apply(ctx context.Context, name string, records []record) err
 	// Close must not cancel a removal. The node would queue it, and its Leave would report it as unfinished.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 	defer cancel()
-	namesAll := func(r record) bool { return r.Kind != kindKey && r.Kind != kindTag } // also a kind of a later version
-	if slices.ContainsFunc(records, namesAll) {
+	if needsClear(records) {
 		if err := f.clearCache(ctx, name); err != nil {
 			return err
 		}
@@ -70,6 +69,18 @@ func (f *Follower) apply(ctx context.Context, name string, records []record) err
 		f.markApplied(batch)
 	}
 	return nil
+}
+
+func needsClear(records []record) bool {
+	tags := make(map[string]bool)
+	for _, r := range records {
+		if r.Kind == kindTag {
+			tags[r.Name] = true
+		} else if r.Kind != kindKey { // also a kind of a later version
+			return true
+		}
+	}
+	return len(tags) > maxTags
 }
 
 func removeNamed(ctx context.Context, cache Cache, records []record) (err error) {
@@ -98,7 +109,7 @@ func (r record) isImpossible() bool {
 
 func (f *Follower) markApplied(records []record) {
 	for _, r := range records {
-		f.loop.applied[r.ID] = true
+		f.loop.applied[r.identity] = true
 		if r.isImpossible() {
 			f.loop.stats.Dropped++
 		} else {

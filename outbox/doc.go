@@ -28,6 +28,8 @@
 //     second. If that is still confirmed, each earlier change is among those records or has been removed here.
 //   - Compacting. One statement replaces a backlog with a new record for the whole cache. That loses nothing for
 //     anybody, so it needs no check, and it bounds the table during a partition.
+//   - Inspecting. A change has no record if a trigger was disabled, or ALTER TABLE has made it. But that leaves a trace in
+//     the catalog. One statement notes the catalog's new version and adds a record for the whole cache, up to 10 s late.
 //
 // Which follower polls plays no part in this. The argument does rely on the cluster: when a member returns that has
 // no registration, the merge must keep deleted entries deleted. docs/guarantees.md has the rare cases where it does not.

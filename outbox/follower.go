@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -33,6 +34,8 @@ const (
 	maxBacklog    = 10_000  // records of one cache; more become a Clear
 	maxCompaction = 100_000 // records in one statement
 	maxRemoval    = 500     // keys or tags in one call
+	maxTags       = 1000    // different ones in a round; more become a Clear, because each costs a message to every member
+	maxHanging    = 16      // statements that outlast their deadline in the driver
 )
 
 // ErrClosed says that the follower or its node was closed.
@@ -82,7 +85,7 @@ type Stats struct {
 //
 // Follow waits as Wait does, and ctx limits only that. The follower ends with the node, or with Close.
 func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, caches ...Cache) (*Follower, error) {
-	if node == nil || db == nil || slices.Contains(caches, nil) {
+	if node == nil || db == nil || slices.ContainsFunc(caches, isNil) {
 		return nil, errors.New("outbox: Follow got nil for the node, the database or a cache")
 	}
 	if node.Stats().Client {
@@ -105,8 +108,16 @@ func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, 
 		}
 	}
 	id := rand.Text()
-	database := postgres{db: db, config: config, follower: id, node: node.Name(), caches: slices.Sorted(maps.Keys(byName))}
+	database := postgres{
+		db: db, config: config, follower: id, node: node.Name(),
+		caches: slices.Sorted(maps.Keys(byName)), running: make(chan struct{}, maxHanging),
+	}
 	return start(ctx, node, database, id, byName, cmp.Or(config.Logger, slog.Default()))
+}
+
+func isNil(cache Cache) bool {
+	value := reflect.ValueOf(cache)
+	return cache == nil || value.Kind() == reflect.Pointer && value.IsNil()
 }
 
 func start(ctx context.Context, node *cluster.Node, database store, id string, caches map[string]Cache, log *slog.Logger) (*Follower, error) {
@@ -125,11 +136,12 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 		store: database, caches: caches, log: log,
 		peers: &peers{node: node, follower: id, changedAt: make(map[string]uint64)},
 		wake:  make(chan struct{}, 1), stop: stop, done: make(chan struct{}),
-		loop: loopState{follower: id, restored: node.Stats().Restored > 0}, succeeded: time.Now(),
+		loop: loopState{restored: node.Stats().Restored > 0}, succeeded: time.Now(),
 	}
 	events, closeEvents := node.Events()
+	view := f.peers.view // the node never drops a handler, so that must not keep the follower
 	node.Handle(servicePrefix+id, func(context.Context, string) ([]byte, error) {
-		return []byte(f.peers.view()), running.Err()
+		return []byte(view()), running.Err()
 	})
 	removeHook := node.OnLeave(func(ctx context.Context) { _ = f.Close(ctx) }) // at worst the registration expires
 	// Both goroutines end with Close or with the node.

@@ -175,6 +175,18 @@ var stories = map[string]func(*world){
 		w.expectCurrentAfterWait(a, b)
 		w.expect("the backlog is short", w.db.backlog() < 3*rowCount, true)
 	},
+	"many tags": func(w *world) {
+		a := w.join()
+		for clears, different := range []int{maxTags, maxTags + 1} {
+			w.db.locked(func() {
+				for i := range 2 * maxTags {
+					w.db.add("lists", kindTag, fmt.Sprint(i%different))
+				}
+			})
+			w.expectCurrentAfterWait(a)
+			w.expect("clears", w.clears(), clears)
+		}
+	},
 	"a namesake alone": func(w *world) {
 		a, b, _ := w.three()
 		twin := w.alone(b.Name())
@@ -233,6 +245,13 @@ var stories = map[string]func(*world){
 		w.expectCurrent(restartWithFolders(w, func() {
 			w.raiseAll()
 			w.Leave(w.join().SimNode)
+		})...)
+	},
+	"data folders that have missed a disabled trigger": func(w *world) {
+		w.expectCurrent(restartWithFolders(w, func() {
+			w.db.locked(func() { w.db.noTrigger = true })
+			w.raiseAll()
+			w.db.locked(func() { w.db.noTrigger = false })
 		})...)
 	},
 }

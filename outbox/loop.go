@@ -3,18 +3,18 @@ package outbox
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
 )
 
 // loopState belongs to the goroutine of run.
 type loopState struct {
-	follower string
 	restored bool  // the entries are from a data folder, and no registration was confirmed since
 	missing  error // names the triggers that were missing at the last inspection
 	stats    Stats
 
-	// applied has the IDs of the records that are still in the table, and were applied while the followers had these views.
-	applied map[int64]bool
+	// applied has the records that are still in the table, and were applied while the followers had these views.
+	applied map[identity]bool
 	views   map[int64]string
 
 	epoch                      uint64 // when the last round began
@@ -59,7 +59,8 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 		return nil
 	}
 	f.loop.epoch = epoch
-	err := errors.Join(f.runRound(ctx, renew, awaited != nil), f.inspect(ctx))
+	err := f.inspect(ctx) // first, because it may add a record
+	err = errors.Join(err, f.runRound(ctx, renew, awaited != nil))
 	if ctx.Err() == nil {
 		f.report(err)
 	}
@@ -70,7 +71,7 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 	return err
 }
 
-// inspect now and then looks for missing triggers, and for records that nobody follows.
+// inspect now and then looks for missing or changed triggers, and for records that nobody follows.
 func (f *Follower) inspect(ctx context.Context) error {
 	if time.Since(f.loop.inspected) < inspectEvery {
 		return f.loop.missing
@@ -79,16 +80,10 @@ func (f *Follower) inspect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if f.loop.missing != nil && len(missing) == 0 { // the changes in between have no records
-		for name := range f.caches {
-			if err := f.clearCache(ctx, name); err != nil {
-				return err
-			}
-		}
-	}
 	f.loop.missing = errors.Join(missing...)
 	f.loop.inspected = time.Now()
 	counts, err := f.store.unfollowed(ctx)
+	maps.DeleteFunc(counts, func(name string, _ int) bool { return f.caches[name] != nil }) // its registration may have expired
 	f.loop.stats.Unfollowed = 0
 	for name, count := range counts {
 		f.loop.stats.Unfollowed += count

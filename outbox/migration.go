@@ -26,9 +26,11 @@ CREATE TABLE IF NOT EXISTS {schema}.followers (
   expires timestamptz NOT NULL,
   confirmed timestamptz
 );
+CREATE TABLE IF NOT EXISTS {schema}.rules (rule text PRIMARY KEY, version text NOT NULL);
 `
 
-// The function runs with its owner's rights, so that writers need none. The last
+// The function runs with its owner's rights, so that writers need none. A column's text must be the same for all
+// writers and drivers. Its type's output function tells that, also for a domain. The last
 // statement removes the entries from before the triggers.
 const ruleSQL = `
 CREATE OR REPLACE FUNCTION {function}() RETURNS trigger
@@ -58,7 +60,12 @@ DECLARE
   event text;
   transition text;
 BEGIN
-  PERFORM {name} FROM {table} r LIMIT 0; -- a wrong column fails here, and not in a writer
+  IF {column} <> '' AND NOT EXISTS (
+    SELECT FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_proc p ON p.oid = typoutput
+    WHERE attrelid = {table text}::regclass AND attname = {column} AND prosrc ~ '^(text|varchar|int[248]|bool|numeric_|uuid_|enum_)out$')
+  THEN
+    RAISE 'outbox: the table % has no column % of text, varchar, integer, numeric, boolean, uuid or an enum', {table text}, {column};
+  END IF;
   FOR target, event, transition IN
     WITH RECURSIVE family (member) AS (
       SELECT {table text}::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = member)
@@ -115,7 +122,7 @@ func (c Config) expandRules(template string) (string, error) {
 			"{function}", function, "{function text}", quoteText(function),
 			"{table}", rule.quotedTable(), "{table text}", quoteText(rule.quotedTable()),
 			"{cache}", quoteText(rule.Cache), "{kind}", quoteText(kind), "{prefix}", quoteText(rule.Prefix),
-			"{name}", name, "{most}", strconv.Itoa(maxStatement), "{quote}", quote+"$",
+			"{column}", quoteText(rule.Key+rule.Tag), "{name}", name, "{most}", strconv.Itoa(maxStatement), "{quote}", quote+"$",
 		).Replace(template))
 	}
 	return script.String(), nil

@@ -27,7 +27,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	if err != nil {
 		return err
 	}
-	rank := slices.IndexFunc(followers, func(r registration) bool { return r.Follower == f.loop.follower })
+	rank := slices.IndexFunc(followers, func(r registration) bool { return r.Follower == f.peers.follower })
 	if rank < 0 {
 		return errEvicted // the next renewal registers it again
 	}

@@ -13,9 +13,15 @@ const kindKey, kindTag, kindAll = "key", "tag", "all"
 
 // record says that a key, a tag or a whole cache has changed.
 type record struct {
-	ID                int64
+	identity
 	Cache, Kind, Name string
 	Age               time.Duration
+}
+
+// identity tells records apart. A database that comes back with older data uses IDs again.
+type identity struct {
+	ID      int64
+	Created string
 }
 
 // registration is a follower's row. After an eviction, the follower gets one with a new ID.
@@ -30,7 +36,8 @@ type registration struct {
 
 // store is the database as one follower sees it. Each change is one statement, so no lock waits for a follower.
 type store interface {
-	// checkTriggers returns an error for each rule that lacks triggers.
+	// checkTriggers returns an error for each rule that lacks triggers. If a rule's triggers or its table's
+	// columns have changed since any follower's last check, it adds a record for the whole cache.
 	checkTriggers(ctx context.Context) (missing []error, err error)
 	// register makes or renews the follower's registration.
 	register(ctx context.Context, lifetime time.Duration) error
@@ -55,24 +62,42 @@ type postgres struct {
 	config         Config
 	follower, node string
 	caches         []string
+	running        chan struct{} // has an element for each statement that the driver has not finished
 }
 
 func (p postgres) checkTriggers(ctx context.Context) (missing []error, err error) {
 	for _, rule := range p.config.Rules {
 		// A statement fires only the triggers of the table that it names, so parents and partitions need them too.
-		var tables []string
-		err := p.query(ctx, "checking the triggers", &tables, `
+		// Each change of a row in the catalog gives it a new xmin, even if a later change undoes the first.
+		var found struct{ Lacking, Version string }
+		err := p.query(ctx, "checking the triggers", &found, `
 			WITH RECURSIVE family (member) AS (
 				SELECT to_regclass($1::text)::oid
 				UNION SELECT unnest(ARRAY[inhrelid, inhparent]) FROM pg_inherits JOIN family ON member IN (inhrelid, inhparent))
-			SELECT json_agg(coalesce(member::regclass::text, $1)) FROM family WHERE 4 > (
-				SELECT count(*) FROM pg_trigger WHERE tgrelid = member AND starts_with(tgname, $2) AND tgenabled IN ('A', 'O'))`,
+			SELECT json_build_object(
+				'lacking', min(coalesce(member::regclass::text, $1)) FILTER (WHERE count < 4),
+				'version', concat(array_agg(versions ORDER BY member), ARRAY(
+					SELECT xmin FROM pg_attribute WHERE attrelid = to_regclass($1) ORDER BY attnum)))
+			FROM family, LATERAL (
+				SELECT count(*), array_agg(xmin ORDER BY tgname)::text AS versions FROM pg_trigger
+				WHERE tgrelid = member AND starts_with(tgname, $2) AND tgenabled IN ('A', 'O')) triggers`,
 			rule.quotedTable(), p.config.functionName(rule))
 		if err != nil {
 			return nil, err
 		}
-		if len(tables) > 0 {
-			missing = append(missing, fmt.Errorf("outbox: the table %s lacks enabled triggers for the cache %q: run Config.SQL", tables[0], rule.Cache))
+		if found.Lacking != "" {
+			missing = append(missing, fmt.Errorf("outbox: the table %s lacks enabled triggers for the cache %q: "+
+				"run Config.SQL, and with partitions or inheritance let the rule name the topmost table", found.Lacking, rule.Cache))
+			continue
+		}
+		err = p.query(ctx, "noting the triggers' version", nil, `
+			WITH changed AS (
+				INSERT INTO {schema}.rules AS known VALUES ($1, $2)
+				ON CONFLICT (rule) DO UPDATE SET version = $2 WHERE known.version <> $2 RETURNING 1)
+			INSERT INTO {schema}.records (cache) SELECT $3::text FROM changed`,
+			p.config.functionName(rule), found.Version, rule.Cache)
+		if err != nil {
+			return nil, err
 		}
 	}
 	return missing, nil
@@ -107,7 +132,7 @@ func (p postgres) evict(ctx context.Context, registration int64) error {
 func (p postgres) records(ctx context.Context) (list []record, err error) {
 	err = p.query(ctx, "reading the records", &list, `
 		SELECT json_agg(r) FROM unnest(ARRAY(SELECT json_array_elements_text($1::text::json))) followed, LATERAL (
-			SELECT id, cache, kind, name, (extract(epoch FROM now() - created) * 1e9)::bigint AS age
+			SELECT id, created, cache, kind, name, (extract(epoch FROM now() - created) * 1e9)::bigint AS age
 			FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`,
 		jsonList(p.caches), maxBacklog+1)
 	return list, err
@@ -142,16 +167,18 @@ func (p postgres) unfollowed(ctx context.Context) (counts map[string]int, err er
 }
 
 // query runs a statement. If result is not nil, the statement returns its JSON, or NULL.
-func (p postgres) query(ctx context.Context, what string, result any, statement string, args ...any) (err error) {
+func (p postgres) query(ctx context.Context, what string, result any, statement string, args ...any) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	statement = strings.ReplaceAll(statement, "{schema}", p.config.quotedSchema())
 	var answer []byte
-	if result == nil {
-		_, err = p.db.ExecContext(ctx, statement, args...)
-	} else {
-		err = p.db.QueryRowContext(ctx, statement, args...).Scan(&answer)
-	}
+	err := p.awaitDriver(ctx, func() error {
+		if result != nil {
+			return p.db.QueryRowContext(ctx, statement, args...).Scan(&answer)
+		}
+		_, err := p.db.ExecContext(ctx, statement, args...)
+		return err
+	})
 	if err == nil && answer != nil {
 		err = json.Unmarshal(answer, result)
 	}
@@ -159,6 +186,27 @@ func (p postgres) query(ctx context.Context, what string, result any, statement 
 		return fmt.Errorf("outbox: %s: %w", what, err)
 	}
 	return nil
+}
+
+// awaitDriver returns when ctx ends, even if the call does not. After a failover, lib/pq waits for the
+// old host until TCP gives up, and the next statement must not wait for that.
+func (p postgres) awaitDriver(ctx context.Context, call func() error) error {
+	select {
+	case p.running <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	done := make(chan error, 1)
+	go func() { // ends with the call
+		done <- call()
+		<-p.running
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 func jsonList[T string | int64](list []T) string {

@@ -17,6 +17,7 @@ type memoryDatabase struct {
 	followers []*memoryRegistration
 	lastID    int64
 	noTrigger bool
+	hadGap    bool // a row has changed without a trigger, and no check has recorded that
 }
 
 type memoryRegistration struct {
@@ -32,13 +33,14 @@ func (d *memoryDatabase) locked(f func()) {
 
 func (d *memoryDatabase) add(cache, kind, name string) {
 	d.lastID++
-	d.log = append(d.log, record{ID: d.lastID, Cache: cache, Kind: kind, Name: name})
+	d.log = append(d.log, record{identity: identity{ID: d.lastID}, Cache: cache, Kind: kind, Name: name})
 }
 
 // raise increments a row, which is a key of the cache "rows" and a tag of "lists".
 func (d *memoryDatabase) raise(key string) {
 	d.locked(func() {
 		d.rows[key]++
+		d.hadGap = d.hadGap || d.noTrigger
 		if !d.noTrigger {
 			d.add("rows", kindKey, key)
 			d.add("lists", kindTag, key)
@@ -89,6 +91,10 @@ func (c *connection) checkTriggers(ctx context.Context) (missing []error, err er
 	err = c.statement(ctx, "checkTriggers", func() {
 		if c.noTrigger {
 			missing = []error{errors.New("no trigger")}
+		} else if c.hadGap {
+			c.hadGap = false
+			c.add("rows", kindAll, "")
+			c.add("lists", kindAll, "")
 		}
 	})
 	return missing, err

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/lib/pq"
 
 	"github.com/peercache/peercache/cluster"
@@ -18,10 +20,22 @@ import (
 )
 
 func TestStatements(t *testing.T) {
-	db := startDatabase(t)
+	t.Run("pq", func(t *testing.T) { testStatements(t, startDatabase(t)) })
+	t.Run("pgx", func(t *testing.T) {
+		db := startDatabase(t)
+		config, err := pgx.ParseConfig(db.address)
+		must(t, err)
+		db.DB = stdlib.OpenDB(*config)
+		defer db.Close()
+		testStatements(t, db)
+	})
+}
+
+func testStatements(t *testing.T, db *database) {
 	for name, test := range map[string]func(*database){
 		"triggers": testTriggers, "odd names": testOddNames, "missing parts": testMissingParts, "partitions": testPartitions,
 		"odd records": testOddRecords, "late registration": testLateRegistration, "backlog": testBacklog,
+		"unrecorded changes": testUnrecordedChanges, "reused ID": testReusedID, "columns": testColumns,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.t = t
@@ -119,12 +133,6 @@ func testOddNames(db *database) {
 
 func testMissingParts(db *database) {
 	db.expectRefusal(rowsOnly, "products lacks enabled triggers")
-	wrongColumn := outbox.Config{Rules: []outbox.Rule{{Table: "products", Key: "sku", Cache: "rows"}}}
-	migration, err := wrongColumn.SQL()
-	must(db.t, err)
-	if _, err := db.Exec(migration); !strings.Contains(fmt.Sprint(err), "sku does not exist") {
-		db.t.Errorf("the migration for a wrong column returned %v", err)
-	}
 	for _, c := range [][2]string{
 		{`ALTER TABLE products DISABLE TRIGGER USER`, "lacks enabled triggers"},
 		{`DROP TABLE peercache_outbox.records`, `records" does not exist`},
@@ -146,6 +154,9 @@ func testPartitions(db *database) {
 	db.expectRecords(`UPDATE orders SET id = 2`, "rows/key/1 rows/key/2")
 	db.expectRefusal(config, "two lacks")
 	db.follow(config)
+	config.Rules[0].Table = "one"
+	db.migrate(config)
+	db.expectRefusal(config, "topmost")
 }
 
 // Impossible keys, and the backlog and the follower of another cache, are not in the way.
@@ -190,5 +201,58 @@ func testBacklog(db *database) {
 	expectRemoved(db.t, follower, cache, "1")
 	if clears := follower.Stats().Clears - before; clears != 1 || db.records() != "" {
 		db.t.Errorf("got %d clears, and the records %.100q", clears, db.records())
+	}
+}
+
+// These changes fire no trigger, and leave none missing. The next inspection, here that of a start, must still clear the cache.
+func testUnrecordedChanges(db *database) {
+	db.run(`CREATE TABLE orders (id int, price int) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF orders FOR VALUES IN (1)`)
+	config := outbox.Config{Rules: []outbox.Rule{{Table: "orders", Key: "id", Cache: "rows"}}}
+	follower, cache := db.follow(config)
+	for _, c := range []struct {
+		statement string
+		want      error
+	}{
+		{`VACUUM (FREEZE) orders, pg_trigger`, nil},
+		{`ALTER TABLE one DISABLE TRIGGER USER; INSERT INTO one VALUES (1); ALTER TABLE one ENABLE TRIGGER USER`, cluster.ErrNotFound},
+		{`ALTER TABLE orders ALTER price TYPE int USING price * 100`, cluster.ErrNotFound},
+		{`ALTER TABLE orders DETACH PARTITION one`, cluster.ErrNotFound},
+	} {
+		must(db.t, cache.Set(db.t.Context(), "1", 1))
+		db.run(c.statement)
+		otherNode, otherCache := db.openCache("rows")
+		other, err := outbox.Follow(db.t.Context(), otherNode, db.DB, config, otherCache)
+		must(db.t, err)
+		must(db.t, other.Close(db.t.Context()))
+		must(db.t, follower.Wait(db.t.Context()))
+		if _, err := cache.Get(db.t.Context(), "1"); !errors.Is(err, c.want) {
+			db.t.Errorf("after %s: got %v, want %v", c.statement, err, c.want)
+		}
+	}
+}
+
+// A database that comes back with older data gives the ID of an applied record to a new one.
+func testReusedID(db *database) {
+	follower, cache := db.follow(rowsOnly)
+	db.run(`INSERT INTO peercache_outbox.followers (follower, node, caches, expires) VALUES ('f', 'n', '["rows"]', 'infinity')`)
+	for range 2 {
+		must(db.t, cache.Set(db.t.Context(), "1", 1))
+		db.run(`TRUNCATE peercache_outbox.records RESTART IDENTITY; UPDATE products SET price = 1 WHERE id = 1`)
+		expectRemoved(db.t, follower, cache, "1")
+	}
+}
+
+// The text of the refused columns depends on the writer's session, or differs from what a driver reads.
+func testColumns(db *database) {
+	db.run(`CREATE TYPE size AS ENUM ('S'); CREATE DOMAIN code AS uuid; CREATE DOMAIN birthday AS date;
+		CREATE TABLE things (id bigint, label varchar(8), size size, code code, sold bool, padded char(8), born birthday, tags text[], hash bytea)`)
+	for columns, refused := range map[string]bool{"id label size code sold": false, "padded born tags hash absent ctid count": true} {
+		for column := range strings.FieldsSeq(columns) {
+			migration, err := outbox.Config{Rules: []outbox.Rule{{Table: "things", Tag: column, Cache: "rows"}}}.SQL()
+			must(db.t, err)
+			if _, err := db.Exec(migration); (err != nil) != refused || refused && !strings.Contains(err.Error(), column) {
+				db.t.Errorf("the migration for the column %s returned %v", column, err)
+			}
+		}
 	}
 }
