@@ -31,6 +31,8 @@ type trial struct {
 	fenced bool // a slow trial whose nodes need a majority
 	play   func(ctx context.Context, l *lab)
 
+	changes bool // it calls Change, on nodes that have only fullMemory
+
 	// pageSize, unless it is 0, gives the nodes only fullMemory, which pages of so many bytes fill.
 	pageSize int
 
@@ -43,7 +45,7 @@ type trial struct {
 // argsWith returns the arguments of a node with so many backups, or with the default for 0.
 func (t *trial) argsWith(backups int) []string {
 	args := slices.Clone(t.args)
-	if t.pageSize > 0 {
+	if t.pageSize > 0 || t.changes {
 		args = append(args, "-memory", strconv.Itoa(fullMemory))
 	}
 	if backups > 0 {

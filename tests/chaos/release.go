@@ -26,6 +26,8 @@ const (
 	messages     = "pubsub"
 	extraBackups = "internal/protocol/extra.go"
 	fourBackups  = "internal/node/roster/backups_test.go"
+	keyChanges   = "internal/node/typedcache/change.go"
+	tagChanges   = "cluster/change.go"
 )
 
 // build is a program that was built from one version.
@@ -70,6 +72,9 @@ func checkOut(ctx context.Context, goTool, commit, shared string) (*release, err
 			return nil, err
 		}
 	}
+	if !r.has(tagChanges) {
+		return r, os.Remove(filepath.Join(dir, "source/tests/chaos/replica/targets.go"))
+	}
 	return r, nil
 }
 
@@ -84,6 +89,8 @@ func (r *release) lacks(t trial) string {
 	switch {
 	case !r.has(t.program):
 		return t.program
+	case t.changes && !r.has(keyChanges):
+		return "Change"
 	case t.saves && !r.has(dataFolders):
 		return "data folders"
 	case t.pageSize > 0 && !r.has(extraBackups):

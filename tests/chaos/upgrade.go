@@ -19,6 +19,7 @@ func upgradeTrials() []trial {
 		{name: "upgrade with tags, clears, logins", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, inOrder)},
 		{name: "upgrade by kill -9", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, byKill)},
 		{name: "upgrade with Redis clients", program: "cmd/peercache", args: slices.Concat(args, redisArgs), nodes: 3, play: upgrade(newRedisClients, inOrder)},
+		{name: "upgrade with Change and AllFields", program: "tests/chaos/replica", args: args, nodes: 3, changes: true, play: upgrade(newChanges, inOrder)},
 		{name: "upgrade of full nodes", program: "tests/chaos/replica", args: args, nodes: 3, pageSize: 32_000, play: upgrade(shop, inOrder)},
 		{name: "old folders of full nodes", program: "tests/chaos/replica", args: args, nodes: 3, pageSize: 4000, saves: true, play: upgradeStopped(shop, 0)},
 		{name: "old folders", program: "tests/chaos/replica", args: args, nodes: 3, saves: true, play: upgradeStopped(newLedgers, 0)},

@@ -30,6 +30,15 @@ const (
 // LoadPage reads a new key through a loader, whose value has Size bytes.
 const LoadPage Op = "LoadPage"
 
+// Calls of a cache with a loader and ChangeTimeout.
+const (
+	ReadRow Op = "ReadRow" // the loader returns Change and Text of Value, and JSON loses the Text
+	Change  Op = "Change"  // of the Tags, or else of the Keys
+)
+
+// Accounts is such a cache. It has the codec AllFields in the versions that offer it.
+const Accounts = "accounts"
+
 // RushFor is how long a Rush lasts.
 const RushFor = 20 * time.Second
 
@@ -56,6 +65,9 @@ type Call struct {
 	Value Value    // to store
 	Tags  []string // of the value, or to invalidate
 	Size  int      // of a page
+
+	Keys   []string // of a Change
+	Commit string   // the URL that its commit requests
 }
 
 // Value is what the caches hold. It has the kinds of fields that applications often store.
@@ -80,4 +92,7 @@ type Result struct {
 	// These two are set only by Read.
 	Stored  []byte // the bytes in the cache
 	Expires time.Time
+	// These two are set by ReadRow.
+	Loaded     bool // the loader has run
+	HasTargets bool // this version has Node.Change and AllFields
 }

@@ -23,6 +23,8 @@ func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.R
 		return s.endSessions(ctx, c.Key)
 	case c.Op == call.LoadPage:
 		return loadPage(ctx, node, c.Size)
+	case c.Op == call.ReadRow, c.Op == call.Change:
+		return callRows(ctx, node, c, r)
 	case c.Store != "":
 		return s.visit(ctx, c, r)
 	}
