@@ -52,6 +52,7 @@ var calls = map[string]func(*run, cache, step){
 	// These are no methods.
 	"Add":          (*run).callAdd,
 	"a long key":   (*run).callWithLongKey,
+	"other codec":  (*run).callAfterOtherCodec,
 	"during a Get": (*run).callDuringGet,
 }
 
@@ -143,6 +144,29 @@ func (r *run) callWithLongKey(c cache, st step) {
 	if r.o.ChangeTimeout > 0 {
 		r.wantError(c.Change(r.ctx, func(context.Context) error { return nil }, key), succeeds)
 	}
+}
+
+// callAfterOtherCodec reads what another version of the application has stored. That counts as a miss.
+func (r *run) callAfterOtherCodec(c cache, st step) {
+	stored, _ := cluster.AllFields[int64]().Append(nil, st.value) // it can keep any number
+	if r.o.Codec != nil {
+		stored = fmt.Appendln(nil, st.value) // JSON, and no hexadecimal number
+	}
+	other, err := cluster.NewCache(r.nodes[st.variant%3], c.Name(), cluster.Options[[]byte]{TTL: r.o.TTL})
+	if !r.wantError(err, succeeds) {
+		return
+	}
+	key := fmt.Sprint("other", st.value)
+	want := nothing
+	if r.reader().loads {
+		want = r.source(key)
+	}
+	r.logf(st, "Get of a key that has %q", stored)
+	r.wantError(other.Set(r.ctx, key, stored), succeeds)
+	v, err := c.Get(r.ctx, key)
+	r.wantValue(key, v, err, want)
+	r.wantError(other.Delete(r.ctx, key), succeeds)
+	r.event()
 }
 
 func (r *run) callGetMany(c cache, st step) {

@@ -21,7 +21,7 @@ type options = cluster.Options[int64]
 var choices = map[string][]any{
 	"TTL":             {5 * time.Second, 20 * time.Second},
 	"TTLOf":           {lifeOf},
-	"Codec":           {hexCodec{}},
+	"Codec":           {hexCodec{}, cluster.AllFields[int64]()},
 	"MissOnMismatch":  {true},
 	"KeepDeleted":     {2 * time.Second, 7 * time.Second},
 	"WriteTimeout":    {8 * time.Second},
@@ -104,7 +104,7 @@ func (d drawn) String() string {
 	var fields []string
 	for _, name := range slices.Sorted(maps.Keys(d)) {
 		value := choices[name][d[name]]
-		if reflect.TypeOf(value).Kind() == reflect.Func {
+		if reflect.TypeOf(value).Kind() == reflect.Func || name == "Codec" {
 			value = fmt.Sprint("choice ", d[name])
 		}
 		fields = append(fields, fmt.Sprintf("%s: %v", name, value))

@@ -60,6 +60,7 @@ type plan struct {
 	seed    uint64
 	options drawn
 	steps   []step
+	full    bool // another cache fills the nodes
 }
 
 // run is one execution of a plan. Only the bubble's first goroutine uses it, apart from load.
@@ -84,11 +85,13 @@ type run struct {
 func (p plan) execute(t *testing.T) *run {
 	r := &run{model: newModel(p.options.options()), ctx: context.Background(), reads: map[string]seen{}}
 	harness.Simulate(t, p.seed, sim.LAN(), func(s *harness.Simulation) {
-		s.Quiet = true
+		s.Quiet, s.Full = true, p.full
+		r.o.Reserve = max(r.o.Reserve, s.Reserve())
 		s.Near = []time.Duration{0, 0, time.Second, -1}[p.seed%4]
 		for _, n := range s.Cluster(3) {
 			r.open(s.T, n.Node)
 		}
+		s.TurnOver()
 		r.open(s.T, s.JoinWith(s.Host(), "client", func(c *cluster.Config) { c.Client = true }).Node)
 		r.start = time.Now()
 		for i, st := range p.steps {
