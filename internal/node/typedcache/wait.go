@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/waiting"
 )
 
@@ -71,6 +73,10 @@ var errNoLook = errors.New("its owner has not answered yet")
 
 var unread = waiting.State{Version: waiting.Unread}
 
+// reloadPause delays the news of a value that a waiter cannot use, and will load again. In a deploy that wakes
+// the waiters of the other version, who do the same, so without a pause they would flood the source.
+const reloadPause = 500 * time.Millisecond
+
 // seenKey is what a waiter knows of a key.
 type seenKey struct {
 	waiting.State
@@ -90,11 +96,16 @@ func (c *Cache[V]) next(ctx context.Context, key string, seen *seenKey) (Item[V]
 	if err != nil {
 		return Item[V]{}, err
 	}
-	if seen.State != unread {
+	woken := seen.State != unread
+	if woken {
 		c.known().Counts.WaitsWoken.Add(1)
 	}
 	*seen = seenKey{State: waiting.State{Version: l.Found.Version}}
 	item, err := c.looked(key, l)
+	unusable := err != nil && l.Err == nil
+	if woken && unusable && c.loads.Load() {
+		tasks.Sleep(ctx, reloadPause)
+	}
 	if c.marks != nil && l.Found.Version == 0 {
 		seen.Removals = l.Removals
 		seen.Removals.Watched = true

@@ -64,6 +64,7 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 		"no-entry-for-backups":   backupAnswersForTheCache,
 		"watch-ignores-marks":    watcherSeesEachChange,
 		"watch-ignores-removals": watcherSeesEachChange,
+		"watch-reloads-at-once":  watchersWithTwoCodecs,
 		"gathers-no-turns":       awaitedKeysShareAQuery,
 	} {
 		t.Run(mistake, func(t *testing.T) {

@@ -65,6 +65,7 @@ var changeStories = map[string]func(*story){
 	"an older member keeps the marks of keys":    besideAnOlderMember,
 	"bad targets are refused":                    badTargetsAreRefused,
 	"a watcher sees each Change":                 watcherSeesEachChange,
+	"watchers with two codecs spare the source":  watchersWithTwoCodecs,
 	"a Wait ends with the marks":                 waitEndsWithTheMarks,
 	"awaited keys share a query":                 awaitedKeysShareAQuery,
 }

@@ -421,6 +421,29 @@ func watcherSeesEachChange(x *story) {
 	}
 }
 
+// In a deploy, each watcher takes the other's value for a miss, and its Get then wakes the other.
+func watchersWithTwoCodecs(x *story) {
+	o := x.db.listOptions(changeTimeout)
+	o.Codec = cluster.AllFields[int]()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, stop := context.WithCancel(x.ctx)
+	defer stop()
+	var watchers [2]watcher
+	for i, c := range []*cluster.Cache[int]{x.rows[1], x.open("rows", o)[2]} {
+		watching.Go(func() { watchers[i].follow(ctx, c, "k") })
+	}
+	time.Sleep(2250 * time.Millisecond)
+	if queries := x.db.queries.Load(); queries > 10 {
+		x.Errorf("two watchers of an unchanged row have made %d queries", queries)
+	}
+	x.during(x.rows[0], func() { x.db.change("k") }, "k")
+	time.Sleep(time.Second)
+	if watchers[0].isBehind(x.db, "k") || watchers[1].isBehind(x.db, "k") {
+		x.Errorf("a watcher has missed the Change")
+	}
+}
+
 func waitEndsWithTheMarks(x *story) {
 	for kind, target := range append(x.targetsOf("k"), x.rows[0].ForKeys("k")) {
 		dies := kind == 3
