@@ -71,7 +71,7 @@ func samples() []any {
 		user{base: base{"1", "inner"}, Name: "\xff", Password: "secret"},
 		(*user)(nil),
 		stamped{noon, "ada"},
-		date(noon), &time.Time{},
+		noon.Local(), date(noon), &time.Time{},
 		sql.Null[date]{V: date(noon), Valid: true},
 		[][]byte{nil, {}, {0}},
 		[][]int{nil, {}},
@@ -119,9 +119,13 @@ func TestValuesComeBack(t *testing.T) {
 }
 
 func TestTimesKeepInstantAndOffset(t *testing.T) {
-	for _, want := range []time.Time{time.Now(), noon.In(time.FixedZone("IST", 19800)), noon.AddDate(20000, 0, 0)} {
+	const layout = "2006-01-02 15:04:05.999999999 -07:00:00"
+	for _, want := range []time.Time{
+		time.Now(), noon.In(time.FixedZone("IST", 19800)), noon.AddDate(20000, 0, 0),
+		time.Time{}.In(time.FixedZone("London", -75)), time.Time{}.In(time.FixedZone("New York", -17762)),
+	} {
 		got, _, err := decodeAs(encode(t, date(want)), date{})
-		if back := time.Time(got.(date)); err != nil || back.Format(time.RFC3339Nano) != want.Format(time.RFC3339Nano) {
+		if back := time.Time(got.(date)); err != nil || back.Format(layout) != want.Format(layout) {
 			t.Errorf("got %v, %v, want %v", back, err, want)
 		}
 	}
@@ -153,6 +157,8 @@ func TestAnotherTypeIsRefused(t *testing.T) {
 		{300, int8(0)},
 		{-1, uint(0)},
 		{uint(300), uint8(0)},
+		{uint(300), int8(0)},
+		{uint64(math.MaxUint64), int64(0)},
 		{0.1, float32(0)},
 		{65, ""},
 		{(*int)(nil), 0},
@@ -164,6 +170,14 @@ func TestAnotherTypeIsRefused(t *testing.T) {
 	} {
 		if got, _, err := decodeAs(encode(t, pair[0]), pair[1]); err == nil {
 			t.Errorf("%#v came back as %#v", pair[0], got)
+		}
+	}
+}
+
+func TestNumbersMayWiden(t *testing.T) {
+	for _, pair := range [][2]any{{uint32(5), int64(5)}, {uint32(500), int64(500)}, {int16(500), uint64(500)}} {
+		if got, _, err := decodeAs(encode(t, pair[0]), pair[1]); got != pair[1] || err != nil {
+			t.Errorf("%#v came back as %#v, %v", pair[0], got, err)
 		}
 	}
 }
@@ -186,7 +200,7 @@ func TestNewFieldIsNoticed(t *testing.T) {
 
 // Other releases read these bytes.
 func TestFormatStays(t *testing.T) {
-	const want = "\xc1\x01\x81\xa1F\x93\x02\a\x92\x00\xdc\x00\x16\x01\x93\x03\x00\u0093\x03\x01\xa0\x93\x03\x02\xc4\x00\x93\x03\x03\x00\x93\x03\x04\x00\x93\x03\x05\x00\x93\x03\x06\x00\x93\x03\a\x00\x93\x03\b\x00\x93\x03\t\x00\x93\x03\n\x00\x93\x03\v\x00\x93\x03\f\x00\x93\x03\r\xcb\x00\x00\x00\x00\x00\x00\x00\x00\x93\x03\x0e\xcb\x00\x00\x00\x00\x00\x00\x00\x00\x93\x03\x0f\xa0\x93\x03\x10\x93\x04\xd2 \xd6<\xba\xc0\x93\x03\x11\xc4\x10\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x93\x03\x12\x91\x01\x93\x03\x13\x91\x01\x93\x03\x14\x91\x02\xc1\x01\x93\x04\xd2 \xd6<\xba\xc4\x0f\x01\x00\x00\x00\x0e\xddrh\xc0\x00\x00\x00\x01\xff\xff"
+	const want = "\xc1\x01\x81\xa1F\x93\x02\a\x92\x00\xdc\x00\x16\x01\x93\x03\x00\u0093\x03\x01\xa0\x93\x03\x02\xc4\x00\x93\x03\x03\x00\x93\x03\x04\x00\x93\x03\x05\x00\x93\x03\x06\x00\x93\x03\a\x00\x93\x03\b\x00\x93\x03\t\x00\x93\x03\n\x00\x93\x03\v\x00\x93\x03\f\x00\x93\x03\r\xcb\x00\x00\x00\x00\x00\x00\x00\x00\x93\x03\x0e\xcb\x00\x00\x00\x00\x00\x00\x00\x00\x93\x03\x0f\xa0\x93\x03\x10\x93\x04\xd2 \xd6<\xba\xc0\x93\x03\x11\xc4\x10\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x93\x03\x12\x91\x01\x93\x03\x13\x91\x01\x93\x03\x14\x91\x02\xc1\x01\x93\x04\xd2 \xd6<\xba\xc4\x10\x00\x00\x00\x00\x65\xe0\x71\xc0\x00\x00\x00\x01\x80\x00\x00\x00"
 	if got := encode(t, field[map[int]*[]any]{map[int]*[]any{7: &heldTypes}}); string(got)+string(encode(t, noon)) != want {
 		t.Errorf("got %+q", string(got)+string(encode(t, noon)))
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"math"
 	"reflect"
 
 	msgpack "github.com/hashicorp/go-msgpack/v2/codec"
@@ -62,6 +63,8 @@ func fits(v, stored reflect.Value) bool {
 		return !v.OverflowInt(stored.Int())
 	case stored.CanInt() && v.CanUint(): // in MessagePack, small numbers are all signed
 		return stored.Int() >= 0 && !v.OverflowUint(uint64(stored.Int()))
+	case stored.CanUint() && v.CanInt():
+		return stored.Uint() <= math.MaxInt64 && !v.OverflowInt(int64(stored.Uint()))
 	case stored.CanUint() && v.CanUint():
 		return !v.OverflowUint(stored.Uint())
 	case stored.CanFloat() && v.Kind() == reflect.Float32:

@@ -32,7 +32,7 @@ type marshaler struct {
 func newMarshaler[M, U any](marshal func(M) ([]byte, error), unmarshal func(U, []byte) error) *marshaler {
 	return &marshaler{
 		func(t reflect.Type) bool {
-			return t.Implements(reflect.TypeFor[M]()) && t.Implements(reflect.TypeFor[U]())
+			return t.AssignableTo(reflect.TypeFor[M]()) && t.AssignableTo(reflect.TypeFor[U]())
 		},
 		func(receiver any) ([]byte, error) { return marshal(receiver.(M)) },
 		func(receiver any, b []byte) error { return unmarshal(receiver.(U), b) },
@@ -41,6 +41,7 @@ func newMarshaler[M, U any](marshal func(M) ([]byte, error), unmarshal func(U, [
 
 // marshalers begins with the most exact one. The indexes are a part of the fingerprints.
 var marshalers = []*marshaler{
+	newMarshaler(marshalTime, unmarshalTime),
 	newMarshaler(encoding.BinaryMarshaler.MarshalBinary, encoding.BinaryUnmarshaler.UnmarshalBinary),
 	newMarshaler(gob.GobEncoder.GobEncode, gob.GobDecoder.GobDecode),
 	newMarshaler(encoding.TextMarshaler.MarshalText, encoding.TextUnmarshaler.UnmarshalText),
