@@ -20,12 +20,21 @@ func TestLostField(t *testing.T) {
 		At     time.Time
 		Next   *whole
 	}
+	type several struct {
+		Body, Cost string `json:"-"`
+		Author     Login
+	}
+	type many struct {
+		A, B, C, D, E, F, G, H, I, J int `json:"-"`
+	}
 	for typ, want := range map[reflect.Type]string{
 		reflect.TypeFor[*Login]():                          "Password",
 		reflect.TypeFor[struct{ *Login }]():                "Password",
 		reflect.TypeFor[struct{ Users map[int][]Login }](): "Users.Password",
 		reflect.TypeFor[hidesModel]():                      "ID",
 		reflect.TypeFor[struct{ Model }]():                 "",
+		reflect.TypeFor[several]():                         "Body, Cost, Author.Password",
+		reflect.TypeFor[many]():                            "A, B, C, D, E, F, G, H and 2 more",
 		reflect.TypeFor[whole]():                           "",
 		reflect.TypeFor[any]():                             "",
 	} {
