@@ -2,10 +2,9 @@ package protocol
 
 import (
 	"fmt"
-	"strings"
 )
 
-// A write of the kind 'a' is an Add. The Add with the number i adds 10^(i-1), so each digit of a sum
+// The Add with the number i adds 10^(i-1), so each digit of a sum
 // says how often one Add was counted. A scenario with Adds has no Sets, and a value stands for the set
 // of its Adds. The oracle's seen has the Adds that were confirmed or read: every later sum must have them.
 
@@ -16,18 +15,10 @@ const (
 )
 
 // adds reports whether the scenario has Adds.
-func (sc *scenario) adds() bool { return strings.Contains(sc.kinds, "a") }
+func (sc *scenario) adds() bool { return sc.has(doAdd) }
 
-// asAdd turns the call of a write into an Add, if it is one.
-func (sc *scenario) asAdd(c *WriteCall, id uint8) {
-	if id == 0 || sc.kinds[id-1] != 'a' {
-		return
-	}
-	c.Op, c.Value, c.Delta = OpAdd, nil, 1
-	for range id - 1 {
-		c.Delta *= 10
-	}
-}
+// deltas has what each Add adds, by its number.
+var deltas = [...]int64{1: 1, 10, 100, 1000}
 
 // countedTwice is in the set of a sum with a digit above 1. No write has the number 0.
 const countedTwice = 1
@@ -59,13 +50,10 @@ func valueName(value []byte) string {
 
 // lasting returns the Adds that nothing may have removed so far.
 func (r *runner) lasting(w *world) (set uint8) {
-	removing := false
-	for i := range len(r.sc.kinds) {
-		removing = removing || removes(r.sc.kinds[i]) && w.ops[i+1].state != unborn
-	}
-	for i := range len(r.sc.kinds) {
-		if r.sc.kinds[i] == 'a' && (!removing || w.ops[i+1].spared) {
-			set |= 2 << i
+	removing := r.hasBegun(w, (*operation).removes)
+	for id, kind := range r.sc.eachWrite {
+		if kind == doAdd && (!removing || w.ops[id].spared) {
+			set |= 1 << id
 		}
 	}
 	return set
@@ -106,7 +94,7 @@ func (r *runner) readSum(w *world, g *reading, value []byte) {
 // Of two such sums, one has the other's Add, and not the other way round.
 func (r *runner) hearAdd(w *world, id uint8, a *Answer) {
 	o := &w.ops[id]
-	if r.sc.kinds[id-1] != 'a' || a.Status != Written {
+	if r.sc.write(id) != doAdd || a.Status != Written {
 		return
 	}
 	if len(a.Value) == 0 {
@@ -151,7 +139,7 @@ func withAdds(names ...string) []scenario {
 	list := casesNamed(names)
 	for i := range list {
 		sc := &list[i]
-		sc.name, sc.kinds = "adds: "+sc.name, strings.ReplaceAll(sc.kinds, "s", "a")
+		sc.name, sc.calls.writes = "adds: "+sc.name, sc.calls.writes.replace(doSet, doAdd)
 	}
 	return list
 }
@@ -166,15 +154,68 @@ func addCases() []scenario {
 		"backup moves B->C, crash of the owner, B takes", "two backups, crash of A, then B",
 	)
 	return append(cases, []scenario{
-		{name: "three adds, backup", tabs: []tab{ownAB}, seq: all(0), kinds: "aaa", who: inC, gets: 1},
-		{name: "three adds on a lent sum", tabs: []tab{ownA}, seq: all(0), kinds: "aaaa", pre: true, nearPre: inC, who: inB, gets: 1},
-		{name: "three adds, deadline, backup", tabs: []tab{abAB}, seq: two, kinds: "aaa", who: inB, none: true, deadlines: 1},
-		{name: "three adds, a message twice, backup", tabs: []tab{abAB}, seq: two, kinds: "aaa", who: inB, none: true, dup: 1},
-		{name: "three adds, A->B, backup", tabs: []tab{abAB, abBA}, seq: moves, kinds: "aaa", who: inAB, none: true},
-		{name: "three adds, crash of the owner, backup", tabs: []tab{ownAB, bcBC}, seq: seq, need: crashed, kinds: "aaa", who: inC, none: true, crash: 1},
-		{name: "adds + delete, backup", tabs: []tab{abAB}, seq: two, kinds: "aada", pre: true, nearPre: inB, who: inB, gets: 1},
-		{name: "adds + clear, backup", tabs: []tab{abAB}, seq: two, kinds: "aaca", pre: true, nearPre: inB, who: inB, gets: 1},
-		{name: "adds + tag, backup", tabs: []tab{abAB}, seq: two, kinds: "aata", pre: true, nearPre: inB, who: inB, gets: 1},
-		{name: "an add without tags + tag", tabs: []tab{abA}, seq: two, kinds: "aat", untagged: 1 << 2, pre: true, who: inB, none: true},
+		{
+			name:   "three adds, backup",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			calls: workload{writes: ops{doAdd, doAdd, doAdd}, writers: inC, reads: 1},
+		},
+		{
+			name:   "three adds on a lent sum",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doAdd, doAdd, doAdd, doAdd}, writers: inB, reads: 1},
+		},
+		{
+			name:   "three adds, deadline, backup",
+			tables: []tableSpec{abAB}, tableOrder: two,
+			calls:  workload{writes: ops{doAdd, doAdd, doAdd}, writers: inB},
+			config: settings{noNearCopies: true},
+			faults: budget{deadlines: 1},
+		},
+		{
+			name:   "three adds, a message twice, backup",
+			tables: []tableSpec{abAB}, tableOrder: two,
+			calls:  workload{writes: ops{doAdd, doAdd, doAdd}, writers: inB},
+			config: settings{noNearCopies: true},
+			faults: budget{doubledMessages: 1},
+		},
+		{
+			name:   "three adds, A->B, backup",
+			tables: []tableSpec{abAB, abBA}, tableOrder: moves,
+			calls:  workload{writes: ops{doAdd, doAdd, doAdd}, writers: inAB},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "three adds, crash of the owner, backup",
+			tables: []tableSpec{ownAB, bcBC}, tableOrder: seq, switchAfter: crashed,
+			calls:   workload{writes: ops{doAdd, doAdd, doAdd}, writers: inC},
+			config:  settings{noNearCopies: true},
+			members: churn{crash: inA},
+		},
+		{
+			name:   "adds + delete, backup",
+			tables: []tableSpec{abAB}, tableOrder: two,
+			start: initial{written: true, nearCopies: inB},
+			calls: workload{writes: ops{doAdd, doAdd, doDelete, doAdd}, writers: inB, reads: 1},
+		},
+		{
+			name:   "adds + clear, backup",
+			tables: []tableSpec{abAB}, tableOrder: two,
+			start: initial{written: true, nearCopies: inB},
+			calls: workload{writes: ops{doAdd, doAdd, doClear, doAdd}, writers: inB, reads: 1},
+		},
+		{
+			name:   "adds + tag, backup",
+			tables: []tableSpec{abAB}, tableOrder: two,
+			start: initial{written: true, nearCopies: inB},
+			calls: workload{writes: ops{doAdd, doAdd, doInvalidate, doAdd}, writers: inB, reads: 1},
+		},
+		{
+			name:   "an add without tags + tag",
+			tables: []tableSpec{abA}, tableOrder: two,
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doAdd, doAdd, doInvalidate}, writers: inB, untagged: 1 << 2},
+			config: settings{noNearCopies: true},
+		},
 	}...)
 }

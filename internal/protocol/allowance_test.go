@@ -22,7 +22,7 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 	const room = 10 * valueBytes
 	allowance := NewAllowance(room)
 	limits := func(sh *Shared) { sh.Writes, sh.MaxQueued, sh.MaxParked = allowance, 1000, 1000 }
-	sc := scenario{tabs: []tab{ownB, ownC}}
+	sc := scenario{tables: []tableSpec{ownB, ownC}}
 	sc.prepare()
 	for name, end := range map[string]func(n *node, out *Out){
 		"in time": func(n *node, out *Out) { n.slot.Tick(now+nearFor, out) },
@@ -30,7 +30,7 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 			n.slot.Tick(soon, out)
 			n.slot.Tick(now+nearFor, out)
 		},
-		"elsewhere": func(n *node, out *Out) { n.slot.Switch(sc.tables[1], false, now, out) },
+		"elsewhere": func(n *node, out *Out) { n.slot.Switch(sc.built[1], false, now, out) },
 	} {
 		for where, n := range map[string]*node{
 			"behind another write": lentToB(t, limits),
@@ -55,7 +55,7 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 					t.Errorf("%d answers", got)
 				}
 				if where == "for the take" {
-					n.slot.Switch(sc.tables[1], false, now, &out)
+					n.slot.Switch(sc.built[1], false, now, &out)
 				}
 				if used := allowance.Used(); used != 0 {
 					t.Errorf("%d bytes are in use after all calls have ended", used)

@@ -87,12 +87,12 @@ func (r *runner) makeCall(w *world, st step) {
 		r.startRead(w, x, false)
 	case startWrite:
 		r.starts(w, x, y)
-		if !isClear(r.sc.kinds[y-1]) {
+		if !r.sc.write(y).clears {
 			r.sendWrite(w, x, y, r.fuses())
 			return
 		}
 		w.ops[y] = op{state: waiting, client: x, target: x, known: r.sc.sides(w.nodes[x], x)}
-		r.local(w, x, clears, uint32(y), func(n *node) { n.clears.Start(writeCall(y), scopeOf(r.sc.kinds[y-1]), never, now, &r.out) })
+		r.local(w, x, clears, uint32(y), func(n *node) { n.clears.Start(writeCall(y), r.sc.write(y).scope(), never, now, &r.out) })
 	case sendOn:
 		r.sendWrite(w, x, y, r.fuses())
 	case sendNow, sendAhead:
@@ -105,7 +105,7 @@ func (r *runner) makeCall(w *world, st step) {
 		r.sendWrite(w, x, y, false)
 	case sendTwice:
 		w.retry--
-		w.ops[y].repeated = r.sc.stamped(y)
+		w.ops[y].repeated = r.sc.write(y).stamped
 		r.sendWrite(w, x, y, false)
 	case sendDelete:
 		r.sendAgain(w, x)
@@ -135,7 +135,7 @@ func (r *runner) makeChange(w *world, st step) {
 		w.left = true
 		r.kill(w, x)
 	case crash:
-		if int(r.sc.crash2) == int(x)+1 {
+		if r.sc.members.otherCrash == 1<<x {
 			w.crashed2 = true
 		} else {
 			w.crashed = true
@@ -167,20 +167,20 @@ func (r *runner) switchTable(w *world, x uint8) {
 	}
 	r.local(w, x, falls, arg, func(n *node) {
 		n.at++
-		if sc.takesOut(x, next) && !sc.forgets {
+		if sc.takesOut(x, next) && !sc.broken.forgetsRemoved {
 			n.mem.miss()
 		}
-		if sc.shutsOut(x, next) && !sc.untold {
+		if sc.shutsOut(x, next) && !sc.broken.announcesNoVersions {
 			n.clock.Observe(n.clock.told)
 		}
 		t := sc.tableOf(x, next, barred)
-		strange := sc.strange>>x&1 == 1 && sc.healed(n, x)
-		if strange && sc.split != 0 {
+		strange := sc.apart.meetAgain>>x&1 == 1 && sc.healed(n, x)
+		if strange && sc.apart.secondSide != 0 {
 			n.mem.Drop(ref, cache.NearOnly)
 		}
 		sc.noteSilence(n, x)
 		resume := sc.resumeOf(n, x)
-		strange = strange || resume != Resume{} || sc.silent != 0 && n.at == resumesAt
+		strange = strange || resume != Resume{} || sc.apart.silent != 0 && n.at == resumesAt
 		n.slot.Resume(resume, &r.out)
 		n.slot.Switch(t, strange, now, &r.out)
 		n.clears.Switch(t, now, &r.out)

@@ -10,7 +10,7 @@ import (
 // withBackup returns A, which serves the slot. B is its backup.
 func withBackup(t *testing.T, backups uint8, limits func(*Shared)) *node {
 	t.Helper()
-	sc := scenario{tabs: []tab{{members: inABC, owner: 0, backups: backups}}}
+	sc := scenario{tables: []tableSpec{{members: inABC, owner: nodeA, backups: backups}}}
 	sc.prepare()
 	sh := sc.limits()
 	sh.Resend = time.Hour
@@ -19,7 +19,7 @@ func withBackup(t *testing.T, backups uint8, limits func(*Shared)) *node {
 	}
 	n := newNode(member(0), sh, false)
 	var out Out
-	n.slot.Switch(sc.tables[0], false, now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
 	for _, e := range sent(&out, Take) {
 		n.slot.Handle(e.To, &Message{Kind: Grant, Nonce: e.Message.Nonce}, now, &out)
 	}
@@ -130,10 +130,10 @@ func TestBackupRefuses(t *testing.T) {
 // backupB returns B, the backup of A's slot.
 func backupB(t *testing.T) *node {
 	t.Helper()
-	sc := scenario{tabs: []tab{ownAB}}
+	sc := scenario{tables: []tableSpec{ownAB}}
 	sc.prepare()
 	n := newNode(member(1), sc.limits(), false)
-	n.slot.Switch(sc.tables[0], false, now, &Out{})
+	n.slot.Switch(sc.built[0], false, now, &Out{})
 	return n
 }
 
@@ -174,15 +174,15 @@ func TestSyncReplacesTheCopy(t *testing.T) {
 // A write that a backup refused because the slot is lost gets its answer when the next
 // owner serves.
 func TestRefusedWriteIsDeferred(t *testing.T) {
-	sc := scenario{tabs: []tab{ownAB, ownCB}}
+	sc := scenario{tables: []tableSpec{ownAB, ownCB}}
 	sc.prepare()
 	n := withBackup(t, inB, nil)
 	var out Out
 	n.slot.Write(set(1, 1, never), now, &out)
 	m := sent(&out, Replicate)[0].Message
 	out.Reset()
-	n.slot.Switch(sc.tables[1], false, now, &out)
-	n.slot.Handle(member(2), &Message{Kind: Take, Nonce: 1, Digest: sc.tables[1].Digest}, now, &out)
+	n.slot.Switch(sc.built[1], false, now, &out)
+	n.slot.Handle(member(2), &Message{Kind: Take, Nonce: 1, Digest: sc.built[1].Digest}, now, &out)
 	if len(sent(&out, Grant)) != 0 {
 		t.Fatal("the slot was granted while a write waited for its backup")
 	}
@@ -190,7 +190,7 @@ func TestRefusedWriteIsDeferred(t *testing.T) {
 	if g := sent(&out, Grant); len(g) != 1 || g[0].Message.Have != digestOf(m.Version) {
 		t.Fatalf("grants %+v, want one with the write", g)
 	}
-	done := &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: Term{9, member(2)}}
+	done := &Message{Kind: Done, Digest: sc.built[1].Digest, Term: Term{9, member(2)}}
 	late := &Message{Kind: Done, Digest: done.Digest, Term: Term{8, member(2)}}
 	n.slot.Handle(member(2), late, now, &out)
 	n.slot.Handle(member(2), &Message{Kind: Sync, Digest: done.Digest, Term: done.Term, Merged: []Copy{{member(0), n.slot.term, 0}}}, now, &out)
@@ -208,18 +208,18 @@ func TestRefusedWriteIsDeferred(t *testing.T) {
 
 // A backup that is gone does not block a grant.
 func TestDeadBackupIsForgotten(t *testing.T) {
-	sc := scenario{tabs: []tab{ownAB, {members: inAC, owner: 2, backups: inA}}}
+	sc := scenario{tables: []tableSpec{ownAB, {members: inAC, owner: nodeC, backups: inA}}}
 	sc.prepare()
 	n := withBackup(t, inB, nil)
 	var out Out
 	n.slot.Write(set(1, 1, never), now, &out)
-	n.slot.Switch(sc.tables[1], false, now, &out)
-	n.slot.Handle(member(2), &Message{Kind: Take, Nonce: 1, Digest: sc.tables[1].Digest}, now, &out)
+	n.slot.Switch(sc.built[1], false, now, &out)
+	n.slot.Handle(member(2), &Message{Kind: Take, Nonce: 1, Digest: sc.built[1].Digest}, now, &out)
 	if len(sent(&out, Grant)) != 1 {
 		t.Error("the slot is not granted")
 	}
 	wantStatus(t, &out, nil) // B may come back with an older value in the same term
-	next := Message{Kind: Sync, Digest: sc.tables[1].Digest, Term: Term{9, member(2)}, Have: n.slot.copy().Have, Merged: []Copy{{member(0), n.slot.term, 0}}}
+	next := Message{Kind: Sync, Digest: sc.built[1].Digest, Term: Term{9, member(2)}, Have: n.slot.copy().Have, Merged: []Copy{{member(0), n.slot.term, 0}}}
 	n.slot.Handle(member(2), &next, now, &out)
 	n.slot.Handle(member(2), &Message{Kind: Done, Digest: next.Digest, Term: next.Term}, now, &out)
 	wantStatus(t, &out, map[Call]Status{1: Written})

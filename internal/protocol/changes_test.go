@@ -15,20 +15,34 @@ var changesSeed = flag.Uint64("changes.seed", 0, "search only the case of TestCh
 func changeCases() []scenario {
 	return []scenario{
 		{
-			name: "D joins, C leaves, crash of D, backup",
-			tabs: []tab{ownAB, {members: inABC | inD, owner: 3, backups: inC}, {members: inABC, owner: 0, backups: inB, leaving: inC}, abAB},
-			seq:  [4][]int{{0, 1, 2, 3}, {0, 1, 2, 3}, {0, 2}, {1}}, need: [4][]need{{nothing, hasCrashed, hasLeft}, {nothing, hasCrashed, hasLeft}},
-			kinds: "s", pre: true, who: inA, gets: 1, joiner: inD, leaver: 3, crash: 4, p2: true,
+			name:        "D joins, C leaves, crash of D, backup",
+			tables:      []tableSpec{ownAB, {members: inABC | inD, owner: nodeD, backups: inC}, {members: inABC, owner: nodeA, backups: inB, leaving: inC}, abAB},
+			tableOrder:  [4][]int{{0, 1, 2, 3}, {0, 1, 2, 3}, {0, 2}, {1}},
+			switchAfter: [4][]need{{nothing, hasCrashed, hasLeft}, {nothing, hasCrashed, hasLeft}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet}, writers: inA, reads: 1},
+			members:     churn{join: inD, leave: inC, crash: inD},
+			want:        promises{setSurvives: true},
 		},
 		{
-			name: "C joins and A never hears of it, crash of C, then of A, backup",
-			tabs: []tab{abAB, ownCA, onlyB}, seq: [4][]int{{0}, {0, 1, 0, 2}, {1}}, need: [4][]need{nil, {nothing, hasCrashed, bothCrashed}},
-			kinds: "s", pre: true, who: inA, gets: 1, joiner: inC, crash: 3, crash2: 1, rested: true, p2: true,
+			name:        "C joins and A never hears of it, crash of C, then of A, backup",
+			tables:      []tableSpec{abAB, ownCA, onlyB},
+			tableOrder:  [4][]int{{0}, {0, 1, 0, 2}, {1}},
+			switchAfter: [4][]need{nil, {nothing, hasCrashed, bothCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet}, writers: inA, reads: 1},
+			members:     churn{join: inC, crash: inC, otherCrash: inA, onceBackedUp: true},
+			want:        promises{setSurvives: true},
 		},
 		{
-			name: "C joins as a backup, crash of A, B hears late that C is active",
-			tabs: []tab{knownAB, ownAC, {members: inB, owner: 1, joining: inC}, bcB}, seq: [4][]int{{0, 1}, {0, 2, 3}, {1, 3}}, need: [4][]need{nil, {hasCrashed}, {hasCrashed}},
-			kinds: "ss", pre: true, who: inB, gets: 1, joiner: inC, crash: 1, p2: true,
+			name:        "C joins as a backup, crash of A, B hears late that C is active",
+			tables:      []tableSpec{knownAB, ownAC, {members: inB, owner: nodeB, joining: inC}, bcB},
+			tableOrder:  [4][]int{{0, 1}, {0, 2, 3}, {1, 3}},
+			switchAfter: [4][]need{nil, {hasCrashed}, {hasCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inB, reads: 1},
+			members:     churn{join: inC, crash: inA},
+			want:        promises{setSurvives: true},
 		},
 	}
 }
@@ -95,7 +109,7 @@ func (c *changing) table(k heardOf) int {
 	if i, ok := c.tabs[k]; ok {
 		return i
 	}
-	var t tab
+	var t tableSpec
 	var holders []int
 	for _, x := range c.ring {
 		switch k[x] {
@@ -113,8 +127,8 @@ func (c *changing) table(k heardOf) int {
 	if len(holders) > 1 {
 		t.backups = 1 << holders[1]
 	}
-	c.tabs[k] = len(c.sc.tabs)
-	c.sc.tabs = append(c.sc.tabs, t)
+	c.tabs[k] = len(c.sc.tables)
+	c.sc.tables = append(c.sc.tables, t)
 	return c.tabs[k]
 }
 
@@ -123,25 +137,29 @@ func changesOf(seed uint64) *scenario {
 	r := rand.New(rand.NewPCG(seed, 5))
 	count := 3 + r.IntN(2)
 	who := r.Perm(count)
-	sc := &scenario{kinds: "s", pre: true, p2: true}
+	sc := &scenario{
+		start: initial{written: true},
+		calls: workload{writes: ops{doSet}},
+		want:  promises{setSurvives: true},
+	}
 	c := changing{sc: sc, r: r, ring: r.Perm(count), tabs: make(map[heardOf]int)}
 	start := heardOf{}
 	for x := range count {
 		start[x] = joins
 	}
 	events := []change{{crashes, uint8(who[0])}}
-	sc.crash = uint8(who[0]) + 1
+	sc.members.crash = 1 << who[0]
 	if r.IntN(4) > 0 {
 		events = append(events, change{leaves, uint8(who[1])}, change{goes, uint8(who[1])})
-		sc.leaver = uint8(who[1]) + 1
+		sc.members.leave = 1 << who[1]
 	}
 	if r.IntN(4) > 0 {
 		x := who[r.IntN(count-1)]
 		events = append(events, change{joins, uint8(x)})
-		start[x], sc.joiner = 0, 1<<x
+		start[x], sc.members.join = 0, 1<<x
 	}
-	if last := who[count-1]; sc.joiner>>last&1 == 0 && (count == 4 || sc.leaver == 0) && r.IntN(2) == 0 {
-		sc.crash2, sc.rested = uint8(last)+1, true
+	if last := who[count-1]; sc.members.join>>last&1 == 0 && (count == 4 || sc.members.leave == 0) && r.IntN(2) == 0 {
+		sc.members.otherCrash, sc.members.onceBackedUp = 1<<last, true
 	}
 	sc.name = fmt.Sprint("ring ", c.ring)
 	c.table(start)
@@ -156,7 +174,7 @@ func changesOf(seed uint64) *scenario {
 		sc.name += fmt.Sprintf(", %s hears %v", letter(x), order)
 		c.hears(x, start, order)
 	}
-	if sc.tabs[0].backups == 0 {
+	if sc.tables[0].backups == 0 {
 		return nil
 	}
 	sc.prepare()
@@ -182,13 +200,13 @@ func heard(order []change, x uint8) bool {
 func (c *changing) hears(x uint8, k heardOf, order []change) {
 	sc := c.sc
 	if k[x] == joins {
-		sc.seq[x] = append(sc.seq[x], c.table(k))
+		sc.tableOrder[x] = append(sc.tableOrder[x], c.table(k))
 	}
 	next := func(why need) {
-		if len(sc.seq[x]) > 0 {
-			sc.need[x] = append(sc.need[x], why)
+		if len(sc.tableOrder[x]) > 0 {
+			sc.switchAfter[x] = append(sc.switchAfter[x], why)
 		}
-		sc.seq[x] = append(sc.seq[x], c.table(k))
+		sc.tableOrder[x] = append(sc.tableOrder[x], c.table(k))
 	}
 	order = slices.DeleteFunc(order, func(e change) bool { return e.who == x && (e.what == crashes || e.what == goes) })
 	for i, e := range order {
@@ -199,8 +217,8 @@ func (c *changing) hears(x uint8, k heardOf, order []change) {
 		}
 		next(why)
 	}
-	if sc.crash2 != 0 && x != sc.crash2-1 && x != sc.crash-1 && x != sc.leaver-1 {
-		k[sc.crash2-1] = crashes
+	if sc.members.otherCrash != 0 && x != onlyIn(sc.members.otherCrash) && x != onlyIn(sc.members.crash) && x != onlyIn(sc.members.leave) {
+		k[onlyIn(sc.members.otherCrash)] = crashes
 		next(bothCrashed)
 	}
 }

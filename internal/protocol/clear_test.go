@@ -7,12 +7,12 @@ import (
 
 // clearers returns the clears of members that all know each other.
 func clearers(count uint8) []*node {
-	sc := scenario{tabs: []tab{{members: 1<<count - 1}}}
+	sc := scenario{tables: []tableSpec{{members: 1<<count - 1}}}
 	sc.prepare()
 	var list []*node
 	for x := range count {
 		n := newNode(member(x), sc.limits(), false)
-		n.clears.Switch(sc.tables[0], now, &Out{})
+		n.clears.Switch(sc.built[0], now, &Out{})
 		list = append(list, n)
 	}
 	return list
@@ -217,13 +217,13 @@ func TestClearGivesUpUnknownMembers(t *testing.T) {
 
 func TestClearAsksAMemberThatIsBack(t *testing.T) {
 	n := serving(t, nil)
-	sc := scenario{tabs: []tab{{members: inAC}, ownA}}
+	sc := scenario{tables: []tableSpec{{members: inAC}, ownA}}
 	sc.prepare()
 	var out Out
 	n.clears.Start(1, Scope{Cache: ref.Cache}, never, now, &out)
-	n.clears.Switch(sc.tables[0], now, &out)
+	n.clears.Switch(sc.built[0], now, &out)
 	out.Reset()
-	n.clears.Switch(sc.tables[1], now, &out)
+	n.clears.Switch(sc.built[1], now, &out)
 	if asked := sent(&out, Clear); len(asked) != 1 || asked[0].To != member(1) {
 		t.Errorf("the clear asks %+v, want B", asked)
 	}

@@ -65,7 +65,7 @@ func (r *runner) sendWrite(w *world, x, id uint8, once bool) {
 	case o.target == x || once:
 		r.serveWrite(w, o.target, id, writeCall(id), o.repeated)
 	default:
-		if r.sc.offers {
+		if r.sc.config.offers {
 			r.offer(w, x, id)
 		}
 		r.send(w, packet{from: x, to: o.target, kind: aWrite, w: id, all: o.repeated})
@@ -88,27 +88,13 @@ func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
 
 // writeCall returns a write as its owner gets it.
 func (r *runner) writeCall(id uint8, call Call, basis uint16, repeated bool) WriteCall {
-	c := WriteCall{Call: call, Ref: ref, Value: values[id], Tags: r.sc.tagsOf(id), Deadline: never}
-	r.sc.asAdd(&c, id)
-	r.sc.asTouch(&c, id)
-	if call&^0xff == callAgain || r.sc.kinds[id-1] == 'd' {
-		c.Op, c.Value, c.Expires = OpDelete, nil, r.sc.expires
-	}
-	if id != 0 && r.sc.kinds[id-1] == 'r' {
-		c.Op, c.Value, c.Reports = OpDelete, nil, true
-	}
-	if id != 0 && r.sc.stamped(id) {
-		switch r.sc.kinds[id-1] {
-		case 'p':
-			c.If.Kind = IfPresent
-		case 'n':
-			c.If.Kind = IfAbsent
-		}
+	c := r.sc.callOf(id, call)
+	if r.sc.write(id).stamped {
 		c.Stamp = stampOf(r.store.basis(basis), repeated)
 	} else if basis != 0 {
 		c.If = UnchangedSince(r.store.basis(basis))
 	}
-	if r.sc.keeps {
+	if r.sc.config.keepsDeleted {
 		c.Keep = 2 * clearedFor
 	}
 	return c
@@ -157,9 +143,9 @@ func (r *runner) startRead(w *world, x uint8, once bool) {
 
 // get is x's question to y.
 func (r *runner) get(w *world, x, y uint8) Get {
-	g := Get{Call: w.getCall(x), From: member(x), Ref: ref, Load: r.sc.load, Wait: true, Deadline: never}
+	g := Get{Call: w.getCall(x), From: member(x), Ref: ref, Load: r.sc.calls.loads, Wait: true, Deadline: never}
 	if x != y {
-		g.Near, g.Extend = r.sc.near(), r.sc.extends
+		g.Near, g.Extend = r.sc.near(), r.sc.config.extendsLeases
 	}
 	return g
 }
@@ -331,9 +317,8 @@ func (r *runner) beginLoad(w *world, x, owner uint8, turn uint32) {
 	if r.sc.refreshes() {
 		l.w = r.beginRefresh(w, x)
 	}
-	for i := range len(r.sc.kinds) {
-		v := uint8(i + 1)
-		if k := r.sc.kinds[i]; k == 'l' && w.ops[v].state == unborn {
+	for v, kind := range r.sc.eachWrite {
+		if kind == doLoad && w.ops[v].state == unborn {
 			l.w = v
 			w.ops[v] = op{state: failed, client: x}
 			w.begun(v)

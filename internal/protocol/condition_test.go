@@ -1,7 +1,5 @@
 package protocol
 
-import "slices"
-
 // Some writes must not take effect: a set that depends on a read, if the key was written since,
 // and in a cache that keeps deletions a set that begins after a delete. The search knows them
 // when they begin, or while they are in flight (doomed). It is an error if their value can ever be read.
@@ -15,30 +13,28 @@ type learnt struct {
 
 // depends reports whether the scenario has such writes.
 func (sc *scenario) depends() bool {
-	return sc.keeps || sc.stamps() || slices.Contains([]byte(sc.kinds), 'i')
+	return sc.config.keepsDeleted || sc.stamps() || sc.has(doSetIf)
 }
 
 // forgot reports whether a value may be gone although a read comes after its write.
 func (r *runner) forgot(w *world) bool {
-	for id := range len(r.sc.kinds) {
-		if k := r.sc.kinds[id]; (k == 'd' || isClear(k)) && w.ops[id+1].state != unborn {
-			return true
-		}
+	if r.hasBegun(w, (*operation).removes) {
+		return true
 	}
-	return r.sc.split != 0 || w.crashed || w.evict < r.sc.evict || w.expire < r.sc.expire
+	return r.sc.apart.secondSide != 0 || w.crashed || w.evict < r.sc.faults.evictions || w.expire < r.sc.faults.expiries
 }
 
 // newNode returns a member that has just started.
 func (r *runner) newNode(x uint8) *node {
-	n := newNode(member(x), r.sc.limits(), r.sc.sweeps)
-	n.mem.tracks = r.sc.depends() || r.sc.offers || r.sc.buries
-	if r.sc.offers {
+	n := newNode(member(x), r.sc.limits(), r.sc.config.sweepsAtOnce)
+	n.mem.tracks = r.sc.depends() || r.sc.config.offers || r.sc.want.tombstone
+	if r.sc.config.offers {
 		n.clock.step = 4 // there are two backups at most
 	}
 	if r.sc.touches() {
 		n.clock.step, n.shared.MarksLoads = r.sc.stepOfClocks(), true
 	}
-	n.mem.cramped = r.sc.cramped>>x&1 == 1
+	n.mem.cramped = r.sc.faults.noRoomAt>>x&1 == 1
 	return n
 }
 
@@ -51,7 +47,7 @@ func (r *runner) encodeBasis(number uint16) {
 
 // learn notes what a read has returned, if a write may depend on it.
 func (r *runner) learn(w *world, x uint8, g *reading, a *Answer) {
-	if !slices.Contains([]byte(r.sc.kinds), 'i') {
+	if !r.sc.has(doSetIf) {
 		return
 	}
 	l, b := learnt{}, Basis{}
@@ -76,11 +72,11 @@ func (r *runner) learn(w *world, x uint8, g *reading, a *Answer) {
 func (r *runner) starts(w *world, x, id uint8) {
 	o := &w.ops[id]
 	o.basis, o.on, o.later, o.doomed = 0, 0, 0, false
-	if r.sc.kinds[id-1] == 'a' { // it overwrites nothing
+	if r.sc.write(id) == doAdd { // it overwrites nothing
 		o.on, o.later, o.spared = w.know[0].seen, w.know[0].stale, r.spares(w)
 		return
 	}
-	if r.sc.kinds[id-1] == 'k' { // nor does a Touch
+	if r.sc.write(id) == doTouch { // nor does a Touch
 		return
 	}
 	w.begun(id)
@@ -88,11 +84,11 @@ func (r *runner) starts(w *world, x, id uint8) {
 	if r.enc.tags {
 		r.startsWithTags(w, id)
 	}
-	if r.sc.kinds[id-1] == 'i' {
+	if r.sc.write(id) == doSetIf {
 		l := w.sides[x].learnt
 		o.basis, o.on, o.later = l.basis, l.value, l.later
 	}
-	if r.sc.stamped(id) {
+	if r.sc.write(id).stamped {
 		r.stamp(w, x, id)
 	}
 	for u := range w.ops {
@@ -103,12 +99,12 @@ func (r *runner) starts(w *world, x, id uint8) {
 // forbids reports whether a write must not take effect after u.
 func (r *runner) forbids(w *world, u, id uint8) bool {
 	switch o := &w.ops[id]; {
-	case u == id || u == 0 || id == 0 || int(id) > len(r.sc.kinds):
+	case u == id || u == 0 || id == 0 || int(id) > len(r.sc.calls.writes):
 		return false
-	case r.sc.kinds[id-1] == 's':
-		return r.sc.keeps && (r.sc.kinds[u-1] == 'd' && !r.sc.expires || r.sc.kinds[u-1] == 't') && o.state == unborn
-	case r.sc.kinds[id-1] == 'p': // its scenarios store no value after these
-		return r.sc.kinds[u-1] == 'd' || isClear(r.sc.kinds[u-1])
+	case r.sc.write(id) == doSet:
+		return r.sc.config.keepsDeleted && r.sc.countsAsDeletion(r.sc.write(u)) && o.state == unborn
+	case r.sc.write(id) == doSetIfPresent: // its scenarios store no value after these
+		return r.sc.write(u).removes()
 	case o.on != 0: // it is certain that u came after the value that was read
 		return w.know[0].before[u]>>o.on&1 == 1
 	default:
@@ -155,38 +151,253 @@ func conditionCases() []scenario {
 	seq := [4][]int{{0}, {0, 1}, {0, 1}}
 	crashed := [4][]need{nil, {hasCrashed}, {hasCrashed}}
 	return append(presenceCases(), []scenario{
-		{name: "set-if, stable", tabs: []tab{ownA}, seq: all(0), kinds: "sii", who: inBC, gets: 2, none: true},
-		{name: "set-if on a value", tabs: []tab{ownA}, seq: all(0), kinds: "sii", pre: true, who: inBC, gets: 2},
-		{name: "set-if + delete", tabs: []tab{ownA}, seq: all(0), kinds: "sid", who: inBC, gets: 1, none: true},
-		{name: "set-if + clear", tabs: []tab{ownA}, seq: all(0), kinds: "sic", who: inBC, gets: 1, none: true},
-		{name: "set-if on a lent value + clear", tabs: []tab{ownA}, seq: all(0), kinds: "sic", pre: true, nearPre: inC, who: inB, gets: 1},
-		{name: "set-if, eviction", tabs: []tab{ownA}, seq: all(0), kinds: "si", who: inBC, gets: 1, none: true, evict: 1},
-		{name: "set-if, expiry", tabs: []tab{ownA}, seq: all(0), kinds: "si", who: inBC, gets: 1, none: true, expire: 1},
-		{name: "set-if, join", tabs: []tab{abA, ownC}, seq: join(), kinds: "si", who: inAB, gets: 1, none: true, joiner: inC},
-		{name: "set-if, A->C->A", tabs: []tab{{members: inAC, owner: 0}, {members: inAC, owner: 2}}, seq: [4][]int{{0, 1, 0}, nil, {0, 1, 0}}, kinds: "si", who: inAC, gets: 1, none: true, evict: 1},
-		{name: "set-if, backup", tabs: []tab{{members: inABC, owner: 0, backups: inB}}, seq: all(0), kinds: "si", who: inBC, gets: 1, none: true},
-		{name: "set-if, backup, eviction", tabs: []tab{{members: inABC, owner: 0, backups: inB}}, seq: all(0), kinds: "si", who: inBC, gets: 1, none: true, evict: 1, evicts: inA},
-		{name: "set-if, crash of the owner, backup", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "si", who: inC, gets: 1, none: true, crash: 1},
-		{name: "set-if, crash of the owner, its clock was ahead", tabs: []tab{ownA, bcB}, seq: seq, need: crashed, kinds: "si", who: inC, gets: 1, none: true, crash: 1, ahead: inA},
-		{name: "kept delete", tabs: []tab{ownA}, seq: all(0), kinds: "sds", pre: true, who: inBC, gets: 1, keeps: true},
-		{name: "kept delete, set-if over it", tabs: []tab{ownA}, seq: all(0), kinds: "dis", who: inB, gets: 1, none: true, keeps: true},
-		{name: "kept delete, clear", tabs: []tab{ownA}, seq: all(0), kinds: "dcs", who: inBC, gets: 1, keeps: true},
-		{name: "kept delete, set-if over it, clear", tabs: []tab{ownA}, seq: all(0), kinds: "dics", who: inB, gets: 1, none: true, keeps: true},
-		{name: "kept delete, set-if over it, clear, join", tabs: []tab{abA, ownC}, seq: join(), kinds: "dics", who: inB, gets: 1, none: true, keeps: true, joiner: inC},
-		{name: "kept delete, set-if over it, clear, backup, crash of the owner", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "dics", who: inC, gets: 1, none: true, keeps: true, crash: 1},
-		{name: "no delete, clear", tabs: []tab{ownA}, seq: all(0), kinds: "scs", pre: true, who: inBC, gets: 1, keeps: true},
-		{name: "no delete, clear, backup, join", tabs: []tab{{members: inAB, owner: 0, backups: inB}, {members: inABC, owner: 2, backups: inA}}, seq: join(), kinds: "scs", pre: true, who: inB, gets: 1, none: true, keeps: true, joiner: inC},
-		{name: "kept delete, eviction", tabs: []tab{ownA}, seq: all(0), kinds: "ds", who: inB, gets: 1, keeps: true, evict: 2},
-		{name: "kept delete, join", tabs: []tab{abA, ownC}, seq: join(), kinds: "ds", who: inAB, gets: 1, keeps: true, joiner: inC, evict: 1},
-		{name: "kept delete, join, set-if over it", tabs: []tab{abA, ownC}, seq: join(), kinds: "dis", who: inB, gets: 1, none: true, keeps: true, joiner: inC},
-		{name: "kept delete, copied ahead, set-if over it, expiry", tabs: []tab{{members: inAB, owner: 0, joining: inC}, ownC}, seq: [4][]int{{0, 1}, {0, 1}, {0, 1}}, kinds: "dis", who: inB, gets: 1, none: true, keeps: true, joiner: inC, stage: inC, large: true, expire: 1},
-		{name: "kept delete, contents fetched, eviction", tabs: []tab{abA, ownC}, seq: join(), kinds: "ds", who: inA, gets: 1, none: true, keeps: true, joiner: inC, large: true, evict: 1},
-		{name: "kept delete, backup, crash of the owner", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "ds", who: inC, gets: 1, none: true, keeps: true, crash: 1},
-		{name: "kept delete, backup, eviction, crash of the owner", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "ds", who: inC, gets: 1, none: true, keeps: true, crash: 1, evict: 1, evicts: inB},
-		{name: "kept delete, eviction, load that does not end, backup, crash of the owner", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "ds", who: inC, getWho: inC, gets: 1, load: true, none: true, keeps: true, crash: 1, evict: 1, evicts: inA},
-		{name: "kept delete, set-if over it, backup, expiry, crash of the owner", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "dis", who: inC, gets: 1, none: true, keeps: true, crash: 1, expire: 1},
-		{name: "kept delete, crash of the owner, the next one joins", tabs: []tab{{members: inA, owner: 0}, abA, {members: inBC, owner: 2}}, seq: [4][]int{{0, 1}, {1, 2}, {2}}, need: [4][]need{nil, {hasCrashed}}, kinds: "ds", who: inB, gets: 1, none: true, keeps: true, joiner: inBC, crash: 1},
-		{name: "kept delete, crash of the owner during the handoff", tabs: []tab{abA, abB, onlyB}, seq: [4][]int{{0, 1}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}}, kinds: "ds", who: inB, gets: 1, none: true, keeps: true, joiner: inB, crash: 1},
-		{name: "kept delete, crash of the owner without a backup", tabs: []tab{ownA, bcB}, seq: seq, need: crashed, kinds: "ds", who: inC, gets: 1, none: true, keeps: true, crash: 1},
+		{
+			name:   "set-if, stable",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doSet, doSetIf, doSetIf}, writers: inBC, reads: 2},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "set-if on a value",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{written: true},
+			calls: workload{writes: ops{doSet, doSetIf, doSetIf}, writers: inBC, reads: 2},
+		},
+		{
+			name:   "set-if + delete",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doSet, doSetIf, doDelete}, writers: inBC, reads: 1},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "set-if + clear",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doSet, doSetIf, doClear}, writers: inBC, reads: 1},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "set-if on a lent value + clear",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doSet, doSetIf, doClear}, writers: inB, reads: 1},
+		},
+		{
+			name:   "set-if, eviction",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doSet, doSetIf}, writers: inBC, reads: 1},
+			config: settings{noNearCopies: true},
+			faults: budget{evictions: 1},
+		},
+		{
+			name:   "set-if, expiry",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doSet, doSetIf}, writers: inBC, reads: 1},
+			config: settings{noNearCopies: true},
+			faults: budget{expiries: 1},
+		},
+		{
+			name:   "set-if, join",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			calls:   workload{writes: ops{doSet, doSetIf}, writers: inAB, reads: 1},
+			config:  settings{noNearCopies: true},
+			members: churn{join: inC},
+		},
+		{
+			name:       "set-if, A->C->A",
+			tables:     []tableSpec{{members: inAC, owner: nodeA}, {members: inAC, owner: nodeC}},
+			tableOrder: [4][]int{{0, 1, 0}, nil, {0, 1, 0}},
+			calls:      workload{writes: ops{doSet, doSetIf}, writers: inAC, reads: 1},
+			config:     settings{noNearCopies: true},
+			faults:     budget{evictions: 1},
+		},
+		{
+			name:   "set-if, backup",
+			tables: []tableSpec{{members: inABC, owner: nodeA, backups: inB}}, tableOrder: all(0),
+			calls:  workload{writes: ops{doSet, doSetIf}, writers: inBC, reads: 1},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "set-if, backup, eviction",
+			tables: []tableSpec{{members: inABC, owner: nodeA, backups: inB}}, tableOrder: all(0),
+			calls:  workload{writes: ops{doSet, doSetIf}, writers: inBC, reads: 1},
+			config: settings{noNearCopies: true},
+			faults: budget{evictions: 1, evictAt: inA},
+		},
+		{
+			name:        "set-if, crash of the owner, backup",
+			tables:      []tableSpec{{members: inABC, owner: nodeA, backups: inB}, {members: inBC, owner: nodeB, backups: inC}},
+			tableOrder:  seq,
+			switchAfter: crashed,
+			calls:       workload{writes: ops{doSet, doSetIf}, writers: inC, reads: 1},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA},
+		},
+		{
+			name:   "set-if, crash of the owner, its clock was ahead",
+			tables: []tableSpec{ownA, bcB}, tableOrder: seq, switchAfter: crashed,
+			start:   initial{clocksAhead: inA},
+			calls:   workload{writes: ops{doSet, doSetIf}, writers: inC, reads: 1},
+			config:  settings{noNearCopies: true},
+			members: churn{crash: inA},
+		},
+		{
+			name:   "kept delete",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doDelete, doSet}, writers: inBC, reads: 1},
+			config: settings{keepsDeleted: true},
+		},
+		{
+			name:   "kept delete, set-if over it",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doDelete, doSetIf, doSet}, writers: inB, reads: 1},
+			config: settings{noNearCopies: true, keepsDeleted: true},
+		},
+		{
+			name:   "kept delete, clear",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doDelete, doClear, doSet}, writers: inBC, reads: 1},
+			config: settings{keepsDeleted: true},
+		},
+		{
+			name:   "kept delete, set-if over it, clear",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doDelete, doSetIf, doClear, doSet}, writers: inB, reads: 1},
+			config: settings{noNearCopies: true, keepsDeleted: true},
+		},
+		{
+			name:   "kept delete, set-if over it, clear, join",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			calls:   workload{writes: ops{doDelete, doSetIf, doClear, doSet}, writers: inB, reads: 1},
+			config:  settings{noNearCopies: true, keepsDeleted: true},
+			members: churn{join: inC},
+		},
+		{
+			name:        "kept delete, set-if over it, clear, backup, crash of the owner",
+			tables:      []tableSpec{{members: inABC, owner: nodeA, backups: inB}, {members: inBC, owner: nodeB, backups: inC}},
+			tableOrder:  seq,
+			switchAfter: crashed,
+			calls:       workload{writes: ops{doDelete, doSetIf, doClear, doSet}, writers: inC, reads: 1},
+			config:      settings{noNearCopies: true, keepsDeleted: true},
+			members:     churn{crash: inA},
+		},
+		{
+			name:   "no delete, clear",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doClear, doSet}, writers: inBC, reads: 1},
+			config: settings{keepsDeleted: true},
+		},
+		{
+			name:       "no delete, clear, backup, join",
+			tables:     []tableSpec{{members: inAB, owner: nodeA, backups: inB}, {members: inABC, owner: nodeC, backups: inA}},
+			tableOrder: join(),
+			start:      initial{written: true},
+			calls:      workload{writes: ops{doSet, doClear, doSet}, writers: inB, reads: 1},
+			config:     settings{noNearCopies: true, keepsDeleted: true},
+			members:    churn{join: inC},
+		},
+		{
+			name:   "kept delete, eviction",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doDelete, doSet}, writers: inB, reads: 1},
+			config: settings{keepsDeleted: true},
+			faults: budget{evictions: 2},
+		},
+		{
+			name:   "kept delete, join",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			calls:   workload{writes: ops{doDelete, doSet}, writers: inAB, reads: 1},
+			config:  settings{keepsDeleted: true},
+			members: churn{join: inC},
+			faults:  budget{evictions: 1},
+		},
+		{
+			name:   "kept delete, join, set-if over it",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			calls:   workload{writes: ops{doDelete, doSetIf, doSet}, writers: inB, reads: 1},
+			config:  settings{noNearCopies: true, keepsDeleted: true},
+			members: churn{join: inC},
+		},
+		{
+			name:   "kept delete, copied ahead, set-if over it, expiry",
+			tables: []tableSpec{{members: inAB, owner: nodeA, joining: inC}, ownC}, tableOrder: [4][]int{{0, 1}, {0, 1}, {0, 1}},
+			calls:   workload{writes: ops{doDelete, doSetIf, doSet}, writers: inB, reads: 1},
+			config:  settings{noNearCopies: true, keepsDeleted: true, emptySyncs: true},
+			members: churn{join: inC, copyAhead: inC},
+			faults:  budget{expiries: 1},
+		},
+		{
+			name:   "kept delete, contents fetched, eviction",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			calls:   workload{writes: ops{doDelete, doSet}, writers: inA, reads: 1},
+			config:  settings{noNearCopies: true, keepsDeleted: true, emptySyncs: true},
+			members: churn{join: inC},
+			faults:  budget{evictions: 1},
+		},
+		{
+			name:        "kept delete, backup, crash of the owner",
+			tables:      []tableSpec{{members: inABC, owner: nodeA, backups: inB}, {members: inBC, owner: nodeB, backups: inC}},
+			tableOrder:  seq,
+			switchAfter: crashed,
+			calls:       workload{writes: ops{doDelete, doSet}, writers: inC, reads: 1},
+			config:      settings{noNearCopies: true, keepsDeleted: true},
+			members:     churn{crash: inA},
+		},
+		{
+			name:        "kept delete, backup, eviction, crash of the owner",
+			tables:      []tableSpec{{members: inABC, owner: nodeA, backups: inB}, {members: inBC, owner: nodeB, backups: inC}},
+			tableOrder:  seq,
+			switchAfter: crashed,
+			calls:       workload{writes: ops{doDelete, doSet}, writers: inC, reads: 1},
+			config:      settings{noNearCopies: true, keepsDeleted: true},
+			members:     churn{crash: inA},
+			faults:      budget{evictions: 1, evictAt: inB},
+		},
+		{
+			name:        "kept delete, eviction, load that does not end, backup, crash of the owner",
+			tables:      []tableSpec{{members: inABC, owner: nodeA, backups: inB}, {members: inBC, owner: nodeB, backups: inC}},
+			tableOrder:  seq,
+			switchAfter: crashed,
+			calls:       workload{writes: ops{doDelete, doSet}, writers: inC, reads: 1, readers: inC, loads: true},
+			config:      settings{noNearCopies: true, keepsDeleted: true},
+			members:     churn{crash: inA},
+			faults:      budget{evictions: 1, evictAt: inA},
+		},
+		{
+			name:        "kept delete, set-if over it, backup, expiry, crash of the owner",
+			tables:      []tableSpec{{members: inABC, owner: nodeA, backups: inB}, {members: inBC, owner: nodeB, backups: inC}},
+			tableOrder:  seq,
+			switchAfter: crashed,
+			calls:       workload{writes: ops{doDelete, doSetIf, doSet}, writers: inC, reads: 1},
+			config:      settings{noNearCopies: true, keepsDeleted: true},
+			members:     churn{crash: inA},
+			faults:      budget{expiries: 1},
+		},
+		{
+			name:        "kept delete, crash of the owner, the next one joins",
+			tables:      []tableSpec{{members: inA, owner: nodeA}, abA, {members: inBC, owner: nodeC}},
+			tableOrder:  [4][]int{{0, 1}, {1, 2}, {2}},
+			switchAfter: [4][]need{nil, {hasCrashed}},
+			calls:       workload{writes: ops{doDelete, doSet}, writers: inB, reads: 1},
+			config:      settings{noNearCopies: true, keepsDeleted: true},
+			members:     churn{join: inBC, crash: inA},
+		},
+		{
+			name:        "kept delete, crash of the owner during the handoff",
+			tables:      []tableSpec{abA, abB, onlyB},
+			tableOrder:  [4][]int{{0, 1}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {nothing, hasCrashed}},
+			calls:       workload{writes: ops{doDelete, doSet}, writers: inB, reads: 1},
+			config:      settings{noNearCopies: true, keepsDeleted: true},
+			members:     churn{join: inB, crash: inA},
+		},
+		{
+			name:   "kept delete, crash of the owner without a backup",
+			tables: []tableSpec{ownA, bcB}, tableOrder: seq, switchAfter: crashed,
+			calls:   workload{writes: ops{doDelete, doSet}, writers: inC, reads: 1},
+			config:  settings{noNearCopies: true, keepsDeleted: true},
+			members: churn{crash: inA},
+		},
 	}...)
 }

@@ -8,41 +8,71 @@ import (
 // failoverCases have a new owner whose new backup lacks the slot.
 func failoverCases() []scenario {
 	const inBCD, everybody = inBC | inD, inABC | inD
-	twoBackups := tab{members: everybody, owner: 0, backups: inBC}
-	withoutA := tab{members: inBCD, owner: 1, backups: inC | inD}
-	withoutAB := tab{members: inC | inD, owner: 2, backups: inD}
+	twoBackups := tableSpec{members: everybody, owner: nodeA, backups: inBC}
+	withoutA := tableSpec{members: inBCD, owner: nodeB, backups: inC | inD}
+	withoutAB := tableSpec{members: inC | inD, owner: nodeC, backups: inD}
 	afterCrashes := []need{hasCrashed, bothCrashed}
 	return []scenario{
 		{
-			name: "a listing after A has missed a clear", tabs: []tab{ownAB, bcCB, ownBC}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}},
-			need: [4][]need{{wasOut}}, kinds: "sc", pre: true, who: inB, none: true, strange: inABC, split: inBC,
+			name:   "a listing after A has missed a clear",
+			tables: []tableSpec{ownAB, bcCB, ownBC}, tableOrder: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, switchAfter: [4][]need{{wasOut}},
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doClear}, writers: inB},
+			config: settings{noNearCopies: true},
+			apart:  partition{secondSide: inBC, meetAgain: inABC},
 		},
 		{
-			name: "a listing after A has missed a delete", tabs: []tab{abAB, onlyB, ownCB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {2}},
-			need: [4][]need{{wasBack}}, kinds: "sd", pre: true, who: inB, none: true, joiner: inC, strange: inAB, split: inBC,
+			name:   "a listing after A has missed a delete",
+			tables: []tableSpec{abAB, onlyB, ownCB}, tableOrder: [4][]int{{0, 2}, {0, 1, 2}, {2}}, switchAfter: [4][]need{{wasBack}},
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doDelete}, writers: inB},
+			config:  settings{noNearCopies: true},
+			members: churn{join: inC},
+			apart:   partition{secondSide: inBC, meetAgain: inAB},
 		},
 		withBackupReads(scenario{
-			name: "failover, a deadline", tabs: []tab{ownAB, bcBC}, seq: [4][]int{{0}, {0, 1}, {0, 1}},
-			need:  [4][]need{nil, {hasCrashed}, {hasCrashed}},
-			kinds: "ss", pre: true, nearPre: inC, who: inB, gets: 1, crash: 1, large: true, deadlines: 1,
+			name:        "failover, a deadline",
+			tables:      []tableSpec{ownAB, bcBC},
+			tableOrder:  [4][]int{{0}, {0, 1}, {0, 1}},
+			switchAfter: [4][]need{nil, {hasCrashed}, {hasCrashed}},
+			start:       initial{written: true, nearCopies: inC},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inB, reads: 1},
+			config:      settings{emptySyncs: true},
+			members:     churn{crash: inA},
+			faults:      budget{deadlines: 1},
 		}),
 		withBackupReads(scenario{
-			name: "failover, an offer, crash of the new owner, A is back", tabs: []tab{ownAB, bcBC, acAC},
-			seq:   [4][]int{{0, 2}, {0, 1}, {0, 1, 2}},
-			need:  [4][]need{{hasCrashed}, nil, {nothing, hasCrashed}},
-			kinds: "ss", pre: true, who: inB, none: true, crash: 2, offers: true, strange: inAC, split: inBC, fence: 2,
+			name:        "failover, an offer, crash of the new owner, A is back",
+			tables:      []tableSpec{ownAB, bcBC, acAC},
+			tableOrder:  [4][]int{{0, 2}, {0, 1}, {0, 1, 2}},
+			switchAfter: [4][]need{{hasCrashed}, nil, {nothing, hasCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inB},
+			config:      settings{noNearCopies: true, offers: true, fence: 2},
+			members:     churn{crash: inB},
+			apart:       partition{secondSide: inBC, meetAgain: inAC},
 		}),
 		{
-			name: "failover, two backups, crash of the new owner", tabs: []tab{twoBackups, withoutA, withoutAB},
-			seq:   [4][]int{{0}, {0, 1}, {0, 1, 2}, {0, 1, 2}},
-			need:  [4][]need{nil, {hasCrashed}, afterCrashes, afterCrashes},
-			kinds: "ss", pre: true, who: inAB, none: true, crash: 1, crash2: 2, p2: true,
+			name:        "failover, two backups, crash of the new owner",
+			tables:      []tableSpec{twoBackups, withoutA, withoutAB},
+			tableOrder:  [4][]int{{0}, {0, 1}, {0, 1, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {hasCrashed}, afterCrashes, afterCrashes},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inAB},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA, otherCrash: inB},
+			want:        promises{setSurvives: true},
 		},
 		{
-			name: "failover, two backups, a new table, crash of the new owner", tabs: []tab{twoBackups, withoutA, withoutA, withoutAB},
-			seq:   [4][]int{{0}, {0, 1, 2}, {0, 1, 2, 3}, {0, 1, 2, 3}},
-			need:  [4][]need{nil, {hasCrashed}, {hasCrashed, nothing, bothCrashed}, {hasCrashed, nothing, bothCrashed}},
-			kinds: "ss", pre: true, who: inA, none: true, crash: 1, crash2: 2, p2: true,
+			name:        "failover, two backups, a new table, crash of the new owner",
+			tables:      []tableSpec{twoBackups, withoutA, withoutA, withoutAB},
+			tableOrder:  [4][]int{{0}, {0, 1, 2}, {0, 1, 2, 3}, {0, 1, 2, 3}},
+			switchAfter: [4][]need{nil, {hasCrashed}, {hasCrashed, nothing, bothCrashed}, {hasCrashed, nothing, bothCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inA},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA, otherCrash: inB},
+			want:        promises{setSurvives: true},
 		},
 	}
 }
@@ -66,7 +96,7 @@ func (r *runner) checkListing(w *world, x uint8) {
 			continue
 		}
 		missedClear := n.gen.now != w.nodes[x].gen.now || n.mem.tag != w.nodes[x].mem.tag
-		if missedClear && r.sc.split != 0 && r.sc.strange>>x&1 == 0 {
+		if missedClear && r.sc.apart.secondSide != 0 && r.sc.apart.meetAgain>>x&1 == 0 {
 			continue // unlike this case, the roster tells both sides that they have been apart
 		}
 		if e := &n.mem.entries[0]; n.mem.live(0) && !e.Tombstone && !n.slot.Pending() {
@@ -89,8 +119,8 @@ func takingOver(t *testing.T, unfinished bool) (b, c *node, out *Out) {
 		write := set(1, 2, never)
 		b.slot.Offer(&write, now)
 	}
-	b.slot.Switch(sc.tables[1], false, now, out)
-	c.slot.Switch(sc.tables[1], false, now, out)
+	b.slot.Switch(sc.built[1], false, now, out)
+	c.slot.Switch(sc.built[1], false, now, out)
 	forward(Take, b, c, out)
 	forward(Grant, c, b, out)
 	return b, c, out

@@ -78,10 +78,10 @@ func (c *endCase) want() uint8 {
 
 // take gives A a new table and all grants, and explores what follows.
 func (c *endCase) take(n *node, tablesLeft int) (why string) {
-	sc := scenario{tabs: []tab{ownA}}
+	sc := scenario{tables: []tableSpec{ownA}}
 	sc.prepare()
 	var out Out
-	n.slot.Switch(sc.tables[0], true, now, &out)
+	n.slot.Switch(sc.built[0], true, now, &out)
 	for _, e := range sent(&out, Take) {
 		x := c.copies[index(e.To)]
 		m := Message{Kind: Grant, Nonce: e.Message.Nonce, Term: x.term}

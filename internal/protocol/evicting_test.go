@@ -69,15 +69,15 @@ func (e *evicting) Digest(slot int, kinds cache.Kinds) cache.Digest {
 
 // A tombstone that is evicted during a grant is in the grant or below its floor.
 func TestTombstoneIsEvictedDuringAGrant(t *testing.T) {
-	sc := scenario{tabs: []tab{ownA}}
+	sc := scenario{tables: []tableSpec{ownA}}
 	sc.prepare()
 	n := newNode(member(1), sc.limits(), false)
-	n.slot.Switch(sc.tables[0], false, now, &Out{})
+	n.slot.Switch(sc.built[0], false, now, &Out{})
 	n.slot.term = Term{1, member(1)}
 	_, _ = n.mem.Put(ref, cache.Entry{Kind: cache.Owned, Tombstone: true, Version: 10})
 	n.shared.Memory = &evicting{memory: &n.mem, beforeDigest: n.mem.evict}
 	var out Out
-	n.slot.Handle(member(0), &Message{Kind: Take, Nonce: 1, Digest: sc.tables[0].Digest}, now, &out)
+	n.slot.Handle(member(0), &Message{Kind: Take, Nonce: 1, Digest: sc.built[0].Digest}, now, &out)
 	if g := sent(&out, Grant)[0].Message; g.Have.Count == 0 && g.Floor.Highest() < 10 {
 		t.Errorf("floor %v, digest %v", g.Floor, g.Have)
 	}

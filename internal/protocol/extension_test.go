@@ -8,7 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// With scenario.extends, every copy outlives its plain lease. Package authority has a search of its own for the times
+// With config.extendsLeases, every copy outlives its plain lease. Package authority has a search of its own for the times
 // of the extension. Here a canceled extension ends like any lease: first at its holder, and then at the owner.
 
 // extensionsUntil are extensions that all end at that time.
@@ -52,18 +52,42 @@ func (r *runner) extensionDue(s *Slot, st step) {
 func extensionCases() (list []scenario) {
 	two := [4][]int{{0}, {0}}
 	for _, sc := range []scenario{
-		{name: "extended", tabs: []tab{abA}, seq: two, gets: 2, dup: 1},
-		{name: "extended, deadline, a message lost", tabs: []tab{abA}, seq: two, kinds: "ssd", gets: 1, deadlines: 1, lose: 1},
-		{name: "extended, eviction and load", tabs: []tab{abA}, seq: two, kinds: "sl", getWho: inA, gets: 2, load: true, evict: 1},
-		{name: "extended, eviction and miss", tabs: []tab{abA}, seq: two, getWho: inA, gets: 2, evict: 1},
-		{name: "extended, A->C", tabs: []tab{ownA, ownC}, seq: all(0, 1), gets: 1},
+		{
+			name:   "extended",
+			tables: []tableSpec{abA}, tableOrder: two,
+			calls:  workload{reads: 2},
+			faults: budget{doubledMessages: 1},
+		},
+		{
+			name:   "extended, deadline, a message lost",
+			tables: []tableSpec{abA}, tableOrder: two,
+			calls:  workload{writes: ops{doSet, doSet, doDelete}, reads: 1},
+			faults: budget{deadlines: 1, lostMessages: 1},
+		},
+		{
+			name:   "extended, eviction and load",
+			tables: []tableSpec{abA}, tableOrder: two,
+			calls:  workload{writes: ops{doSet, doLoad}, reads: 2, readers: inA, loads: true},
+			faults: budget{evictions: 1},
+		},
+		{
+			name:   "extended, eviction and miss",
+			tables: []tableSpec{abA}, tableOrder: two,
+			calls:  workload{reads: 2, readers: inA},
+			faults: budget{evictions: 1},
+		},
+		{
+			name:   "extended, A->C",
+			tables: []tableSpec{ownA, ownC}, tableOrder: all(0, 1),
+			calls: workload{reads: 1},
+		},
 	} {
-		if sc.kinds == "" {
-			sc.kinds = "ss"
+		if sc.calls.writes == nil {
+			sc.calls.writes = ops{doSet, doSet}
 		}
-		sc.extends, sc.slow = true, true
-		sc.pre, sc.nearPre, sc.who = true, inB, inA
-		sc.getWho |= inB
+		sc.config.extendsLeases, sc.search.unhastened = true, true
+		sc.start.written, sc.start.nearCopies, sc.calls.writers = true, inB, inA
+		sc.calls.readers |= inB
 		list = append(list, sc)
 	}
 	return list

@@ -38,10 +38,10 @@ func TestFill(t *testing.T) {
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			sc := scenario{tabs: []tab{ownA}}
+			sc := scenario{tables: []tableSpec{ownA}}
 			sc.prepare()
 			n := newNode(member(1), sc.limits(), false)
-			n.slot.Switch(sc.tables[0], false, now, &Out{})
+			n.slot.Switch(sc.built[0], false, now, &Out{})
 			g := read(1, 1, 0)
 			if tt.near {
 				g.Near = nearFor
@@ -73,10 +73,10 @@ func TestFill(t *testing.T) {
 
 // The reader's next write must be newer than the deletion that it has seen, even if its clock is behind.
 func TestMissMovesTheClock(t *testing.T) {
-	sc := scenario{tabs: []tab{ownA}}
+	sc := scenario{tables: []tableSpec{ownA}}
 	sc.prepare()
 	n := newNode(member(1), sc.limits(), false)
-	n.slot.Switch(sc.tables[0], false, now, &Out{})
+	n.slot.Switch(sc.built[0], false, now, &Out{})
 	f := n.slot.Begin(ref, n.slot.owner, 0, now)
 	n.slot.End(&f, &Answer{Status: Missing, Newest: 70}, now)
 	if got := n.slot.shared.Clock.Now(); got != 70 {

@@ -5,7 +5,7 @@ import "testing"
 // A backup has dropped its copy after a stop, and the owner takes the slot again. Then the backup gets a
 // new copy, and confirms writes.
 func TestBackupForgets(t *testing.T) {
-	sc := scenario{tabs: []tab{{members: inAB, owner: 0, backups: inB}}}
+	sc := scenario{tables: []tableSpec{{members: inAB, owner: nodeA, backups: inB}}}
 	sc.prepare()
 	nodes := []*node{newNode(member(0), sc.limits(), false), newNode(member(1), sc.limits(), false)}
 	a, b := nodes[0], nodes[1]
@@ -41,7 +41,7 @@ func TestBackupForgets(t *testing.T) {
 		}
 	}
 	for _, n := range nodes {
-		event(n, func(out *Out) { n.slot.Switch(sc.tables[0], false, now, out) })
+		event(n, func(out *Out) { n.slot.Switch(sc.built[0], false, now, out) })
 	}
 	event(a, func(out *Out) { a.slot.Write(set(1, 1, never), now, out) })
 
@@ -51,9 +51,9 @@ func TestBackupForgets(t *testing.T) {
 		if got := b.slot.freed; len(got) != 1 || got[0].Floor.Highest() != version { // a later entry of another member must stay
 			t.Errorf("the floors are %v, and the newest entry had version %d", got, version)
 		}
-		b.slot.Switch(sc.tables[0], true, now, out)
+		b.slot.Switch(sc.built[0], true, now, out)
 	})
-	event(a, func(out *Out) { a.slot.Switch(sc.tables[0], true, now, out) })
+	event(a, func(out *Out) { a.slot.Switch(sc.built[0], true, now, out) })
 	if !a.slot.Safe() || b.mem.Digest(0, 1) != a.mem.Digest(0, 1) {
 		t.Errorf("the backup has no new copy: %+v, want %+v", b.mem.entries[0], a.mem.entries[0])
 	}

@@ -44,7 +44,7 @@ func (r *runner) readFrozen(w *world, x uint8) {
 // checkFrozen reports an error if x's frozen copy gives a wrong answer.
 func (r *runner) checkFrozen(w *world, x uint8) {
 	n := w.nodes[x]
-	if r.sc.readsGoOn && w.ops[1].state == acked && !slices.ContainsFunc(w.nodes[:], func(o *node) bool { return o.slot.active || o.slot.Frozen() }) {
+	if r.sc.want.readsGoOn && w.ops[1].state == acked && !slices.ContainsFunc(w.nodes[:], func(o *node) bool { return o.slot.active || o.slot.Frozen() }) {
 		w.why = readsWait
 	}
 	if !n.slot.Frozen() || !r.mayAnswer(w, x) {
@@ -72,9 +72,9 @@ func (r *runner) checkFrozenMiss(w *world, x uint8) {
 	if r.alwaysPresent(w) {
 		w.why = missInDoubt
 	}
-	first := r.sc.tabs[r.sc.seq[x][0]]
+	first := r.sc.tables[r.sc.tableOrder[x][0]]
 	beganAlone := first.members == 1<<x // the roster calls the other a stranger at once, and a case only in its last table
-	if r.sc.split != 0 || beganAlone || w.expire < r.sc.expire {
+	if r.sc.apart.secondSide != 0 || beganAlone || w.expire < r.sc.faults.expiries {
 		return
 	}
 	for _, o := range w.nodes {
@@ -95,47 +95,70 @@ func (e *encoder) frozen(s *Slot) {
 
 func handoffCases() (list []scenario) {
 	const everybody = inABC | inD
-	add := func(name, kinds string, sc scenario) {
-		sc.name, sc.kinds, sc.pre, sc.none = "handoff, "+name, kinds, true, true
+	add := func(name string, writes ops, sc scenario) {
+		sc.name, sc.calls.writes, sc.start.written, sc.config.noNearCopies = "handoff, "+name, writes, true, true
 		list = append(list, sc)
 	}
-	join := scenario{tabs: []tab{knownAB, ownCA}, seq: [4][]int{{0, 1}, {0, 1}, {1}}, joiner: inC, who: inAC, gets: 1, backupReads: true, renewals: 1}
-	add("join", "ssd", join)
-	add("join, clear", "sc", join)
-	add("join, tag", "st", join)
-	join.older = inB
-	add("join, B is older", "ss", join)
-	add("eviction", "s", scenario{tabs: []tab{ownA, ownC}, seq: all(0, 1), evict: 1, evicts: inA})
-	add("A->B->C", "ss", scenario{tabs: []tab{ownA, ownB, ownC}, seq: all(0, 1, 2), who: inABC, readsGoOn: true})
-	add("A->B->A", "ss", scenario{tabs: []tab{ownA, ownB, ownA}, seq: all(0, 1, 2), who: inAB})
-	add("all holders leave", "s", scenario{
-		tabs: []tab{
-			{members: everybody, owner: 0, backups: inB},
-			{members: everybody, owner: 2, backups: inD, leaving: inAB},
-			{members: inAC | inD, owner: 2, backups: inD, leaving: inA},
-		},
-		seq:    [4][]int{{0, 1, 2}, {0, 1}, {0, 1, 2}, {0, 1, 2}},
-		need:   [4][]need{{nothing, hasLeft}, nil, {nothing, hasLeft}, {nothing, hasLeft}},
-		leaver: 2, readsGoOn: true, p2: true,
+	join := scenario{
+		tables: []tableSpec{knownAB, ownCA}, tableOrder: [4][]int{{0, 1}, {0, 1}, {1}},
+		calls:   workload{writers: inAC, reads: 1},
+		config:  settings{backupReads: true, leaseRenewals: 1},
+		members: churn{join: inC},
+	}
+	add("join", ops{doSet, doSet, doDelete}, join)
+	add("join, clear", ops{doSet, doClear}, join)
+	add("join, tag", ops{doSet, doInvalidate}, join)
+	join.config.older = inB
+	add("join, B is older", ops{doSet, doSet}, join)
+	add("eviction", ops{doSet}, scenario{tables: []tableSpec{ownA, ownC}, tableOrder: all(0, 1), faults: budget{evictions: 1, evictAt: inA}})
+	add("A->B->C", ops{doSet, doSet}, scenario{
+		tables: []tableSpec{ownA, ownB, ownC}, tableOrder: all(0, 1, 2),
+		calls: workload{writers: inABC},
+		want:  promises{readsGoOn: true},
 	})
-	add("crash of the old owner", "ss", scenario{
-		tabs: []tab{ownAB, ownCB, bcCB}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}},
-		need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, who: inA, crash: 1, p2: true,
+	add("A->B->A", ops{doSet, doSet}, scenario{tables: []tableSpec{ownA, ownB, ownA}, tableOrder: all(0, 1, 2), calls: workload{writers: inAB}})
+	add("all holders leave", ops{doSet}, scenario{
+		tables: []tableSpec{
+			{members: everybody, owner: nodeA, backups: inB},
+			{members: everybody, owner: nodeC, backups: inD, leaving: inAB},
+			{members: inAC | inD, owner: nodeC, backups: inD, leaving: inA},
+		},
+		tableOrder:  [4][]int{{0, 1, 2}, {0, 1}, {0, 1, 2}, {0, 1, 2}},
+		switchAfter: [4][]need{{nothing, hasLeft}, nil, {nothing, hasLeft}, {nothing, hasLeft}},
+		members:     churn{leave: inB},
+		want:        promises{setSurvives: true, readsGoOn: true},
+	})
+	add("crash of the old owner", ops{doSet, doSet}, scenario{
+		tables:      []tableSpec{ownAB, ownCB, bcCB},
+		tableOrder:  [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}},
+		switchAfter: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}},
+		calls:       workload{writers: inA},
+		members:     churn{crash: inA},
+		want:        promises{setSurvives: true},
 	})
 	dropped := scenario{
-		tabs: []tab{ownAB, ownCB, bcCB, ownCB}, seq: [4][]int{{0, 1, 3}, {0, 1, 2, 3}, {0, 1, 2, 3}},
-		need: [4][]need{{nothing, wasBack}}, who: inC, strange: inAC, split: inBC,
+		tables:      []tableSpec{ownAB, ownCB, bcCB, ownCB},
+		tableOrder:  [4][]int{{0, 1, 3}, {0, 1, 2, 3}, {0, 1, 2, 3}},
+		switchAfter: [4][]need{{nothing, wasBack}},
+		calls:       workload{writers: inC},
+		apart:       partition{secondSide: inBC, meetAgain: inAC},
 	}
-	add("the old owner is dropped", "ss", dropped)
-	dropped.fence = 2
-	add("fence, the old owner is dropped", "ss", dropped)
-	add("fence, the old owner is dropped, clear", "sc", dropped)
-	add("to a member that returns", "sss", scenario{
-		tabs: []tab{abA, onlyB, abA}, seq: [4][]int{{0, 2}, {0, 1, 2}}, need: [4][]need{{wasOut}}, who: inAB, strange: inAB, split: inA,
+	add("the old owner is dropped", ops{doSet, doSet}, dropped)
+	dropped.config.fence = 2
+	add("fence, the old owner is dropped", ops{doSet, doSet}, dropped)
+	add("fence, the old owner is dropped, clear", ops{doSet, doClear}, dropped)
+	add("to a member that returns", ops{doSet, doSet, doSet}, scenario{
+		tables: []tableSpec{abA, onlyB, abA}, tableOrder: [4][]int{{0, 2}, {0, 1, 2}}, switchAfter: [4][]need{{wasOut}},
+		calls: workload{writers: inAB},
+		apart: partition{secondSide: inA, meetAgain: inAB},
 	})
-	add("and back, a merge, crash", "ss", scenario{
-		tabs: []tab{ownAB, ownBC, ownAB, onlyB}, seq: [4][]int{{0, 1, 2}, {0, 2, 3}, {0, 2}},
-		need: [4][]need{nil, {nothing, bothCrashed}}, stray: inC, crash: 1, crash2: 3, still: true,
+	add("and back, a merge, crash", ops{doSet, doSet}, scenario{
+		tables:      []tableSpec{ownAB, ownBC, ownAB, onlyB},
+		tableOrder:  [4][]int{{0, 1, 2}, {0, 2, 3}, {0, 2}},
+		switchAfter: [4][]need{nil, {nothing, bothCrashed}},
+		start:       initial{strayCopy: inC},
+		members:     churn{crash: inA, otherCrash: inC},
+		search:      method{skipsLiveness: true},
 	})
 	return list
 }
@@ -144,7 +167,7 @@ func handoffCases() (list []scenario) {
 func handingOver(t *testing.T) *node {
 	sc := scenarioNamed(t, "handoff, A->B->C")
 	n := newRunner(sc).begin().nodes[0].clone()
-	n.slot.Switch(sc.tables[1], false, now, new(Out))
+	n.slot.Switch(sc.built[1], false, now, new(Out))
 	return n
 }
 
@@ -191,10 +214,10 @@ func TestTakerThatLacksEntriesAnswersNoMiss(t *testing.T) {
 	sc := scenarioNamed(t, "handoff, A->B->C")
 	nodes := newRunner(sc).begin().nodes
 	taker, out := nodes[1].clone(), new(Out)
-	taker.slot.Switch(sc.tables[1], false, now, out)
+	taker.slot.Switch(sc.built[1], false, now, out)
 	for _, take := range sent(out, Take) {
 		giver, granted := nodes[index(take.To)].clone(), new(Out)
-		giver.slot.Switch(sc.tables[1], false, now, granted)
+		giver.slot.Switch(sc.built[1], false, now, granted)
 		giver.slot.Handle(member(1), &take.Message, now, granted)
 		taker.slot.Handle(take.To, &sent(granted, Grant)[0].Message, now, out)
 	}

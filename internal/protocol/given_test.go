@@ -5,7 +5,7 @@ import "testing"
 // The search plays the node around this package, and takes some of that node's rules as given. Without
 // each of them it finds an error. Simulations show that the real node keeps them (TestSimNeedsRulesOfTheNode).
 func TestGivenRulesAreNeeded(t *testing.T) {
-	careless := func(sc *scenario) { sc.careless, sc.retry = true, 1 }
+	careless := func(sc *scenario) { sc.broken.retriesAnyWrite, sc.calls.retries = true, 1 }
 	for _, tt := range []struct {
 		rule, scenario string
 		without        func(*scenario)
@@ -13,11 +13,11 @@ func TestGivenRulesAreNeeded(t *testing.T) {
 	}{
 		{"a Set is not sent again", "retried set, delete, stable", careless, staleHit},
 		{"an Add is not sent again", "three adds, backup", careless, addTwice},
-		{"tags travel before a grant", "tag, kept, join", func(sc *scenario) { sc.tagsStay = true }, revived},
+		{"tags travel before a grant", "tag, kept, join", func(sc *scenario) { sc.broken.tagsStayBehind = true }, revived},
 	} {
 		sc := scenarioNamed(t, tt.scenario)
 		tt.without(sc)
-		sc.still = true
+		sc.search.skipsLiveness = true
 		if res := search(sc, 100_000, 1); res.why != tt.want {
 			t.Errorf("without the rule that %s, the error after %d states is %q, want %q", tt.rule, res.states, res.why, tt.want)
 		}

@@ -71,7 +71,7 @@ func (r *runner) lead(w *world, f *following) (step, bool) {
 	}
 	for x := range uint8(4) {
 		if n := w.nodes[x]; !n.alive {
-			if int(sc.restart) == int(x)+1 && w.crashed && !w.restarted {
+			if sc.members.startAfterCrash == 1<<x && w.crashed && !w.restarted {
 				return step{kind: restart, x: x}, true
 			}
 			continue
@@ -96,7 +96,7 @@ func (r *runner) lead(w *world, f *following) (step, bool) {
 	}
 	for x := range uint8(4) {
 		n := w.nodes[x]
-		if n.alive && int(n.at)+1 < len(sc.seq[x]) {
+		if n.alive && int(n.at)+1 < len(sc.tableOrder[x]) {
 			if st, ok := w.fate(sc); ok {
 				return st, true
 			}
@@ -137,16 +137,16 @@ func (r *runner) leadAt(w *world, x uint8) (step, bool) {
 // fate returns the crash or the leave that the next tables need.
 func (w *world) fate(sc *scenario) (step, bool) {
 	switch {
-	case sc.leaver != 0 && !w.left && w.nodes[sc.leaver-1].alive && w.mayLeave(sc, sc.leaver-1):
-		return step{kind: leave, x: sc.leaver - 1}, true
-	case sc.cuts && !w.cut:
+	case sc.members.leave != 0 && !w.left && w.nodes[onlyIn(sc.members.leave)].alive && w.mayLeave(sc, onlyIn(sc.members.leave)):
+		return step{kind: leave, x: onlyIn(sc.members.leave)}, true
+	case sc.apart.networkCut && !w.cut:
 		return step{kind: cutApart}, true
 	case w.cut && !w.healed:
 		return step{kind: heal}, true
-	case sc.crash != 0 && !w.crashed:
-		return step{kind: crash, x: sc.crash - 1}, true
-	case sc.crash2 != 0 && !w.crashed2:
-		return step{kind: crash, x: sc.crash2 - 1}, true
+	case sc.members.crash != 0 && !w.crashed:
+		return step{kind: crash, x: onlyIn(sc.members.crash)}, true
+	case sc.members.otherCrash != 0 && !w.crashed2:
+		return step{kind: crash, x: onlyIn(sc.members.otherCrash)}, true
 	}
 	return step{}, false
 }
@@ -167,7 +167,7 @@ func (r *runner) leadTime(w *world, f *following) (step, bool) {
 	}
 	for x := range uint8(4) {
 		n := w.nodes[x]
-		for id := uint8(1); n.alive && int(id) <= len(r.sc.kinds); id++ {
+		for id := uint8(1); n.alive && int(id) <= len(r.sc.calls.writes); id++ {
 			if c := writeCall(id); w.ops[id].state == waiting && (n.slot.hasCall(c) || n.clears.hasCall(c)) {
 				return step{kind: deadline, x: x, y: id}, true
 			}
@@ -216,7 +216,7 @@ func TestStuckWayIsFound(t *testing.T) {
 		t.Fatalf("from the first world: %s", why)
 	}
 	// B never answers.
-	sc.mute = inB
+	sc.faults.mute = inB
 	f.known = newVisited()
 	if why := r.settles(f, w, r.hash(w)); why != stuck {
 		t.Errorf("if B never answers, the error is %q, want %q", why, stuck)

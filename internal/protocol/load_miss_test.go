@@ -37,7 +37,7 @@ func checkMisses(t *testing.T, events string) {
 			n.slot.Get(g, now, &out)
 		case event == 't':
 			invalidations++
-			n.gen.Raise(scopeOf('t'), Generation{})
+			n.gen.Raise(doInvalidate.scope(), Generation{})
 		case running != 0:
 			ended, running = running, 0
 			n.ends(ended, Loaded{Missing: true, Recall: later}, &out)

@@ -97,9 +97,9 @@ func TestLoadResult(t *testing.T) {
 			n.gen.Raise(Scope{Cache: 1}, Generation{})
 		}},
 		{name: "the slot was lost meanwhile", result: Loaded{Value: values[7]}, kept: Changed, during: func(n *node, out *Out) {
-			sc := scenario{tabs: []tab{ownB}}
+			sc := scenario{tables: []tableSpec{ownB}}
 			sc.prepare()
-			n.slot.Switch(sc.tables[0], false, now, out)
+			n.slot.Switch(sc.built[0], false, now, out)
 			wantStatus(t, out, map[Call]Status{2: NotMine})
 		}},
 	} {
@@ -194,11 +194,11 @@ func TestLoadAcrossALoss(t *testing.T) {
 	n.slot.Get(loadBy(1, 0), now, &out)
 	id := turn(t, &out)
 	out.Reset()
-	sc := scenario{tabs: []tab{ownA, ownB}}
+	sc := scenario{tables: []tableSpec{ownA, ownB}}
 	sc.prepare()
-	n.slot.Switch(sc.tables[1], false, now, &out)
+	n.slot.Switch(sc.built[1], false, now, &out)
 	out.Reset()
-	n.slot.Switch(sc.tables[0], false, now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
 	// B deleted the key while it served.
 	deleted := []Item{{Ref: ref, Version: 77, Tombstone: true, Left: later}}
 	grantAll(n, sent(&out, Take), []Message{{Term: Term{9, member(1)}, Content: deleted}, {}}, &out)

@@ -92,7 +92,7 @@ type runner struct {
 func newRunner(sc *scenario) *runner { return newRunnerIn(sc, newStore()) }
 
 func newRunnerIn(sc *scenario, st *store) *runner {
-	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds(), offers: sc.offers, pauses: sc.silent != 0}, memo: make(map[uint64]*effect)}
+	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.config.keepsDeleted, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds(), offers: sc.config.offers, pauses: sc.apart.silent != 0}, memo: make(map[uint64]*effect)}
 }
 
 // effect is the result of a step at a node.
@@ -248,11 +248,11 @@ func (r *runner) act(w *world, x uint8, eff *effect) {
 	if eff.took {
 		r.count.takes++
 	}
-	if eff.made > 0 && r.sc.fence > 0 {
+	if eff.made > 0 && r.sc.config.fence > 0 {
 		r.announce(w, x, eff.made)
 	}
 	for _, p := range eff.sends {
-		if r.reaches(w, x, p.to) && r.sc.mute>>x&1 == 0 {
+		if r.reaches(w, x, p.to) && r.sc.faults.mute>>x&1 == 0 {
 			w.packets = append(w.packets, p)
 		}
 	}

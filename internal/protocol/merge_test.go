@@ -34,11 +34,11 @@ func holding(c slotCopy) *node {
 // retake voids A's take and starts another. B and C grant their copies, and A gets one piece of
 // each. Unless last is set, the fetches stay open.
 func retake(n *node, b, c slotCopy, last bool, beforePieces func()) {
-	sc := scenario{tabs: []tab{ownA}}
+	sc := scenario{tables: []tableSpec{ownA}}
 	sc.prepare()
 	copies := map[Member]slotCopy{member(1): b, member(2): c}
 	var out Out
-	n.slot.Switch(sc.tables[0], true, now, &out)
+	n.slot.Switch(sc.built[0], true, now, &out)
 	for _, e := range sent(&out, Take) {
 		x := copies[e.To]
 		m := Message{Kind: Grant, Nonce: e.Message.Nonce, Term: x.term, Floor: floorOf(x.floor)}

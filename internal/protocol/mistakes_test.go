@@ -299,7 +299,7 @@ func (r *recording) search(t *testing.T, long bool) bool {
 		limit = cmp.Or(*searchMax, 20_000_000)
 	}
 	sc := scenarioNamed(t, r.scenario)
-	sc.still = true // only the trace to the error is recorded
+	sc.search.skipsLiveness = true // only the trace to the error is recorded
 	res := making(r.mistake, func() result { return search(sc, limit, 1) })
 	r.why, r.trace = res.why, res.trace
 	switch {
@@ -327,7 +327,7 @@ func TestReductionsHideNothing(t *testing.T) {
 		}
 		for _, plain := range []bool{false, true} {
 			sc := scenarioNamed(t, n.scenario)
-			sc.plain = plain
+			sc.search.unreduced = plain
 			if res := making(n.mistake, func() result { return search(sc, 20_000_000, 1) }); res.why == "" {
 				t.Errorf("with the mistake %s the search finds no error in %q (all: %v)", n.mistake, n.scenario, plain)
 			}

@@ -19,11 +19,11 @@ func (r *runner) name(w *world, st step) string {
 	case sendGet:
 		return x + ": sends a read, and switches"
 	case sendAhead:
-		return fmt.Sprintf("%s: sends %s %d", x, kindWord(r.sc.kinds[st.y-1]), st.y)
+		return fmt.Sprintf("%s: sends %s %d", x, r.sc.write(st.y).name, st.y)
 	case sendNow:
-		return fmt.Sprintf("%s: sends %s %d, and switches", x, kindWord(r.sc.kinds[st.y-1]), st.y)
+		return fmt.Sprintf("%s: sends %s %d, and switches", x, r.sc.write(st.y).name, st.y)
 	case startWrite:
-		return fmt.Sprintf("%s: starts %s %d", x, kindWord(r.sc.kinds[st.y-1]), st.y)
+		return fmt.Sprintf("%s: starts %s %d", x, r.sc.write(st.y).name, st.y)
 	case sendOn:
 		return fmt.Sprintf("%s: sends %d on", x, st.y)
 	case sendTwice:
@@ -48,8 +48,8 @@ func (r *runner) name(w *world, st step) string {
 	case oldLeasesEnd:
 		return x + ": the last owner's leases end"
 	case switchTable:
-		at := r.sc.seq[st.x][w.nodes[st.x].at+1]
-		return fmt.Sprintf("%s: switches to table %d (%s, owner %s%s)", x, at, letters(r.sc.tabs[at].members), letter(r.sc.tabs[at].owner), backupsName(r.sc.tabs[at].backups))
+		at := r.sc.tableOrder[st.x][w.nodes[st.x].at+1]
+		return fmt.Sprintf("%s: switches to table %d (%s, owner %s%s)", x, at, letters(r.sc.tables[at].members), letter(r.sc.tables[at].owner), backupsName(r.sc.tables[at].backups))
 	case leave:
 		return x + ": leaves"
 	case crash:
@@ -101,10 +101,6 @@ func backupsName(set uint8) string {
 		return ""
 	}
 	return ", backups " + letters(set)
-}
-
-func kindWord(k byte) string {
-	return map[byte]string{'s': "set", 'd': "delete", 'c': "clear", 'l': "load", 'i': "set-if", 'r': "remove", 'o': "stamped set", 't': "invalidation", 'a': "add", 'p': "set-if-present", 'n': "set-if-absent", 'k': "touch", 'f': "refresh"}[k]
 }
 
 func (r *runner) packetName(p *packet) string {

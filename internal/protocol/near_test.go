@@ -50,8 +50,8 @@ func (r *runner) lapsing(w *world, x, y uint8) (list []uint8) {
 
 // hasAsked reports whether x was ever in h's table. Otherwise x waits for the end of each of h's copies.
 func (r *runner) hasAsked(w *world, h, x uint8) bool {
-	had := r.sc.seq[h][:w.nodes[h].at+1]
-	return slices.ContainsFunc(had, func(i int) bool { return r.sc.tabs[i].members>>x&1 == 1 })
+	had := r.sc.tableOrder[h][:w.nodes[h].at+1]
+	return slices.ContainsFunc(had, func(i int) bool { return r.sc.tables[i].members>>x&1 == 1 })
 }
 
 // lapse ends the lease that x has given. That ends only the copies of a holder that still has x in its table.
@@ -75,18 +75,35 @@ func (r *runner) lapse(w *world, x, y uint8) {
 
 // lapseCases have a near copy at B, which falls silent.
 func lapseCases() (list []scenario) {
-	aloneA := tab{members: inAC, owner: 0}
-	withoutA := tab{members: inBC, owner: 2}
+	aloneA := tableSpec{members: inAC, owner: nodeA}
+	withoutA := tableSpec{members: inBC, owner: nodeC}
 	for _, sc := range []scenario{
-		{name: "lapse", tabs: []tab{ownA}, seq: all(0), gets: 1},
-		{name: "lapse, two holders", tabs: []tab{ownA}, seq: all(0), nearPre: inC},
-		{name: "lapse, A->C", tabs: []tab{ownA, ownC}, seq: all(0, 1), gets: 1},
-		{name: "lapse, B drops the owner", tabs: []tab{ownA, withoutA}, seq: [4][]int{{0}, {0, 1}, {0}}, still: true},
-		{name: "lapse, fence, A drops B", tabs: []tab{ownA, aloneA}, seq: [4][]int{{0, 1}, {0}, {0}}, fence: 2, still: true},
+		{name: "lapse", tables: []tableSpec{ownA}, tableOrder: all(0), calls: workload{reads: 1}},
+		{
+			name:   "lapse, two holders",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{nearCopies: inC},
+		},
+		{
+			name:   "lapse, A->C",
+			tables: []tableSpec{ownA, ownC}, tableOrder: all(0, 1),
+			calls: workload{reads: 1},
+		},
+		{
+			name:   "lapse, B drops the owner",
+			tables: []tableSpec{ownA, withoutA}, tableOrder: [4][]int{{0}, {0, 1}, {0}},
+			search: method{skipsLiveness: true},
+		},
+		{
+			name:   "lapse, fence, A drops B",
+			tables: []tableSpec{ownA, aloneA}, tableOrder: [4][]int{{0, 1}, {0}, {0}},
+			config: settings{fence: 2},
+			search: method{skipsLiveness: true},
+		},
 	} {
-		sc.kinds, sc.pre, sc.who = "ss", true, inA
-		sc.nearPre |= inB
-		sc.getWho = sc.nearPre
+		sc.calls.writes, sc.start.written, sc.calls.writers = ops{doSet, doSet}, true, inA
+		sc.start.nearCopies |= inB
+		sc.calls.readers = sc.start.nearCopies
 		list = append(list, withBackupReads(sc))
 	}
 	return list

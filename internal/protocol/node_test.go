@@ -28,7 +28,7 @@ type node struct {
 	leases backupLeases
 
 	alive  bool
-	at     uint8 // the place of its table in scenario.seq
+	at     uint8 // the place of its table in scenario.tableOrder
 	lent   Term  // the owner's term in the near copy's lease
 	lentBy uint8 // the sides that knew of the value (split_test.go)
 

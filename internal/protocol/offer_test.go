@@ -64,12 +64,12 @@ func (r *runner) lacksTombstone(w *world) bool {
 	lacks := func(n *node) bool {
 		return n.alive && n.slot.Holds() && n.clone().mem.Deletions(ref, nil, 0).Known == 0
 	}
-	return r.sc.buries && w.evict == r.sc.evict && r.hasAcked(w, 'd') && slices.ContainsFunc(w.nodes[:], lacks)
+	return r.sc.want.tombstone && w.evict == r.sc.faults.evictions && r.hasAckedDelete(w) && slices.ContainsFunc(w.nodes[:], lacks)
 }
 
-func (r *runner) hasAcked(w *world, kind byte) bool {
-	for i := range len(r.sc.kinds) {
-		if r.sc.kinds[i] == kind && w.ops[i+1].state == acked {
+func (r *runner) hasAckedDelete(w *world) bool {
+	for id, kind := range r.sc.eachWrite {
+		if kind.deletes && w.ops[id].state == acked {
 			return true
 		}
 	}
@@ -85,45 +85,114 @@ func offerCases() (list []scenario) {
 		"A suspected and alive, set+del, backup", "fence, A suspected, set+del, backup", "fence, A cut off, set, backup",
 	})
 	for i := range list {
-		list[i].who |= inB
+		list[i].calls.writers |= inB
 	}
 	// B stores its offer when it drops A. For C, which has a near copy, the owner never changes.
 	list = append(list, scenario{
-		name: "only B drops A", tabs: []tab{ownAB, bcBC, ownAB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 2}}, need: [4][]need{{wasOut}},
-		kinds: "ss", pre: true, nearPre: inC, who: inB, getWho: inC, strange: inAB, lose: 1,
+		name:   "only B drops A",
+		tables: []tableSpec{ownAB, bcBC, ownAB}, tableOrder: [4][]int{{0, 2}, {0, 1, 2}, {0, 2}}, switchAfter: [4][]need{{wasOut}},
+		start:  initial{written: true, nearCopies: inC},
+		calls:  workload{writes: ops{doSet, doSet}, writers: inB, readers: inC},
+		apart:  partition{meetAgain: inAB},
+		faults: budget{lostMessages: 1},
 	})
-	crash := func(name, kinds string, change func(*scenario)) scenario {
+	crash := func(name string, writes ops, change func(*scenario)) scenario {
 		sc := scenario{
-			name: name + ", crash of the owner", tabs: []tab{ownAB, bcBC}, seq: [4][]int{{0}, {0, 1}, {0, 1}},
-			need: [4][]need{nil, {hasCrashed}, {hasCrashed}}, kinds: kinds, pre: true, who: inAB, none: true, crash: 1,
+			name:        name + ", crash of the owner",
+			tables:      []tableSpec{ownAB, bcBC},
+			tableOrder:  [4][]int{{0}, {0, 1}, {0, 1}},
+			switchAfter: [4][]need{nil, {hasCrashed}, {hasCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: writes, writers: inAB},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA},
 		}
 		change(&sc)
 		return sc
 	}
 	list = append(list,
-		crash("two sets", "sss", func(sc *scenario) { sc.p2 = true }),
-		crash("two sets, evict", "sss", func(sc *scenario) { sc.evict = 1 }),
-		crash("load", "sssl", func(sc *scenario) { sc.gets, sc.load, sc.evict, sc.evicts = 1, true, 1, inA }),
-		crash("tag", "sts", func(*scenario) {}),
-		crash("clear", "scs", func(*scenario) {}),
-		crash("two backups", "ssd", func(sc *scenario) { sc.tabs[0], sc.who = ownABC, inBC }),
-		crash("deadline", "sss", func(sc *scenario) { sc.tabs[0], sc.deadlines = ownABC, 1 }),
-		scenario{name: "two backups write", tabs: []tab{ownABC}, seq: all(0), kinds: "sssd", pre: true, who: inBC, none: true, buries: true},
-		scenario{name: "a message or a write lost", tabs: []tab{ownABC}, seq: all(0), kinds: "sss", pre: true, who: inAB, none: true, lose: 1, p2: true},
-		scenario{name: "a second backup comes", tabs: []tab{ownAB, ownABC}, seq: all(0, 1), kinds: "ss", pre: true, who: inB, none: true, p2: true},
-		scenario{name: "a message lost, evict", tabs: []tab{ownAB}, seq: all(0), kinds: "ssd", pre: true, who: inB, none: true, lose: 1, evict: 1},
-		scenario{name: "three sets", tabs: []tab{ownAB}, seq: all(0), kinds: "ssss", pre: true, who: inAB, none: true, p2: true},
-		scenario{name: "the backup is unsure early", tabs: []tab{ownAB}, seq: all(0), kinds: "ss", pre: true, who: inB, none: true, unsure: 1, p2: true},
-		scenario{name: "two backups, A->B", tabs: []tab{ownABC, ownBAC}, seq: all(0, 1), kinds: "sss", pre: true, who: inBC, none: true, p2: true},
+		crash("two sets", ops{doSet, doSet, doSet}, func(sc *scenario) { sc.want.setSurvives = true }),
+		crash("two sets, evict", ops{doSet, doSet, doSet}, func(sc *scenario) { sc.faults.evictions = 1 }),
+		crash("load", ops{doSet, doSet, doSet, doLoad}, func(sc *scenario) {
+			sc.calls.reads, sc.calls.loads, sc.faults.evictions, sc.faults.evictAt = 1, true, 1, inA
+		}),
+		crash("tag", ops{doSet, doInvalidate, doSet}, func(*scenario) {}),
+		crash("clear", ops{doSet, doClear, doSet}, func(*scenario) {}),
+		crash("two backups", ops{doSet, doSet, doDelete}, func(sc *scenario) { sc.tables[0], sc.calls.writers = ownABC, inBC }),
+		crash("deadline", ops{doSet, doSet, doSet}, func(sc *scenario) { sc.tables[0], sc.faults.deadlines = ownABC, 1 }),
 		scenario{
-			name: "A->C, crash of A", tabs: []tab{ownAB, ownCB, bcCB}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}},
-			need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, kinds: "sss", pre: true, who: inBC, none: true, crash: 1,
+			name:   "two backups write",
+			tables: []tableSpec{ownABC}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet, doSet, doDelete}, writers: inBC},
+			config: settings{noNearCopies: true},
+			want:   promises{tombstone: true},
+		},
+		scenario{
+			name:   "a message or a write lost",
+			tables: []tableSpec{ownABC}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet, doSet}, writers: inAB},
+			config: settings{noNearCopies: true},
+			faults: budget{lostMessages: 1},
+			want:   promises{setSurvives: true},
+		},
+		scenario{
+			name:   "a second backup comes",
+			tables: []tableSpec{ownAB, ownABC}, tableOrder: all(0, 1),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet}, writers: inB},
+			config: settings{noNearCopies: true},
+			want:   promises{setSurvives: true},
+		},
+		scenario{
+			name:   "a message lost, evict",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet, doDelete}, writers: inB},
+			config: settings{noNearCopies: true},
+			faults: budget{evictions: 1, lostMessages: 1},
+		},
+		scenario{
+			name:   "three sets",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet, doSet, doSet}, writers: inAB},
+			config: settings{noNearCopies: true},
+			want:   promises{setSurvives: true},
+		},
+		scenario{
+			name:   "the backup is unsure early",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet}, writers: inB},
+			config: settings{noNearCopies: true},
+			faults: budget{earlyUnsure: 1},
+			want:   promises{setSurvives: true},
+		},
+		scenario{
+			name:   "two backups, A->B",
+			tables: []tableSpec{ownABC, ownBAC}, tableOrder: all(0, 1),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet, doSet}, writers: inBC},
+			config: settings{noNearCopies: true},
+			want:   promises{setSurvives: true},
+		},
+		scenario{
+			name:        "A->C, crash of A",
+			tables:      []tableSpec{ownAB, ownCB, bcCB},
+			tableOrder:  [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet, doSet}, writers: inBC},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA},
 		},
 	)
 	for i := range list {
 		list[i] = withBackupReads(list[i])
 		list[i].name += " and offer"
-		list[i].offers = true
+		list[i].config.offers = true
 	}
 	return list
 }
@@ -166,10 +235,13 @@ func TestOfferIsForgottenBesideAnOlderMember(t *testing.T) {
 	n := newRunner(scenarioNamed(t, "two backups write, backups read and offer")).begin().nodes[1].clone()
 	c := set(1, 2, never)
 	x := n.slot.Offer(&c, now)
-	sc := scenario{tabs: []tab{{members: inBC | inD, owner: 1, backups: inC}}, older: inD}
+	sc := scenario{
+		tables: []tableSpec{{members: inBC | inD, owner: nodeB, backups: inC}},
+		config: settings{older: inD},
+	}
 	sc.prepare()
 	var out Out
-	n.slot.Switch(sc.tables[0], false, now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
 	if e, _ := n.mem.Peek(ref, cache.Owned); !e.Tombstone || e.Version != x.Version {
 		t.Errorf("the entry is %+v, want a tombstone with the version %d", e, x.Version)
 	}

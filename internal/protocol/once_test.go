@@ -1,23 +1,22 @@
 package protocol
 
 import (
-	"strings"
+	"slices"
 	"testing"
 	"time"
 )
 
-// A write of the kind 'o' is a Set with a Stamp. Its caller may give up waiting and send it again, as
-// often as scenario.retry says. Each earlier attempt may still arrive at any time.
+// doStampedSet is a Set with a Stamp. Its caller may give up waiting and send it again, as
+// often as calls.retries says. Each earlier attempt may still arrive at any time.
 
 // stamps reports whether the scenario has such writes.
-func (sc *scenario) stamps() bool { return strings.ContainsAny(sc.kinds, "opn") }
-
-// stamped reports whether a write has a stamp. Those of presence_test.go have one too.
-func (sc *scenario) stamped(id uint8) bool { return strings.ContainsAny(sc.kinds[id-1:id], "opn") }
+func (sc *scenario) stamps() bool {
+	return slices.ContainsFunc(sc.calls.writes, func(kind *operation) bool { return kind.stamped })
+}
 
 // stamp gives a write of x its stamp. The store keeps it as a Basis.
 func (r *runner) stamp(w *world, x, id uint8) {
-	r.local(w, x, falls, uint32(sendTwice), func(n *node) { n.clock.Next(n.clock.last + 10*uint64(r.sc.ahead>>x&1)) })
+	r.local(w, x, falls, uint32(sendTwice), func(n *node) { n.clock.Next(n.clock.last + 10*uint64(r.sc.start.clocksAhead>>x&1)) })
 	n := w.nodes[x]
 	w.ops[id].basis = r.store.basisOf(Basis{Newest: n.clock.last, Count: n.gen.now.Count})
 }
@@ -41,26 +40,117 @@ func (e *encoder) unseen(version uint64) {
 func onceCases() []scenario {
 	seq := [4][]int{{0}, {0, 1}, {0, 1}}
 	crashed := [4][]need{nil, {hasCrashed}, {hasCrashed}}
-	two, moves := [4][]int{{0, 1}, {0, 1}}, []tab{abA, {members: inAB, owner: 1}}
+	two, moves := [4][]int{{0, 1}, {0, 1}}, []tableSpec{abA, {members: inAB, owner: nodeB}}
 	cases := []scenario{
-		{name: "repeated set, set", tabs: []tab{ownA}, seq: all(0), kinds: "os", who: inB},
-		{name: "repeated set, delete, eviction", tabs: []tab{ownA}, seq: all(0), kinds: "od", who: inB, evict: 1},
-		{name: "repeated set on a value, set, expiry", tabs: []tab{ownA}, seq: all(0), kinds: "sos", pre: true, who: inB, expire: 1, ahead: inB},
-		{name: "repeated set, clear", tabs: []tab{abA}, seq: [4][]int{{0}, {0}}, kinds: "oc", who: inB},
-		{name: "repeated set, set, expiry, A->B", tabs: moves, seq: two, kinds: "os", who: inB, expire: 1},
-		{name: "repeated set, delete, A->B->A", tabs: []tab{abAB, abBA}, seq: [4][]int{{0, 1, 0}, {0, 1, 0}}, kinds: "od", who: inB},
-		{name: "repeated set, set, crash of the owner, backup", tabs: []tab{ownAB, bcBC}, seq: seq, need: crashed, kinds: "os", who: inC, crash: 1},
-		{name: "repeated set, set, expiry, crash of the owner, its clock was ahead", tabs: []tab{ownAB, bcBC}, seq: seq, need: crashed, kinds: "os", who: inC, crash: 1, expire: 1, ahead: inA},
-		{name: "repeated set, delete, crash of the owner without a backup", tabs: []tab{ownA, bcB}, seq: seq, need: crashed, kinds: "od", who: inC, crash: 1},
-		{name: "repeated set, set, expiry, the backup moves, crash of the owner", tabs: []tab{ownAB, ownAC, {members: inBC, owner: 2}}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, kinds: "os", who: inB, crash: 1, expire: 1},
-		{name: "repeated set, set, expiry, crash of the owner, the backup is not the next", tabs: []tab{ownAB, {members: inBC, owner: 2, backups: inB}}, seq: seq, need: crashed, kinds: "os", who: inC, crash: 1, expire: 1, ahead: inC},
-		{name: "repeated set, set, expiry, a new backup, crash of the owner, the backup is not the next", tabs: []tab{ownA, ownAC, bcB}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, kinds: "os", who: inB, crash: 1, expire: 1, ahead: inB},
-		{name: "repeated set, set, expiry, a new backup, A->C", tabs: []tab{ownA, ownAB, {members: inABC, owner: 2}}, seq: [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}}, need: [4][]need{{nothing, isSettled}, {nothing, isSettled}}, kinds: "os", who: inC, expire: 1, ahead: inC},
-		{name: "repeated set, expiry, A drops one of two backups and crashes", tabs: []tab{{members: inABC, backups: inBC}, abAB, {members: inBC, owner: 2}}, seq: [4][]int{{0, 1}, {0, 2}, {0, 2}}, need: crashed, kinds: "o", who: inB, crash: 1, expire: 1, ahead: inB},
-		{name: "repeated set, delete, the owner was paused", tabs: []tab{ownAB, bcBC, ownAB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{{wasOut}}, kinds: "od", who: inC, strange: inABC, stopped: inA, split: inBC},
+		{
+			name:   "repeated set, set",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls: workload{writes: ops{doStampedSet, doSet}, writers: inB},
+		},
+		{
+			name:   "repeated set, delete, eviction",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doStampedSet, doDelete}, writers: inB},
+			faults: budget{evictions: 1},
+		},
+		{
+			name:   "repeated set on a value, set, expiry",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, clocksAhead: inB},
+			calls:  workload{writes: ops{doSet, doStampedSet, doSet}, writers: inB},
+			faults: budget{expiries: 1},
+		},
+		{
+			name:   "repeated set, clear",
+			tables: []tableSpec{abA}, tableOrder: [4][]int{{0}, {0}},
+			calls: workload{writes: ops{doStampedSet, doClear}, writers: inB},
+		},
+		{
+			name:   "repeated set, set, expiry, A->B",
+			tables: moves, tableOrder: two,
+			calls:  workload{writes: ops{doStampedSet, doSet}, writers: inB},
+			faults: budget{expiries: 1},
+		},
+		{
+			name:   "repeated set, delete, A->B->A",
+			tables: []tableSpec{abAB, abBA}, tableOrder: [4][]int{{0, 1, 0}, {0, 1, 0}},
+			calls: workload{writes: ops{doStampedSet, doDelete}, writers: inB},
+		},
+		{
+			name:   "repeated set, set, crash of the owner, backup",
+			tables: []tableSpec{ownAB, bcBC}, tableOrder: seq, switchAfter: crashed,
+			calls:   workload{writes: ops{doStampedSet, doSet}, writers: inC},
+			members: churn{crash: inA},
+		},
+		{
+			name:   "repeated set, set, expiry, crash of the owner, its clock was ahead",
+			tables: []tableSpec{ownAB, bcBC}, tableOrder: seq, switchAfter: crashed,
+			start:   initial{clocksAhead: inA},
+			calls:   workload{writes: ops{doStampedSet, doSet}, writers: inC},
+			members: churn{crash: inA},
+			faults:  budget{expiries: 1},
+		},
+		{
+			name:   "repeated set, delete, crash of the owner without a backup",
+			tables: []tableSpec{ownA, bcB}, tableOrder: seq, switchAfter: crashed,
+			calls:   workload{writes: ops{doStampedSet, doDelete}, writers: inC},
+			members: churn{crash: inA},
+		},
+		{
+			name:        "repeated set, set, expiry, the backup moves, crash of the owner",
+			tables:      []tableSpec{ownAB, ownAC, {members: inBC, owner: nodeC}},
+			tableOrder:  [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}},
+			calls:       workload{writes: ops{doStampedSet, doSet}, writers: inB},
+			members:     churn{crash: inA},
+			faults:      budget{expiries: 1},
+		},
+		{
+			name:   "repeated set, set, expiry, crash of the owner, the backup is not the next",
+			tables: []tableSpec{ownAB, {members: inBC, owner: nodeC, backups: inB}}, tableOrder: seq, switchAfter: crashed,
+			start:   initial{clocksAhead: inC},
+			calls:   workload{writes: ops{doStampedSet, doSet}, writers: inC},
+			members: churn{crash: inA},
+			faults:  budget{expiries: 1},
+		},
+		{
+			name:        "repeated set, set, expiry, a new backup, crash of the owner, the backup is not the next",
+			tables:      []tableSpec{ownA, ownAC, bcB},
+			tableOrder:  [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}},
+			start:       initial{clocksAhead: inB},
+			calls:       workload{writes: ops{doStampedSet, doSet}, writers: inB},
+			members:     churn{crash: inA},
+			faults:      budget{expiries: 1},
+		},
+		{
+			name:        "repeated set, set, expiry, a new backup, A->C",
+			tables:      []tableSpec{ownA, ownAB, {members: inABC, owner: nodeC}},
+			tableOrder:  [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}},
+			switchAfter: [4][]need{{nothing, isSettled}, {nothing, isSettled}},
+			start:       initial{clocksAhead: inC},
+			calls:       workload{writes: ops{doStampedSet, doSet}, writers: inC},
+			faults:      budget{expiries: 1},
+		},
+		{
+			name:        "repeated set, expiry, A drops one of two backups and crashes",
+			tables:      []tableSpec{{members: inABC, backups: inBC}, abAB, {members: inBC, owner: nodeC}},
+			tableOrder:  [4][]int{{0, 1}, {0, 2}, {0, 2}},
+			switchAfter: crashed,
+			start:       initial{clocksAhead: inB},
+			calls:       workload{writes: ops{doStampedSet}, writers: inB},
+			members:     churn{crash: inA},
+			faults:      budget{expiries: 1},
+		},
+		{
+			name:   "repeated set, delete, the owner was paused",
+			tables: []tableSpec{ownAB, bcBC, ownAB}, tableOrder: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, switchAfter: [4][]need{{wasOut}},
+			calls: workload{writes: ops{doStampedSet, doDelete}, writers: inC},
+			apart: partition{secondSide: inBC, meetAgain: inABC, paused: inA},
+		},
 	}
 	for i := range cases {
-		cases[i].retry, cases[i].none = 1, true
+		cases[i].calls.retries, cases[i].config.noNearCopies = 1, true
 	}
 	return cases
 }
@@ -82,7 +172,7 @@ func TestRepeatedSetFindsItsValue(t *testing.T) {
 		{"an earlier end", func(c *WriteCall) { c.TTL = ttl / 2 }, Changed},
 		{"a later end", func(c *WriteCall) { c.TTL = 2 * ttl }, Changed},
 	} {
-		sc := scenario{tabs: []tab{{members: inA}}, seq: [4][]int{{0}}}
+		sc := scenario{tables: []tableSpec{{members: inA}}, tableOrder: [4][]int{{0}}}
 		sc.prepare()
 		n := newRunner(&sc).begin().nodes[0].clone()
 		var out Out

@@ -5,7 +5,7 @@ import "testing"
 // taking returns B, which waits for grants of the slot.
 func taking(t *testing.T, limits func(*Shared)) (*node, []Envelope) {
 	t.Helper()
-	sc := scenario{tabs: []tab{ownB}}
+	sc := scenario{tables: []tableSpec{ownB}}
 	sc.prepare()
 	sh := sc.limits()
 	if limits != nil {
@@ -13,7 +13,7 @@ func taking(t *testing.T, limits func(*Shared)) (*node, []Envelope) {
 	}
 	n := newNode(member(1), sh, false)
 	var out Out
-	n.slot.Switch(sc.tables[0], false, now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
 	return n, sent(&out, Take)
 }
 
@@ -39,11 +39,11 @@ func TestCallsWaitForTheTake(t *testing.T) {
 
 func TestParkedCallsGoToTheNextOwner(t *testing.T) {
 	n, _ := taking(t, nil)
-	sc := scenario{tabs: []tab{ownC}}
+	sc := scenario{tables: []tableSpec{ownC}}
 	sc.prepare()
 	var out Out
 	n.slot.Write(set(1, 1, never), now, &out)
 	n.slot.Get(read(2, 0, nearFor), now, &out)
-	n.slot.Switch(sc.tables[0], false, now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
 	wantStatus(t, &out, map[Call]Status{1: NotMine, 2: NotMine})
 }

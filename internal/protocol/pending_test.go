@@ -28,7 +28,7 @@ func (n *node) missesAsBackup() bool {
 // an expiry reach the nodes one after another.
 func (r *runner) checkMiss(w *world, x uint8) {
 	n := w.nodes[x]
-	if !n.misses || !r.mayAnswer(w, x) || w.expire < r.sc.expire {
+	if !n.misses || !r.mayAnswer(w, x) || w.expire < r.sc.faults.expiries {
 		return
 	}
 	if r.alwaysPresent(w) {
@@ -51,10 +51,10 @@ func (w *world) holdsBack() bool {
 
 // staysUnsure reports whether a backup of an idle owner still holds the key back after it has said Unsure.
 func (r *runner) staysUnsure(w *world) bool {
-	if len(r.sc.tabs) > 1 || !w.lostOne {
+	if len(r.sc.tables) > 1 || !w.lostOne {
 		return false
 	}
-	if owner := &w.nodes[r.sc.tabs[0].owner].slot; !owner.Safe() || owner.writing > 0 {
+	if owner := &w.nodes[r.sc.tables[0].owner].slot; !owner.Safe() || owner.writing > 0 {
 		return false
 	}
 	x := slices.IndexFunc(w.nodes[:], func(n *node) bool { return n.alive && n.slot.Pending() })
@@ -99,8 +99,8 @@ func (e *encoder) pending(n *node) {
 
 // Tables with two backups, which are named after the owner.
 var (
-	ownBAC = tab{members: inABC, owner: 1, backups: inAC}
-	ownCAB = tab{members: inABC, owner: 2, backups: inAB}
+	ownBAC = tableSpec{members: inABC, owner: nodeB, backups: inAC}
+	ownCAB = tableSpec{members: inABC, owner: nodeC, backups: inAB}
 )
 
 // pendingCases have two backups that answer reads.
@@ -111,46 +111,92 @@ func pendingCases() (list []scenario) {
 		"two backups, one moves, crash of A and B", "eviction, A->C, sets, two backups",
 		"A->C, a new table meanwhile, the old backup evicts",
 	})
-	stable := func(name, kinds string, change func(*scenario)) scenario {
-		sc := scenario{name: "two backups, " + name, tabs: []tab{ownABC}, seq: all(0), kinds: kinds, pre: true, who: inB, none: true}
+	stable := func(name string, writes ops, change func(*scenario)) scenario {
+		sc := scenario{
+			name:   "two backups, " + name,
+			tables: []tableSpec{ownABC}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: writes, writers: inB},
+			config: settings{noNearCopies: true},
+		}
 		change(&sc)
 		return sc
 	}
 	list = append(list,
-		stable("sets and a delete", "ssds", func(sc *scenario) { sc.who, sc.buries = inAB, true }),
-		stable("near copies", "ssd", func(sc *scenario) { sc.none, sc.gets, sc.evict, sc.evicts = false, 2, 1, inC }),
-		stable("clear", "scs", func(sc *scenario) { sc.who = inBC }),
-		stable("tag", "sts", func(sc *scenario) { sc.who = inBC }),
-		stable("adds", "aaaa", func(*scenario) {}),
-		stable("set-if beside sets", "siss", func(sc *scenario) { sc.gets = 1 }),
-		stable("set-if, the owner evicts", "si", func(sc *scenario) { sc.gets, sc.evict, sc.evicts, sc.rereads = 1, 1, inA, true }),
-		stable("load", "sld", func(sc *scenario) { sc.gets, sc.load, sc.evict = 1, true, 1 }),
-		stable("evictions", "sds", func(sc *scenario) { sc.evict, sc.buries = 2, true }),
-		stable("a message lost", "ssd", func(sc *scenario) { sc.lose = 1 }),
-		stable("a message twice", "ssd", func(sc *scenario) { sc.dup = 1 }),
-		stable("deadlines", "sssd", func(sc *scenario) { sc.deadlines = 2 }),
-		stable("a backup is unsure early", "sss", func(sc *scenario) { sc.unsure, sc.p2 = 1, true }),
-		scenario{name: "two backups, A->B", tabs: []tab{ownABC, ownBAC}, seq: all(0, 1), kinds: "sss", pre: true, who: inAC, none: true, p2: true},
-		scenario{name: "two backups, A->C, one set", tabs: []tab{ownABC, ownCAB}, seq: all(0, 1), kinds: "ss", pre: true, who: inA, none: true, p2: true},
+		stable("sets and a delete", ops{doSet, doSet, doDelete, doSet}, func(sc *scenario) { sc.calls.writers, sc.want.tombstone = inAB, true }),
+		stable("near copies", ops{doSet, doSet, doDelete}, func(sc *scenario) {
+			sc.config.noNearCopies, sc.calls.reads, sc.faults.evictions, sc.faults.evictAt = false, 2, 1, inC
+		}),
+		stable("clear", ops{doSet, doClear, doSet}, func(sc *scenario) { sc.calls.writers = inBC }),
+		stable("tag", ops{doSet, doInvalidate, doSet}, func(sc *scenario) { sc.calls.writers = inBC }),
+		stable("adds", ops{doAdd, doAdd, doAdd, doAdd}, func(*scenario) {}),
+		stable("set-if beside sets", ops{doSet, doSetIf, doSet, doSet}, func(sc *scenario) { sc.calls.reads = 1 }),
+		stable("set-if, the owner evicts", ops{doSet, doSetIf}, func(sc *scenario) {
+			sc.calls.reads, sc.faults.evictions, sc.faults.evictAt, sc.want.rereadDiffers = 1, 1, inA, true
+		}),
+		stable("load", ops{doSet, doLoad, doDelete}, func(sc *scenario) { sc.calls.reads, sc.calls.loads, sc.faults.evictions = 1, true, 1 }),
+		stable("evictions", ops{doSet, doDelete, doSet}, func(sc *scenario) { sc.faults.evictions, sc.want.tombstone = 2, true }),
+		stable("a message lost", ops{doSet, doSet, doDelete}, func(sc *scenario) { sc.faults.lostMessages = 1 }),
+		stable("a message twice", ops{doSet, doSet, doDelete}, func(sc *scenario) { sc.faults.doubledMessages = 1 }),
+		stable("deadlines", ops{doSet, doSet, doSet, doDelete}, func(sc *scenario) { sc.faults.deadlines = 2 }),
+		stable("a backup is unsure early", ops{doSet, doSet, doSet}, func(sc *scenario) { sc.faults.earlyUnsure, sc.want.setSurvives = 1, true }),
 		scenario{
-			name: "two backups, C dropped", tabs: []tab{ownABC, abAB, ownABC}, seq: [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}},
-			need: [4][]need{nil, nil, {wasOut}}, kinds: "ss", pre: true, who: inAB, none: true, strange: inC, split: inC,
+			name:   "two backups, A->B",
+			tables: []tableSpec{ownABC, ownBAC}, tableOrder: all(0, 1),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet, doSet}, writers: inAC},
+			config: settings{noNearCopies: true},
+			want:   promises{setSurvives: true},
 		},
 		scenario{
-			name: "fence, two backups, A suspected", tabs: []tab{ownABC, bcBC, ownABC}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}},
-			need: [4][]need{{wasOut}}, kinds: "sss", pre: true, who: inAB, none: true, strange: inA, split: inA, fence: 2,
+			name:   "two backups, A->C, one set",
+			tables: []tableSpec{ownABC, ownCAB}, tableOrder: all(0, 1),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet}, writers: inA},
+			config: settings{noNearCopies: true},
+			want:   promises{setSurvives: true},
 		},
 		scenario{
-			name: "two backups, A takes again and finds a copy at D", tabs: []tab{{members: inABC | inD, owner: 0, backups: inBC}},
-			seq: [4][]int{{0}, {0}, {0}, {0}}, kinds: "ss", pre: true, none: true, stray: inD,
+			name:        "two backups, C dropped",
+			tables:      []tableSpec{ownABC, abAB, ownABC},
+			tableOrder:  [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}},
+			switchAfter: [4][]need{nil, nil, {wasOut}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inAB},
+			config:      settings{noNearCopies: true},
+			apart:       partition{secondSide: inC, meetAgain: inC},
 		},
 		scenario{
-			name: "three backups", tabs: []tab{{members: inABC | inD, owner: 0, backups: inBC | inD}},
-			seq: [4][]int{{0}, {0}, {0}, {0}}, kinds: "ssd", pre: true, who: inB, none: true,
+			name:        "fence, two backups, A suspected",
+			tables:      []tableSpec{ownABC, bcBC, ownABC},
+			tableOrder:  [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{{wasOut}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet, doSet}, writers: inAB},
+			config:      settings{noNearCopies: true, fence: 2},
+			apart:       partition{secondSide: inA, meetAgain: inA},
 		},
 		scenario{
-			name: "a new backup has no room for what it has fetched", tabs: []tab{ownAB, ownABC}, seq: all(0, 1), kinds: "s", pre: true, none: true,
-			large: true, cramped: inC,
+			name:   "two backups, A takes again and finds a copy at D",
+			tables: []tableSpec{{members: inABC | inD, owner: nodeA, backups: inBC}}, tableOrder: [4][]int{{0}, {0}, {0}, {0}},
+			start:  initial{written: true, strayCopy: inD},
+			calls:  workload{writes: ops{doSet, doSet}},
+			config: settings{noNearCopies: true},
+		},
+		scenario{
+			name:   "three backups",
+			tables: []tableSpec{{members: inABC | inD, owner: nodeA, backups: inBC | inD}}, tableOrder: [4][]int{{0}, {0}, {0}, {0}},
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet, doDelete}, writers: inB},
+			config: settings{noNearCopies: true},
+		},
+		scenario{
+			name:   "a new backup has no room for what it has fetched",
+			tables: []tableSpec{ownAB, ownABC}, tableOrder: all(0, 1),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet}},
+			config: settings{noNearCopies: true, emptySyncs: true},
+			faults: budget{noRoomAt: inC},
 		},
 	)
 	for i := range list {

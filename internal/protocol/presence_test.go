@@ -2,11 +2,11 @@ package protocol
 
 import "slices"
 
-// A write of the kind 'p' is a Set that needs a value, and one of the kind 'n' needs that there is none.
+// doSetIfPresent is a Set that needs a value, and doSetIfAbsent needs that there is none.
 // Both have a stamp. If the owner says that the condition does not hold, no attempt may ever be readable.
 
-func unmet(kind byte, a *Answer) bool {
-	return kind == 'p' && a.Status == Missing || kind == 'n' && a.Status == Changed && a.Exists
+func unmet(kind *operation, a *Answer) bool {
+	return kind == doSetIfPresent && a.Status == Missing || kind == doSetIfAbsent && a.Status == Changed && a.Exists
 }
 
 // answerCondition checks the answer to a repeated write when the owner gives it. A real caller hears only
@@ -14,21 +14,21 @@ func unmet(kind byte, a *Answer) bool {
 func (r *runner) answerCondition(w *world, id uint8, a *Answer) {
 	o := &w.ops[id]
 	last := func(p *packet) bool { return p.kind == aWrite && p.w == id && p.all }
-	if o.repeated && o.state == waiting && unmet(r.sc.kinds[id-1], a) && !slices.ContainsFunc(w.packets, last) {
+	if o.repeated && o.state == waiting && unmet(r.sc.write(id), a) && !slices.ContainsFunc(w.packets, last) {
 		o.doomed = true
 	}
 }
 
 // hearCondition checks the answer to such a write.
 func (r *runner) hearCondition(w *world, id uint8, a *Answer) {
-	o, kind := &w.ops[id], r.sc.kinds[id-1]
+	o, kind := &w.ops[id], r.sc.write(id)
 	switch {
 	case o.state != waiting && o.state != idle:
 	case unmet(kind, a) && !o.repeated:
 		o.doomed = true
-	case kind == 'n' && a.Status == Written && !r.forgot(w):
-		for u := range len(r.sc.kinds) {
-			if r.sc.kinds[u] == 'n' && w.ops[u+1].state == acked {
+	case kind == doSetIfAbsent && a.Status == Written && !r.forgot(w):
+		for u, other := range r.sc.eachWrite {
+			if other == doSetIfAbsent && w.ops[u].state == acked {
 				w.why = revived
 			}
 		}
@@ -39,11 +39,47 @@ func presenceCases() []scenario {
 	seq := [4][]int{{0}, {0, 1}, {0, 1}}
 	crashed := [4][]need{nil, {hasCrashed}, {hasCrashed}}
 	return []scenario{
-		{name: "set-if-present + delete", tabs: []tab{ownAB}, seq: all(0), kinds: "spd", pre: true, who: inC, gets: 1, none: true},
-		{name: "set-if-present on a lent value + clear", tabs: []tab{ownA}, seq: all(0), kinds: "spc", pre: true, nearPre: inC, who: inB, gets: 1},
-		{name: "repeated set-if-present, delete, crash of the owner, backup", tabs: []tab{ownAB, bcBC}, seq: seq, need: crashed, kinds: "spd", pre: true, who: inC, none: true, crash: 1, retry: 1},
-		{name: "two set-if-absent, backup", tabs: []tab{ownAB}, seq: all(0), kinds: "nn", who: inBC, gets: 1, none: true},
-		{name: "repeated set-if-absent, set, expiry", tabs: []tab{ownA}, seq: all(0), kinds: "sn", pre: true, who: inB, none: true, expire: 1, retry: 1, ahead: inB},
-		{name: "two repeated set-if-absent, crash of the owner, backup", tabs: []tab{ownAB, bcBC}, seq: seq, need: crashed, kinds: "nn", who: inC, none: true, crash: 1, retry: 1},
+		{
+			name:   "set-if-present + delete",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSetIfPresent, doDelete}, writers: inC, reads: 1},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "set-if-present on a lent value + clear",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doSet, doSetIfPresent, doClear}, writers: inB, reads: 1},
+		},
+		{
+			name:   "repeated set-if-present, delete, crash of the owner, backup",
+			tables: []tableSpec{ownAB, bcBC}, tableOrder: seq, switchAfter: crashed,
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doSetIfPresent, doDelete}, writers: inC, retries: 1},
+			config:  settings{noNearCopies: true},
+			members: churn{crash: inA},
+		},
+		{
+			name:   "two set-if-absent, backup",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			calls:  workload{writes: ops{doSetIfAbsent, doSetIfAbsent}, writers: inBC, reads: 1},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "repeated set-if-absent, set, expiry",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, clocksAhead: inB},
+			calls:  workload{writes: ops{doSet, doSetIfAbsent}, writers: inB, retries: 1},
+			config: settings{noNearCopies: true},
+			faults: budget{expiries: 1},
+		},
+		{
+			name:   "two repeated set-if-absent, crash of the owner, backup",
+			tables: []tableSpec{ownAB, bcBC}, tableOrder: seq, switchAfter: crashed,
+			calls:   workload{writes: ops{doSetIfAbsent, doSetIfAbsent}, writers: inC, retries: 1},
+			config:  settings{noNearCopies: true},
+			members: churn{crash: inA},
+		},
 	}
 }

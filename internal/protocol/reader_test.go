@@ -95,7 +95,7 @@ func (r *runner) checkBackup(w *world, x uint8) {
 
 // refusedAgain reports whether a caller whose write was refused would read the same value again.
 func (r *runner) refusedAgain(w *world, o *op) bool {
-	return r.sc.rereads && o.on != 0 && slices.ContainsFunc(w.nodes[:], func(n *node) bool { return n.backed == 1<<o.on })
+	return r.sc.want.rereadDiffers && o.on != 0 && slices.ContainsFunc(w.nodes[:], func(n *node) bool { return n.backed == 1<<o.on })
 }
 
 // lenders returns the members that give x a lease, if all do.
@@ -105,14 +105,14 @@ func (r *runner) lenders(w *world, x uint8) (set uint8, ok bool) {
 		return 0, false
 	}
 	set = sc.table(w, x).members
-	if sc.lax == onlyOwner {
+	if sc.broken.leaseCondition == onlyOwner {
 		set = 1 << index(own.owner)
 	}
 	for y, n := range w.nodes {
 		if y := uint8(y); set>>y&1 == 1 && y != x {
 			s := &n.slot
-			if !r.reaches(w, x, y) || s.table == nil || s.table.Digest != own.table.Digest && sc.lax != anyTable ||
-				s.owner == member(y) && !s.Safe() && sc.lax != anySlot || !r.mayAnswer(w, y) {
+			if !r.reaches(w, x, y) || s.table == nil || s.table.Digest != own.table.Digest && sc.broken.leaseCondition != anyTable ||
+				s.owner == member(y) && !s.Safe() && sc.broken.leaseCondition != anySlot || !r.mayAnswer(w, y) {
 				return 0, false
 			}
 		}
@@ -122,7 +122,7 @@ func (r *runner) lenders(w *world, x uint8) (set uint8, ok bool) {
 
 // nextLeases adds what may happen to x's lease.
 func (r *runner) nextLeases(w *world, x uint8) {
-	if !r.sc.backupReads {
+	if !r.sc.config.backupReads {
 		return
 	}
 	if w.leased(x) {
@@ -147,7 +147,7 @@ func (r *runner) nextLeases(w *world, x uint8) {
 // it, and their last answers count no more.
 func (r *runner) fencedOut(w *world, x, y uint8) bool {
 	t := r.sc.table(w, x)
-	if r.sc.fence == 0 || t.members>>y&1 == 1 || len(membersOf(t.members)) < r.sc.fence {
+	if r.sc.config.fence == 0 || t.members>>y&1 == 1 || len(membersOf(t.members)) < r.sc.config.fence {
 		return false
 	}
 	for z, n := range w.nodes {
@@ -171,7 +171,7 @@ func (w *world) given(x uint8) bool {
 // member that stays in all tables.
 func (r *runner) awaitedReader(w *world) (uint8, bool) {
 	for x := range uint8(4) {
-		if w.leased(x) && (r.sc.split != 0 || !w.nodes[x].alive) {
+		if w.leased(x) && (r.sc.apart.secondSide != 0 || !w.nodes[x].alive) {
 			return x, true
 		}
 	}
@@ -181,8 +181,8 @@ func (r *runner) awaitedReader(w *world) (uint8, bool) {
 // outwaitsReaders reports whether the leases are over that x may have been told to wait for.
 func (r *runner) outwaitsReaders(w *world, x uint8) bool {
 	for y := range uint8(4) {
-		removed := r.sc.table(w, x).members>>y&1 == 0 || r.sc.split>>x&1 != r.sc.split>>y&1
-		if removed && w.nodes[y].leases.held != 0 && (r.sc.fence == 0 || w.given(y)) {
+		removed := r.sc.table(w, x).members>>y&1 == 0 || r.sc.apart.secondSide>>x&1 != r.sc.apart.secondSide>>y&1
+		if removed && w.nodes[y].leases.held != 0 && (r.sc.config.fence == 0 || w.given(y)) {
 			return false
 		}
 	}
@@ -242,7 +242,7 @@ func (r *runner) lease(w *world, x uint8) {
 // bringClears tells x of the clear and the invalidation that a lender knows.
 func (r *runner) bringClears(w *world, lender, x uint8) {
 	from, to := w.nodes[lender], w.nodes[x]
-	if r.sc.lax == noClears || to.gen.now.Merge(from.gen.now) == to.gen.now && from.mem.tag <= to.mem.tag {
+	if r.sc.broken.leaseCondition == noClears || to.gen.now.Merge(from.gen.now) == to.gen.now && from.mem.tag <= to.mem.tag {
 		return
 	}
 	arg := uint32(from.gen.now.Count) | uint32(from.gen.now.Raiser)<<8 | uint32(from.mem.tag)<<12
@@ -273,7 +273,7 @@ func (e *encoder) leases(n *node) {
 // withBackupReads returns a case in which the first backup has a lease, and a backup may get one more.
 func withBackupReads(sc scenario) scenario {
 	sc.name += ", backups read"
-	sc.backupReads, sc.renewals = true, 1
+	sc.config.backupReads, sc.config.leaseRenewals = true, 1
 	return sc
 }
 
@@ -291,50 +291,106 @@ func readerCases() (list []scenario) {
 		list = append(list, others[slices.IndexFunc(others, func(sc scenario) bool { return sc.name == name })])
 	}
 	// A and C drop B, which lives.
-	dropped := func(name, kinds string, side, last tab, fence int) scenario {
+	dropped := func(name string, writes ops, side, last tableSpec, fence int) scenario {
 		return scenario{
-			name: name, tabs: []tab{ownAB, side, last}, seq: [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}}, need: [4][]need{nil, {wasOut}},
-			kinds: kinds, pre: true, who: inAC, none: true, strange: inB, split: inB, fence: fence,
+			name:        name,
+			tables:      []tableSpec{ownAB, side, last},
+			tableOrder:  [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {wasOut}},
+			start:       initial{written: true},
+			calls:       workload{writes: writes, writers: inAC},
+			config:      settings{noNearCopies: true, fence: fence},
+			apart:       partition{secondSide: inB, meetAgain: inB},
 		}
 	}
 	// C has given B no lease, because it joins only then.
-	joined := func(name, kinds string, side tab) scenario {
+	joined := func(name string, writes ops, side tableSpec) scenario {
 		return scenario{
-			name: name, tabs: []tab{abAB, side, ownAB}, seq: [4][]int{{0, 1, 2}, {0, 2}, {1, 2}}, need: [4][]need{nil, {wasBack}},
-			kinds: kinds, pre: true, who: inC, none: true, strange: inB, split: inB, joiner: inC,
+			name:        name,
+			tables:      []tableSpec{abAB, side, ownAB},
+			tableOrder:  [4][]int{{0, 1, 2}, {0, 2}, {1, 2}},
+			switchAfter: [4][]need{nil, {wasBack}},
+			start:       initial{written: true},
+			calls:       workload{writes: writes, writers: inC},
+			config:      settings{noNearCopies: true},
+			members:     churn{join: inC},
+			apart:       partition{secondSide: inB, meetAgain: inB},
 		}
 	}
-	acCA := tab{members: inAC, owner: 2, backups: inA}
+	acCA := tableSpec{members: inAC, owner: nodeC, backups: inA}
 	list = append(list,
-		dropped("B dropped, set", "ss", acAC, ownAB, 0),
-		dropped("B dropped, clear", "sc", acAC, ownAB, 0),
+		dropped("B dropped, set", ops{doSet, doSet}, acAC, ownAB, 0),
+		dropped("B dropped, clear", ops{doSet, doClear}, acAC, ownAB, 0),
 		scenario{
-			name: "B is back, and C clears without it", tabs: []tab{ownAB, acAC, ownAB}, seq: [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}},
-			need: [4][]need{nil, {wasOut}}, kinds: "sc", pre: true, who: inC, none: true, strange: inB, split: inB,
+			name:        "B is back, and C clears without it",
+			tables:      []tableSpec{ownAB, acAC, ownAB},
+			tableOrder:  [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {wasOut}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doClear}, writers: inC},
+			config:      settings{noNearCopies: true},
+			apart:       partition{secondSide: inB, meetAgain: inB},
 		},
-		dropped("B dropped, C takes, delete", "sd", acCA, ownCB, 0),
-		dropped("fence, B dropped, set", "ss", acAC, ownAB, 2),
-		dropped("fence, B dropped, C takes, clear", "sc", acCA, ownAB, 2),
+		dropped("B dropped, C takes, delete", ops{doSet, doDelete}, acCA, ownCB, 0),
+		dropped("fence, B dropped, set", ops{doSet, doSet}, acAC, ownAB, 2),
+		dropped("fence, B dropped, C takes, clear", ops{doSet, doClear}, acCA, ownAB, 2),
 		scenario{
-			name: "B dropped, crash of A, C takes", tabs: []tab{ownAB, onlyC, bcCB}, seq: [4][]int{{0}, {0, 2}, {0, 1, 2}}, need: [4][]need{nil, {wasOut}, {hasCrashed}},
-			kinds: "ss", pre: true, who: inC, none: true, strange: inBC, split: inB, crash: 1,
+			name:        "B dropped, crash of A, C takes",
+			tables:      []tableSpec{ownAB, onlyC, bcCB},
+			tableOrder:  [4][]int{{0}, {0, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {wasOut}, {hasCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inC},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA},
+			apart:       partition{secondSide: inB, meetAgain: inBC},
 		},
-		joined("B dropped, C joins and takes", "ss", acCA),
-		joined("B dropped, C joins and clears", "sc", acAC),
+		joined("B dropped, C joins and takes", ops{doSet, doSet}, acCA),
+		joined("B dropped, C joins and clears", ops{doSet, doClear}, acAC),
 		scenario{
-			name: "backup moves B->C, one set", tabs: []tab{ownAB, ownAC}, seq: all(0, 1), kinds: "ss", pre: true, who: inA, none: true, p2: true,
-		},
-		scenario{name: "three adds", tabs: []tab{ownAB}, seq: all(0), kinds: "aaa", who: inC, none: true},
-		scenario{name: "tag, set", tabs: []tab{ownAB}, seq: all(0), kinds: "sts", pre: true, who: inC, none: true},
-		dropped("B dropped, tag", "st", acAC, ownAB, 0),
-		scenario{
-			name: "a second backup comes", tabs: []tab{ownAB, ownABC}, seq: all(0, 1), kinds: "ss", pre: true, who: inA, none: true, p2: true,
-		},
-		scenario{
-			name: "load + clear, swept", tabs: []tab{ownAB}, seq: all(0), kinds: "scl", pre: true, who: inC, gets: 1, load: true, none: true, sweeps: true,
+			name:   "backup moves B->C, one set",
+			tables: []tableSpec{ownAB, ownAC}, tableOrder: all(0, 1),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet}, writers: inA},
+			config: settings{noNearCopies: true},
+			want:   promises{setSurvives: true},
 		},
 		scenario{
-			name: "set-if, the owner evicts", tabs: []tab{ownAB}, seq: all(0), kinds: "si", pre: true, who: inC, gets: 1, evict: 1, evicts: inA, rereads: true,
+			name:   "three adds",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			calls:  workload{writes: ops{doAdd, doAdd, doAdd}, writers: inC},
+			config: settings{noNearCopies: true},
+		},
+		scenario{
+			name:   "tag, set",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doInvalidate, doSet}, writers: inC},
+			config: settings{noNearCopies: true},
+		},
+		dropped("B dropped, tag", ops{doSet, doInvalidate}, acAC, ownAB, 0),
+		scenario{
+			name:   "a second backup comes",
+			tables: []tableSpec{ownAB, ownABC}, tableOrder: all(0, 1),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet}, writers: inA},
+			config: settings{noNearCopies: true},
+			want:   promises{setSurvives: true},
+		},
+		scenario{
+			name:   "load + clear, swept",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doClear, doLoad}, writers: inC, reads: 1, loads: true},
+			config: settings{noNearCopies: true, sweepsAtOnce: true},
+		},
+		scenario{
+			name:   "set-if, the owner evicts",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSetIf}, writers: inC, reads: 1},
+			faults: budget{evictions: 1, evictAt: inA},
+			want:   promises{rereadDiffers: true},
 		},
 	)
 	for i := range list {
@@ -352,7 +408,7 @@ func besideOlder(cases []scenario) (list []scenario) {
 		for _, older := range []uint8{inB, inC} {
 			sc := cases[slices.IndexFunc(cases, func(sc scenario) bool { return sc.name == name+", backups read" })]
 			sc.name += ", " + letters(older) + " is older"
-			sc.older = older
+			sc.config.older = older
 			list = append(list, sc)
 		}
 	}
@@ -368,7 +424,7 @@ func TestLeaseConditionsAreNeeded(t *testing.T) {
 		onlyOwner: "B dropped, crash of A, C takes",
 	} {
 		sc := scenarioNamed(t, name+", backups read")
-		sc.lax, sc.still = lax, true
+		sc.broken.leaseCondition, sc.search.skipsLiveness = lax, true
 		if res := search(sc, 1_000_000, 1); !strings.HasPrefix(res.why, staleHit) {
 			t.Errorf("without condition %d, in %q after %d states: %q", lax, name, res.states, res.why)
 		}

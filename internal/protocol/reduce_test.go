@@ -39,17 +39,19 @@ import (
 // nothing out. TestRulesNeeded shows that the search still finds every mistake.
 
 // reduces reports whether the search leaves events out.
-func (r *runner) reduces() bool { return !r.sc.plain }
+func (r *runner) reduces() bool { return !r.sc.search.unreduced }
 
 // fuses reports whether a write arrives when it is sent, and its answer too.
-func (r *runner) fuses() bool { return !r.sc.plain && !r.enc.stamps && !r.sc.careless && !r.sc.offers }
+func (r *runner) fuses() bool {
+	return !r.sc.search.unreduced && !r.enc.stamps && !r.sc.broken.retriesAnyWrite && !r.sc.config.offers
+}
 
 // readAll reads every value that is readable without asking the owner.
 func (r *runner) readAll(w *world) {
 	for {
 		before := w.know
 		for x := range uint8(4) {
-			if n := w.nodes[x]; n.served|n.near != 0 && r.sc.getWho>>x&1 == 1 {
+			if n := w.nodes[x]; n.served|n.near != 0 && r.sc.calls.readers>>x&1 == 1 {
 				r.readHere(w, x)
 			}
 			r.readBackup(w, x)
@@ -79,9 +81,9 @@ func (r *runner) hastens(w *world, p *packet) bool {
 	switch {
 	case p.kind == anAnswer:
 		return r.hearsAtOnce(w, p.to, p.answer)
-	case p.kind != aMessage || p.msg.Kind != Cleared || w.lose > 0 || r.sc.cuts && !w.cut: // it may be lost
+	case p.kind != aMessage || p.msg.Kind != Cleared || w.lose > 0 || r.sc.apart.networkCut && !w.cut: // it may be lost
 		return false
-	case w.dup > 0 || w.dup < r.sc.dup || w.lostOne:
+	case w.dup > 0 || w.dup < r.sc.faults.doubledMessages || w.lostOne:
 		// A repeated Clear gets two answers, and the second may arrive first.
 		return false
 	}
@@ -116,15 +118,15 @@ func (r *runner) asksElsewhere(w *world, x uint8) bool {
 	if !w.maySwitch(r.sc, x) {
 		return false
 	}
-	seq := r.sc.seq[x]
+	seq := r.sc.tableOrder[x]
 	owner := n.slot.Owner()
-	return owner != 0 && owner != member(x) && r.reaches(w, x, index(owner)) && r.sc.tabs[seq[n.at+1]].owner != index(owner)
+	return owner != 0 && owner != member(x) && r.reaches(w, x, index(owner)) && r.sc.tables[seq[n.at+1]].owner != index(owner)
 }
 
 // first reports whether no write of the same kind with a lower number has yet to start.
 func (r *runner) first(w *world, id uint8) bool {
 	for other := uint8(1); other < id; other++ {
-		if r.sc.kinds[other-1] == r.sc.kinds[id-1] && w.ops[other].state == unborn {
+		if r.sc.write(other) == r.sc.write(id) && w.ops[other].state == unborn {
 			return false
 		}
 	}
@@ -147,7 +149,7 @@ func (r *runner) forget(w *world, c *core) {
 	asked := uint8(0) // writes whose before set is still needed
 	for id := range c.ops {
 		switch o := &c.ops[id]; {
-		case id > len(r.sc.kinds):
+		case id > len(r.sc.calls.writes):
 		case o.state == unborn || o.state == waiting || o.state == idle:
 			live |= 1 << id
 		default:

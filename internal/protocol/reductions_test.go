@@ -16,7 +16,7 @@ func TestEarlyArrivalCoversLateOne(t *testing.T) {
 	}
 	found := map[packetKind]int{}
 	for _, sc := range scenarios() {
-		sc.slow = true
+		sc.search.unhastened = true
 		r := newRunner(sc)
 		first := r.begin()
 		seen := map[uint64]bool{r.hash(first): true}
@@ -96,7 +96,7 @@ func TestReductionsChangeNothing(t *testing.T) {
 			continue
 		}
 		plain := scenarioNamed(t, sc.name)
-		plain.plain = true
+		plain.search.unreduced = true
 		all := search(plain, 20*most, 1)
 		if !all.complete && all.why == "" {
 			continue

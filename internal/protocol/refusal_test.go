@@ -4,80 +4,126 @@ package protocol
 // while a partition lasts, and after all copies of the slot were lost.
 
 // hasDeleted reports whether a delete or an invalidation of the tag has begun.
-func (r *runner) hasDeleted(w *world) bool {
-	for id := range len(r.sc.kinds) {
-		if k := r.sc.kinds[id]; (k == 'd' && !r.sc.expires || k == 't') && w.ops[id+1].state != unborn {
-			return true
-		}
-	}
-	return false
+func (r *runner) hasDeleted(w *world) bool { return r.hasBegun(w, r.sc.countsAsDeletion) }
+
+// countsAsDeletion reports whether a cache that keeps deletions refuses a Set after such a write.
+func (sc *scenario) countsAsDeletion(kind *operation) bool {
+	return kind.deletes && !sc.calls.deletesExpire || kind.byTag
 }
 
 // mayLoseSlot reports whether all copies of the slot may have been lost.
 func (r *runner) mayLoseSlot(w *world) bool {
-	return w.crashed2 || r.sc.tabs[0].backups == 0 && (w.crashed || r.sc.stopped != 0)
+	return w.crashed2 || r.sc.tables[0].backups == 0 && (w.crashed || r.sc.apart.paused != 0)
 }
 
 // mayRefuse reports whether a set may have been refused. A clear is no reason.
 func (r *runner) mayRefuse(w *world) bool {
-	return r.hasDeleted(w) || r.mayLoseSlot(w) || r.sc.split != 0
+	return r.hasDeleted(w) || r.mayLoseSlot(w) || r.sc.apart.secondSide != 0
 }
 
 // refusesFalsely reports whether x would refuse a set now, and has no reason.
 func (r *runner) refusesFalsely(w *world, x uint8) bool {
 	n := w.nodes[x]
-	if !r.sc.keeps || !n.alive || !n.slot.active || r.sc.split != 0 && !r.sc.healed(n, x) || r.hasDeleted(w) || r.mayLoseSlot(w) {
+	if !r.sc.config.keepsDeleted || !n.alive || !n.slot.active || r.sc.apart.secondSide != 0 && !r.sc.healed(n, x) || r.hasDeleted(w) || r.mayLoseSlot(w) {
 		return false
 	}
 	return n.clone().slot.refusal(&WriteCall{Ref: ref, Keep: 2 * clearedFor}) != 0
 }
 
 func refusalCases() []scenario {
-	aloneA, aloneB, aloneC := tab{members: inA, owner: 0}, tab{members: inB, owner: 1}, tab{members: inC, owner: 2}
+	aloneA, aloneB, aloneC := tableSpec{members: inA, owner: nodeA}, tableSpec{members: inB, owner: nodeB}, tableSpec{members: inC, owner: nodeC}
 	// A is paused, and B takes over from its backup copy. A drops its copy when it goes on.
-	paused := func(name, kinds string, last tab) scenario {
+	paused := func(name string, writes ops, last tableSpec) scenario {
 		return scenario{
-			name: name, tabs: []tab{ownAB, bcBC, last}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{{wasOut}},
-			kinds: kinds, who: inB, none: true, keeps: true, strange: inABC, stopped: inA, split: inBC,
+			name:   name,
+			tables: []tableSpec{ownAB, bcBC, last}, tableOrder: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, switchAfter: [4][]need{{wasOut}},
+			calls:  workload{writes: writes, writers: inB},
+			config: settings{noNearCopies: true, keepsDeleted: true},
+			apart:  partition{secondSide: inBC, meetAgain: inABC, paused: inA},
 		}
 	}
 	// C is cut off, and begins with an empty slot.
-	cut := func(name, kinds string, last tab, fence int) scenario {
+	cut := func(name string, writes ops, last tableSpec, fence int) scenario {
 		apart := []need{hasCut, hasHealed}
 		return scenario{
-			name: name, tabs: []tab{ownAB, abAB, aloneC, last}, seq: [4][]int{{0, 1, 3}, {0, 1, 3}, {0, 2, 3}}, need: [4][]need{apart, apart, apart},
-			kinds: kinds, who: inA, none: true, keeps: true, strange: inABC, split: inC, cuts: true, fence: fence,
+			name:        name,
+			tables:      []tableSpec{ownAB, abAB, aloneC, last},
+			tableOrder:  [4][]int{{0, 1, 3}, {0, 1, 3}, {0, 2, 3}},
+			switchAfter: [4][]need{apart, apart, apart},
+			calls:       workload{writes: writes, writers: inA},
+			config:      settings{noNearCopies: true, keepsDeleted: true, fence: fence},
+			apart:       partition{secondSide: inC, networkCut: true, meetAgain: inABC},
 		}
 	}
 	return []scenario{
-		{name: "expiring delete, backup", tabs: []tab{ownAB}, seq: all(0), kinds: "sds", pre: true, nearPre: inC, who: inC, gets: 1, keeps: true, expires: true, expire: 1},
-		{name: "expiring delete + load", tabs: []tab{ownA}, seq: all(0), kinds: "ld", who: inAB, gets: 2, load: true, keeps: true, expires: true, expire: 1},
 		{
-			name: "expiring delete, the owner was paused", tabs: []tab{ownAB, bcBC, ownAB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{{wasOut}},
-			kinds: "sd", pre: true, who: inB, none: true, expires: true, expire: 1, strange: inABC, stopped: inA, split: inBC,
-		},
-		paused("no delete, the owner was paused", "s", ownAB),
-		paused("kept delete, the owner was paused", "ds", ownAB),
-		cut("no delete, C cut off without a copy", "s", ownAB, 0),
-		cut("no delete, C cut off without a copy, C owns", "s", ownCA, 0),
-		cut("kept delete, C cut off without a copy, C owns", "ds", ownCA, 0),
-		cut("no delete, C cut off without a copy, fence", "s", ownCA, 2),
-		{
-			name: "no delete, a backup was paused", tabs: []tab{ownAB, ownAB}, seq: all(0, 1),
-			kinds: "s", who: inA, none: true, keeps: true, strange: inABC, stopped: inB,
+			name:   "expiring delete, backup",
+			tables: []tableSpec{ownAB}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doDelete, doSet}, writers: inC, reads: 1, deletesExpire: true},
+			config: settings{keepsDeleted: true},
+			faults: budget{expiries: 1},
 		},
 		{
-			name: "no delete, backup, crash of the owner", tabs: []tab{ownAB, bcBC}, seq: [4][]int{{0}, {0, 1}, {0, 1}}, need: [4][]need{nil, {hasCrashed}, {hasCrashed}},
-			kinds: "s", who: inC, none: true, keeps: true, crash: 1,
+			name:   "expiring delete + load",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doLoad, doDelete}, writers: inAB, reads: 2, loads: true, deletesExpire: true},
+			config: settings{keepsDeleted: true},
+			faults: budget{expiries: 1},
+		},
+		{
+			name:   "expiring delete, the owner was paused",
+			tables: []tableSpec{ownAB, bcBC, ownAB}, tableOrder: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, switchAfter: [4][]need{{wasOut}},
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doDelete}, writers: inB, deletesExpire: true},
+			config: settings{noNearCopies: true},
+			apart:  partition{secondSide: inBC, meetAgain: inABC, paused: inA},
+			faults: budget{expiries: 1},
+		},
+		paused("no delete, the owner was paused", ops{doSet}, ownAB),
+		paused("kept delete, the owner was paused", ops{doDelete, doSet}, ownAB),
+		cut("no delete, C cut off without a copy", ops{doSet}, ownAB, 0),
+		cut("no delete, C cut off without a copy, C owns", ops{doSet}, ownCA, 0),
+		cut("kept delete, C cut off without a copy, C owns", ops{doDelete, doSet}, ownCA, 0),
+		cut("no delete, C cut off without a copy, fence", ops{doSet}, ownCA, 2),
+		{
+			name:   "no delete, a backup was paused",
+			tables: []tableSpec{ownAB, ownAB}, tableOrder: all(0, 1),
+			calls:  workload{writes: ops{doSet}, writers: inA},
+			config: settings{noNearCopies: true, keepsDeleted: true},
+			apart:  partition{meetAgain: inABC, paused: inB},
+		},
+		{
+			name:        "no delete, backup, crash of the owner",
+			tables:      []tableSpec{ownAB, bcBC},
+			tableOrder:  [4][]int{{0}, {0, 1}, {0, 1}},
+			switchAfter: [4][]need{nil, {hasCrashed}, {hasCrashed}},
+			calls:       workload{writes: ops{doSet}, writers: inC},
+			config:      settings{noNearCopies: true, keepsDeleted: true},
+			members:     churn{crash: inA},
 		},
 		{ // B's clock is ahead, as it starts later.
-			name: "kept delete, the owner was paused, B starts alone", tabs: []tab{aloneA, aloneB, abB}, seq: [4][]int{{0, 2}, {1, 2}}, need: [4][]need{{wasBack}},
-			kinds: "ds", who: inA, none: true, keeps: true, strange: inAB, stopped: inA, split: inB, ahead: inB,
+			name:   "kept delete, the owner was paused, B starts alone",
+			tables: []tableSpec{aloneA, aloneB, abB}, tableOrder: [4][]int{{0, 2}, {1, 2}}, switchAfter: [4][]need{{wasBack}},
+			start:  initial{clocksAhead: inB},
+			calls:  workload{writes: ops{doDelete, doSet}, writers: inA},
+			config: settings{noNearCopies: true, keepsDeleted: true},
+			apart:  partition{secondSide: inB, meetAgain: inAB, paused: inA},
 		},
-		{name: "kept delete, set-if over it, tombstone forgotten", tabs: []tab{ownA}, seq: all(0), kinds: "dis", who: inB, gets: 1, none: true, keeps: true, evict: 1},
 		{
-			name: "kept delete, set-if over it, tombstone forgotten, join", tabs: []tab{abA, ownC}, seq: join(),
-			kinds: "dis", who: inB, gets: 1, none: true, keeps: true, joiner: inC, evict: 1,
+			name:   "kept delete, set-if over it, tombstone forgotten",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doDelete, doSetIf, doSet}, writers: inB, reads: 1},
+			config: settings{noNearCopies: true, keepsDeleted: true},
+			faults: budget{evictions: 1},
+		},
+		{
+			name:   "kept delete, set-if over it, tombstone forgotten, join",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			calls:   workload{writes: ops{doDelete, doSetIf, doSet}, writers: inB, reads: 1},
+			config:  settings{noNearCopies: true, keepsDeleted: true},
+			members: churn{join: inC},
+			faults:  budget{evictions: 1},
 		},
 	}
 }

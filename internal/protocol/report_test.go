@@ -10,14 +10,14 @@ import (
 // hearReport checks the answer to a Delete that reports. The scenarios have one value, and never lose
 // it. So one Delete at most reports it, and one does if all are confirmed.
 func (r *runner) hearReport(w *world, id uint8, a *Answer) {
-	if r.sc.kinds[id-1] != 'r' || a.Status != Written || a.RemovedUnknown() {
+	if !r.sc.write(id).call.Reports || a.Status != Written || a.RemovedUnknown() {
 		return
 	}
 	w.ops[id].removed, _ = a.Removed()
 	reports, open := 0, 0
-	for i := range len(r.sc.kinds) {
-		switch o := &w.ops[i+1]; {
-		case r.sc.kinds[i] != 'r' || o.state == unborn:
+	for u, kind := range r.sc.eachWrite {
+		switch o := &w.ops[u]; {
+		case !kind.call.Reports || o.state == unborn:
 		case o.removed:
 			reports++
 		case o.state != acked:
@@ -30,15 +30,48 @@ func (r *runner) hearReport(w *world, id uint8, a *Answer) {
 }
 
 func reportCases() []scenario {
-	backed := tab{members: inABC, owner: 0, backups: inB}
+	backed := tableSpec{members: inABC, owner: nodeA, backups: inB}
 	seq := [4][]int{{0}, {0, 1}, {0, 1}}
 	crashed := [4][]need{nil, {hasCrashed}, {hasCrashed}}
 	return []scenario{
-		{name: "two removes, backup", tabs: []tab{backed}, seq: all(0), kinds: "srr", pre: true, nearPre: inC, who: inBC, gets: 1},
-		{name: "two removes, join", tabs: []tab{abA, ownC}, seq: join(), kinds: "srr", pre: true, who: inBC, none: true, joiner: inC},
-		{name: "two removes, join, deadline", tabs: []tab{abA, ownC}, seq: join(), kinds: "srr", pre: true, nearPre: inB, who: inB, joiner: inC, deadlines: 1},
-		{name: "two removes, A->B, backup", tabs: []tab{{members: inAB, owner: 0, backups: inB}, {members: inAB, owner: 1, backups: inA}}, seq: [4][]int{{0, 1}, {0, 1}}, kinds: "srr", pre: true, who: inAB, none: true},
-		{name: "two removes, crash of the owner, backup", tabs: []tab{backed, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "srr", pre: true, who: inC, none: true, crash: 1},
+		{
+			name:   "two removes, backup",
+			tables: []tableSpec{backed}, tableOrder: all(0),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doSet, doRemove, doRemove}, writers: inBC, reads: 1},
+		},
+		{
+			name:   "two removes, join",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doRemove, doRemove}, writers: inBC},
+			config:  settings{noNearCopies: true},
+			members: churn{join: inC},
+		},
+		{
+			name:   "two removes, join, deadline",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doRemove, doRemove}, writers: inB},
+			members: churn{join: inC},
+			faults:  budget{deadlines: 1},
+		},
+		{
+			name:       "two removes, A->B, backup",
+			tables:     []tableSpec{{members: inAB, owner: nodeA, backups: inB}, {members: inAB, owner: nodeB, backups: inA}},
+			tableOrder: [4][]int{{0, 1}, {0, 1}},
+			start:      initial{written: true},
+			calls:      workload{writes: ops{doSet, doRemove, doRemove}, writers: inAB},
+			config:     settings{noNearCopies: true},
+		},
+		{
+			name:   "two removes, crash of the owner, backup",
+			tables: []tableSpec{backed, {members: inBC, owner: nodeB, backups: inC}}, tableOrder: seq, switchAfter: crashed,
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doRemove, doRemove}, writers: inC},
+			config:  settings{noNearCopies: true},
+			members: churn{crash: inA},
+		},
 	}
 }
 

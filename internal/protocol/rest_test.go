@@ -20,10 +20,10 @@ func (r *runner) rest(w *world) string {
 		if !n.alive {
 			continue
 		}
-		if w.maySwitch(r.sc, uint8(x)) || int(r.sc.leaver) == x+1 && w.mayLeave(r.sc, uint8(x)) || w.sides[x].copied == 1 || w.sides[x].barred || n.waits() {
+		if w.maySwitch(r.sc, uint8(x)) || r.sc.members.leave == 1<<x && w.mayLeave(r.sc, uint8(x)) || w.sides[x].copied == 1 || w.sides[x].barred || n.waits() {
 			return ""
 		}
-		if int(n.at)+1 < len(r.sc.seq[x]) {
+		if int(n.at)+1 < len(r.sc.tableOrder[x]) {
 			return "" // until the crash
 		}
 		if n.slot.Owner() == member(uint8(x)) {
@@ -33,7 +33,7 @@ func (r *runner) rest(w *world) string {
 	if owner == nil {
 		return ""
 	}
-	if !owner.serves() && (len(owner.slot.open) > 0 || r.sc.offers && owner.slot.sync != nil) {
+	if !owner.serves() && (len(owner.slot.open) > 0 || r.sc.config.offers && owner.slot.sync != nil) {
 		// A backup refused a write when it had another table, or gave up the fetch of its own write. The owner asks again.
 		w = r.repeat(w, at)
 		if owner = w.nodes[at]; owner.serves() {
@@ -107,7 +107,7 @@ func (r *runner) leftOver(w *world, x uint8) string {
 	if !w.nodes[x].slot.Holds() {
 		return ""
 	}
-	if r.sc.p2 && w.loses() {
+	if r.sc.want.setSurvives && w.loses() {
 		return lost
 	}
 	return kept
@@ -128,7 +128,7 @@ func (r *runner) atRest(w *world, owner *node) string {
 	if owner.served != 0 {
 		r.count.quietHas++
 	}
-	if r.sc.p2 && (w.evict == r.sc.evict || r.sc.evicts != 0) && w.loses() {
+	if r.sc.want.setSurvives && (w.evict == r.sc.faults.evictions || r.sc.faults.evictAt != 0) && w.loses() {
 		return lost
 	}
 	if r.losesSpared(w, owner) {

@@ -9,7 +9,7 @@ import "github.com/peercache/peercache/cache"
 // as a process does that has just woken up. It resumes with its third table.
 
 const (
-	silentAt  = 1 // places in scenario.seq
+	silentAt  = 1 // places in scenario.tableOrder
 	resumesAt = 2
 
 	droppedVersion = 50  // the clock of those that drop a silent member: above all that it could confirm
@@ -22,12 +22,12 @@ const (
 
 // noteSilence tells a node what its next table means for the silent members.
 func (sc *scenario) noteSilence(n *node, x uint8) {
-	n.lapsed = sc.silent>>x&1 == 1 && n.at == silentAt
+	n.lapsed = sc.apart.silent>>x&1 == 1 && n.at == silentAt
 	if n.lapsed {
 		n.clock.Observe(wokenVersion)
 	}
 	n.awaitsSince = 0
-	if sc.silent&^sc.tabs[sc.seq[x][n.at]].members != 0 {
+	if sc.apart.silent&^sc.tables[sc.tableOrder[x][n.at]].members != 0 {
 		n.awaitsSince = droppedVersion
 		n.clock.Observe(droppedVersion)
 	}
@@ -35,21 +35,21 @@ func (sc *scenario) noteSilence(n *node, x uint8) {
 
 // resumeOf returns what the roster tells x with its present table.
 func (sc *scenario) resumeOf(n *node, x uint8) (r Resume) {
-	if sc.stopped>>x&1 == 1 {
-		r.Drop = n.at == sc.wakes || sc.wakes == 0 && sc.healed(n, x)
+	if sc.apart.paused>>x&1 == 1 {
+		r.Drop = n.at == sc.apart.wakeAt || sc.apart.wakeAt == 0 && sc.healed(n, x)
 		r.Unmerged = r.Drop
-		r.BesideOlder = r.Drop && (sc.noRemnant || sc.older != 0)
+		r.BesideOlder = r.Drop && (sc.config.noRemnant || sc.config.older != 0)
 	}
-	if sc.silent>>x&1 == 1 {
-		r.Bypassed = n.at == resumesAt && sc.bypassed
-		r.Unmerged = n.at == resumesAt && !sc.bypassed
+	if sc.apart.silent>>x&1 == 1 {
+		r.Bypassed = n.at == resumesAt && sc.apart.bypassed
+		r.Unmerged = n.at == resumesAt && !sc.apart.bypassed
 	}
 	return r
 }
 
 func (w *world) haveFallenSilent(sc *scenario) bool {
 	for x, n := range w.nodes {
-		if sc.silent>>x&1 == 1 && n.alive && n.at < silentAt {
+		if sc.apart.silent>>x&1 == 1 && n.alive && n.at < silentAt {
 			return false
 		}
 	}
@@ -58,40 +58,47 @@ func (w *world) haveFallenSilent(sc *scenario) bool {
 
 // alwaysPresent reports whether the key has a value all the while, though maybe only at silent members.
 func (r *runner) alwaysPresent(w *world) bool {
-	return r.sc.silent != 0 && r.sc.pre && r.sc.stopped == 0 && !r.hasDeleted(w)
+	return r.sc.apart.silent != 0 && r.sc.start.written && r.sc.apart.paused == 0 && !r.hasDeleted(w)
 }
 
 // checkDoubt checks an answer of y.
 func (r *runner) checkDoubt(w *world, y uint8, a *Answer) {
-	var kind byte
+	var kind *operation // nil for a read
 	if a.Call&^0xff == callWrite {
-		kind = r.sc.kinds[a.Call&0xff-1]
+		kind = r.sc.write(uint8(a.Call))
 	}
-	missed := a.Status == Missing || kind == 'n' && a.Status == Written || kind == 'i' && a.Status == Changed
+	missed := a.Status == Missing || kind == doSetIfAbsent && a.Status == Written || kind == doSetIf && a.Status == Changed
 	if missed && r.alwaysPresent(w) {
 		w.why = missInDoubt
 	}
 	if a.Status != Unknown {
 		return
 	}
-	first := &r.sc.tabs[0]
-	holderAnswers := (1<<first.owner|first.backups)&^r.sc.silent != 0
-	wasWritten := w.nodes[y].mem.has[cache.Owned] && r.hasAcked(w, 'd')
-	if holderAnswers || wasWritten || kind == 's' || kind == 'd' {
+	first := &r.sc.tables[0]
+	holderAnswers := (1<<first.owner|first.backups)&^r.sc.apart.silent != 0
+	wasWritten := w.nodes[y].mem.has[cache.Owned] && r.hasAckedDelete(w)
+	if holderAnswers || wasWritten || kind != nil && kind.blind {
 		w.why = needlessDoubt
 	}
 }
 
 // silence returns a case with three tables: before some members fall silent, without them, and with them again.
-func silence(name, kinds string, who uint8, tabs []tab, changes ...func(*scenario)) scenario {
+func silence(name string, writes ops, who uint8, tabs []tableSpec, changes ...func(*scenario)) scenario {
 	members := tabs[0].members
 	silent := members &^ tabs[1].members
-	sc := scenario{name: name, tabs: tabs, kinds: kinds, pre: true, who: who, none: true, strange: members, split: members &^ silent, silent: silent}
+	sc := scenario{
+		name:   name,
+		tables: tabs,
+		start:  initial{written: true},
+		calls:  workload{writes: writes, writers: who},
+		config: settings{noNearCopies: true},
+		apart:  partition{secondSide: members &^ silent, meetAgain: members, silent: silent},
+	}
 	for _, m := range membersOf(members) {
 		x := index(m)
-		sc.seq[x], sc.need[x] = []int{0, 1, 2}, []need{fellSilent}
+		sc.tableOrder[x], sc.switchAfter[x] = []int{0, 1, 2}, []need{fellSilent}
 		if silent>>x&1 == 1 {
-			sc.seq[x], sc.need[x] = []int{0, 0, 2}, []need{nothing, wasOut}
+			sc.tableOrder[x], sc.switchAfter[x] = []int{0, 0, 2}, []need{nothing, wasOut}
 		}
 	}
 	for _, change := range changes {
@@ -101,73 +108,85 @@ func silence(name, kinds string, who uint8, tabs []tab, changes ...func(*scenari
 }
 
 func resumeCases() []scenario {
-	aloneA, aloneB, aloneC := tab{members: inA, owner: 0}, tab{members: inB, owner: 1}, tab{members: inC, owner: 2}
-	onlyHolder := []tab{abA, aloneB, abA}
-	owner := []tab{abAB, aloneB, abAB}
-	bothHolders := []tab{ownAB, aloneC, ownAB}
+	aloneA, aloneB, aloneC := tableSpec{members: inA, owner: nodeA}, tableSpec{members: inB, owner: nodeB}, tableSpec{members: inC, owner: nodeC}
+	onlyHolder := []tableSpec{abA, aloneB, abA}
+	owner := []tableSpec{abAB, aloneB, abAB}
+	bothHolders := []tableSpec{ownAB, aloneC, ownAB}
 
-	kept := func(sc *scenario) { sc.p2 = true }
-	read := func(sc *scenario) { sc.gets = 1 }
-	empty := func(sc *scenario) { sc.pre = false }
-	evicts := func(sc *scenario) { sc.evict = 1 }
-	bypassed := func(sc *scenario) { sc.bypassed = true }
-	backupsRead := func(sc *scenario) { sc.backupReads, sc.renewals = true, 1 }
+	kept := func(sc *scenario) { sc.want.setSurvives = true }
+	read := func(sc *scenario) { sc.calls.reads = 1 }
+	empty := func(sc *scenario) { sc.start.written = false }
+	evicts := func(sc *scenario) { sc.faults.evictions = 1 }
+	bypassed := func(sc *scenario) { sc.apart.bypassed = true }
+	backupsRead := func(sc *scenario) { sc.config.backupReads, sc.config.leaseRenewals = true, 1 }
 	// B crashes at any time. The others get a fourth table, with which A drops its copy unless that is merged.
 	crashOfB := func(sc *scenario) {
-		sc.crash, sc.stopped = 2, inA
-		for _, m := range membersOf(sc.tabs[3].members) {
+		sc.members.crash, sc.apart.paused = inB, inA
+		for _, m := range membersOf(sc.tables[3].members) {
 			x := index(m)
-			sc.seq[x] = append(sc.seq[x], 3)
-			sc.need[x] = append(append(sc.need[x], nothing)[:2], hasCrashed)
+			sc.tableOrder[x] = append(sc.tableOrder[x], 3)
+			sc.switchAfter[x] = append(append(sc.switchAfter[x], nothing)[:2], hasCrashed)
 		}
 	}
 	// A drops its copy with its last table, and nobody has gone on without it.
-	drops := func(name, kinds string, first, last tab) scenario {
+	drops := func(name string, writes ops, first, last tableSpec) scenario {
 		return scenario{
-			name: name, tabs: []tab{first, last}, seq: [4][]int{{0, 1}, {0, 1}},
-			kinds: kinds, pre: true, who: inA, none: true, strange: inAB, stopped: inA, p2: true,
+			name:   name,
+			tables: []tableSpec{first, last}, tableOrder: [4][]int{{0, 1}, {0, 1}},
+			start:  initial{written: true},
+			calls:  workload{writes: writes, writers: inA},
+			config: settings{noNearCopies: true},
+			apart:  partition{meetAgain: inAB, paused: inA},
+			want:   promises{setSurvives: true},
 		}
 	}
 	// B is cut off with the first value. A writes, and drops its copy just as the two meet.
-	overwrites := func(name, kinds string, last tab) scenario {
+	overwrites := func(name string, writes ops, last tableSpec) scenario {
 		return scenario{
-			name: name, tabs: []tab{abAB, aloneA, aloneB, last}, seq: [4][]int{{0, 1, 3}, {0, 2, 3}},
-			kinds: kinds, pre: true, who: inA, none: true, strange: inAB, split: inB, stopped: inA,
+			name:   name,
+			tables: []tableSpec{abAB, aloneA, aloneB, last}, tableOrder: [4][]int{{0, 1, 3}, {0, 2, 3}},
+			start:  initial{written: true},
+			calls:  workload{writes: writes, writers: inA},
+			config: settings{noNearCopies: true},
+			apart:  partition{secondSide: inB, meetAgain: inAB, paused: inA},
 		}
 	}
 	return []scenario{
-		silence("both holders silent, set", "ss", inAC, bothHolders, kept),
-		silence("both holders silent, set, C keeps the slot", "ss", inAC, []tab{ownAB, aloneC, ownCA}, kept),
-		silence("both holders silent, del, evict", "sd", inC, bothHolders, evicts),
-		silence("the holder silent, sets", "sss", inAB, onlyHolder, kept),
-		silence("the holder silent, del, read", "sd", inB, onlyHolder, read),
-		silence("the holder silent, adds", "aaa", inAB, onlyHolder),
-		silence("the holder silent, set-if", "si", inB, onlyHolder, read),
-		silence("the holder silent, set-if-absent", "sn", inB, onlyHolder),
-		silence("the holder silent, set-if-present + delete", "spd", inAB, onlyHolder),
-		silence("the holder silent, remove", "sr", inB, onlyHolder),
-		silence("the holder silent, set-if, backups read", "si", inB, []tab{ownA, bcBC, ownA}, read, backupsRead),
-		silence("the owner silent, no value, read", "s", inB, owner, empty, read),
-		silence("the owner silent, adds", "aaa", inAB, owner),
-		silence("the owner bypassed, adds", "aaa", inAB, owner, bypassed),
-		silence("the backup silent, set", "ss", inB, []tab{abBA, aloneB, abBA}, kept),
-		silence("the owner silent, sets, crash of B", "sss", inAB, []tab{abAB, aloneB, abAB, aloneA}, crashOfB),
-		silence("the backup silent, del, crash of B", "sd", inB, []tab{abBA, aloneB, abBA, aloneA}, crashOfB),
-		silence("the holder silent, set, C takes, crash of B", "ss", inB, []tab{ownA, bcB, ownCA, acAC}, crashOfB),
-		silence("the owner silent, crash of B after the merge", "s", 0, []tab{abAB, aloneB, abAB, aloneA}, crashOfB, kept, func(sc *scenario) {
-			sc.crash, sc.crash2, sc.rested = 0, 2, true
-			sc.need[0][2] = hasCrashed2
+		silence("both holders silent, set", ops{doSet, doSet}, inAC, bothHolders, kept),
+		silence("both holders silent, set, C keeps the slot", ops{doSet, doSet}, inAC, []tableSpec{ownAB, aloneC, ownCA}, kept),
+		silence("both holders silent, del, evict", ops{doSet, doDelete}, inC, bothHolders, evicts),
+		silence("the holder silent, sets", ops{doSet, doSet, doSet}, inAB, onlyHolder, kept),
+		silence("the holder silent, del, read", ops{doSet, doDelete}, inB, onlyHolder, read),
+		silence("the holder silent, adds", ops{doAdd, doAdd, doAdd}, inAB, onlyHolder),
+		silence("the holder silent, set-if", ops{doSet, doSetIf}, inB, onlyHolder, read),
+		silence("the holder silent, set-if-absent", ops{doSet, doSetIfAbsent}, inB, onlyHolder),
+		silence("the holder silent, set-if-present + delete", ops{doSet, doSetIfPresent, doDelete}, inAB, onlyHolder),
+		silence("the holder silent, remove", ops{doSet, doRemove}, inB, onlyHolder),
+		silence("the holder silent, set-if, backups read", ops{doSet, doSetIf}, inB, []tableSpec{ownA, bcBC, ownA}, read, backupsRead),
+		silence("the owner silent, no value, read", ops{doSet}, inB, owner, empty, read),
+		silence("the owner silent, adds", ops{doAdd, doAdd, doAdd}, inAB, owner),
+		silence("the owner bypassed, adds", ops{doAdd, doAdd, doAdd}, inAB, owner, bypassed),
+		silence("the backup silent, set", ops{doSet, doSet}, inB, []tableSpec{abBA, aloneB, abBA}, kept),
+		silence("the owner silent, sets, crash of B", ops{doSet, doSet, doSet}, inAB, []tableSpec{abAB, aloneB, abAB, aloneA}, crashOfB),
+		silence("the backup silent, del, crash of B", ops{doSet, doDelete}, inB, []tableSpec{abBA, aloneB, abBA, aloneA}, crashOfB),
+		silence("the holder silent, set, C takes, crash of B", ops{doSet, doSet}, inB, []tableSpec{ownA, bcB, ownCA, acAC}, crashOfB),
+		silence("the owner silent, crash of B after the merge", ops{doSet}, 0, []tableSpec{abAB, aloneB, abAB, aloneA}, crashOfB, kept, func(sc *scenario) {
+			sc.members.crash, sc.members.otherCrash, sc.members.onceBackedUp = 0, inB, true
+			sc.switchAfter[0][2] = hasCrashed2
 		}),
-		silence("the owner silent and drops, the heir has the value", "ss", inAB, owner, kept, func(sc *scenario) { sc.stopped = inA }),
-		silence("the owner silent and drops, beside an older member", "ss", inAB, owner, kept, func(sc *scenario) { sc.stopped, sc.noRemnant = inA, true }),
-		drops("the owner drops, its backup has the value", "ss", abAB, abAB),
-		drops("the owner drops, its backup takes", "ss", abAB, abBA),
-		drops("the backup drops, its owner has the value", "ss", abBA, abBA),
-		overwrites("A overwrites alone and drops, A takes", "ss", abAB),
-		overwrites("A deletes alone and drops, B takes", "sd", abBA),
+		silence("the owner silent and drops, the heir has the value", ops{doSet, doSet}, inAB, owner, kept, func(sc *scenario) { sc.apart.paused = inA }),
+		silence("the owner silent and drops, beside an older member", ops{doSet, doSet}, inAB, owner, kept, func(sc *scenario) { sc.apart.paused, sc.config.noRemnant = inA, true }),
+		drops("the owner drops, its backup has the value", ops{doSet, doSet}, abAB, abAB),
+		drops("the owner drops, its backup takes", ops{doSet, doSet}, abAB, abBA),
+		drops("the backup drops, its owner has the value", ops{doSet, doSet}, abBA, abBA),
+		overwrites("A overwrites alone and drops, A takes", ops{doSet, doSet}, abAB),
+		overwrites("A deletes alone and drops, B takes", ops{doSet, doDelete}, abBA),
 		{
-			name: "kept delete, the only holder drops", tabs: []tab{aloneA, aloneA}, seq: [4][]int{{0, 1}},
-			kinds: "ds", who: inA, none: true, keeps: true, stopped: inA,
+			name:   "kept delete, the only holder drops",
+			tables: []tableSpec{aloneA, aloneA}, tableOrder: [4][]int{{0, 1}},
+			calls:  workload{writes: ops{doDelete, doSet}, writers: inA},
+			config: settings{noNearCopies: true, keepsDeleted: true},
+			apart:  partition{paused: inA},
 		},
 	}
 }

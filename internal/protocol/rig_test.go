@@ -12,7 +12,7 @@ import (
 // leases have ended.
 func serving(t *testing.T, limits func(*Shared)) *node {
 	t.Helper()
-	sc := scenario{tabs: []tab{ownA}}
+	sc := scenario{tables: []tableSpec{ownA}}
 	sc.prepare()
 	sh := sc.limits()
 	sh.Resend = time.Hour
@@ -21,8 +21,8 @@ func serving(t *testing.T, limits func(*Shared)) *node {
 	}
 	n := newNode(member(0), sh, false)
 	var out Out
-	n.slot.Switch(sc.tables[0], false, now, &out)
-	n.clears.Switch(sc.tables[0], now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
+	n.clears.Switch(sc.built[0], now, &out)
 	for _, e := range sent(&out, Take) {
 		n.slot.Handle(e.To, &Message{Kind: Grant, Nonce: e.Message.Nonce}, now, &out)
 	}

@@ -2,107 +2,145 @@ package protocol
 
 import (
 	"fmt"
+	"math/bits"
 	"time"
 )
 
-// scenario is a small case: its members, their tables, and what may happen. Members are
-// numbered from 0 (A). Sets of members are bits.
+// scenario is a small case with one key and up to four members, A to D. It says what may happen, and the search
+// tries that in every order. What a case leaves out does not happen.
 type scenario struct {
 	name  string
 	group string
-	tabs  []tab
-	seq   [4][]int  // the tables that each member goes through
-	need  [4][]need // what must happen before it leaves each table
 
-	kinds   string // one letter for each write: see kindWord
-	pre     bool   // write 1 is done at the start
-	nearPre uint8  // members with a near copy at the start
-	who     uint8  // members that may write
-	getWho  uint8  // members that may read; 0: all
-	gets    uint8  // how many reads may ask the owner
-	load    bool   // a miss runs a loader
-	none    bool   // there are no near copies
-	extends bool   // their leases are extended (extension_test.go)
+	tables      []tableSpec
+	tableOrder  [4][]int  // for each member: the tables that it goes through, by their index
+	switchAfter [4][]need // for each member: what must happen before it leaves each of them
 
-	joiner    uint8 // members that join
-	leaver    uint8 // the member that leaves, + 1
-	crash     uint8 // the member that crashes, + 1
-	crash2    uint8 // another member that crashes, + 1
-	rested    bool  // the second crash comes after all slots have their backups again
-	restart   uint8 // the member that starts after the crash, + 1
-	gone      bool  // the others may hear that the crashed process has ended
-	evict     uint8 // how many entries or tombstones may be evicted
-	evicts    uint8 // members that may evict; 0: all. With p2, the others must keep the entry
-	floors    uint8 // how many evictions of other keys may raise a floor
-	elsewhere bool  // those keys are of another cache
-	raisers   uint8 // members whose floors these raise, under their first table; 0: all, at any time
-	expire    uint8 // how many entries may expire
-	retry     uint8 // how many writes a client may send again (with a stamp, or if it is careless)
-	deadlines uint8 // how many deadlines may pass
-	turns     uint8 // how many loaders may lose their turn because they are silent
-	lose, dup uint8 // how many messages may be lost, or arrive twice
-	stage     uint8 // members that copy the slot ahead from the owner of table 0
-	strange   uint8 // members that take their slots again with their last table, because they meet strangers
-	stopped   uint8 // strange ones that drop their copies then, because their process was stopped
-	wakes     uint8 // the place in seq at which they do that instead; 0: the last
-	large     bool  // a Sync carries no entries
-	mute      uint8 // members whose messages are lost
-	split     uint8 // members of the second side of a split
-	cuts      bool  // no message passes between the sides for a while
-	forgets   bool  // members no longer remember which ones they have removed
-	fence     int   // Config.Fence
-	unfenced  bool  // a member serves even without its quorum
-	unwaited  bool  // the others do not wait until it has stopped
-	untold    bool  // members do not announce their versions
-	tellsB    bool  // B has heard of A's versions, and C has not
-	ahead     uint8 // members whose clocks are ahead at the start
-	sweeps    bool  // cleared entries are swept at once
-	max       int   // limit of all queues; 0: a high one
-	plain     bool  // the search leaves no event out (reduce_test.go)
-	still     bool  // the search does not look for ways to rest
-	slow      bool  // no message arrives at once
-	p2        bool  // a confirmed Set must be readable at the end
-	keeps     bool  // sets that do not depend on a read are refused after a delete (WriteCall.Keep)
-	expires   bool  // deletes have WriteCall.Expires
+	start   initial
+	calls   workload
+	config  settings
+	members churn
+	apart   partition
+	faults  budget
+	want    promises
+	broken  brokenRules
+	search  method
 
-	readsGoOn bool // some member must answer reads at every moment (frozen_test.go)
-
-	untagged uint8 // writes whose values lack the tag (tags_test.go)
-	spares   bool  // a Set that begins after the tag was invalidated must be readable at the end
-	tagsStay bool  // a connection does not bring the tag before a Grant or a Sync
-	careless bool  // a client sends any write again, although it may have been executed
-
-	// See reader_test.go.
-	backupReads bool    // backups answer reads
-	renewals    uint8   // how many leases may be given after the first
-	rereads     bool    // the caller of a refused write must not find the same value again
-	lax         laxness // a condition for a lease that is left out
-	older       uint8   // members that know no Validate
-
-	// See pending_test.go and offer_test.go.
-	unsure  uint8 // how often a backup may say Unsure although nothing was lost
-	stray   uint8 // a member with an old copy that the owner has not seen
-	cramped uint8 // members at which staged entries do not fit
-	offers  bool  // backups keep the values of their own writes
-	buries  bool  // a confirmed Delete must have left a tombstone
-
-	// See resume_search_test.go.
-	silent    uint8 // members that stop serving, and resume with their copies
-	bypassed  bool  // they learn only that others have gone on without them
-	noRemnant bool  // see Resume.BesideOlder
-
-	crashesIf func(*world) bool // what must hold for the second crash; optional
-
-	tables []*Table
+	built []*Table // from tables, by prepare
 }
 
-// tab describes a Table.
-type tab struct {
-	members uint8
-	owner   uint8 // member
-	backups uint8
-	leaving uint8
-	joining uint8 // revocations and clears reach them
+// initial is what has happened before the search begins.
+type initial struct {
+	written     bool      // the first of the writes is confirmed
+	nearCopies  memberSet // members with a near copy of it
+	strayCopy   memberSet // a member with an old copy that the owner has not seen
+	clocksAhead memberSet // members whose clocks are ahead
+}
+
+// workload is what the application may do, in any order.
+type workload struct {
+	writes        ops       // each happens at most once. Write i has the value i, counted from 1
+	writers       memberSet // members that may write
+	reads         uint8     // how many reads may ask the owner
+	readers       memberSet // members that may read; 0: all
+	loads         bool      // a miss runs a loader
+	retries       uint8     // how many writes with a stamp may be sent again
+	untagged      uint8     // a bit for each write whose value lacks the tag (tags_test.go)
+	deletesExpire bool      // deletes have WriteCall.Expires
+}
+
+// settings are those of the nodes and of the cache.
+type settings struct {
+	noNearCopies  bool
+	extendsLeases bool      // of near copies (extension_test.go)
+	backupReads   bool      // backups answer reads (reader_test.go)
+	leaseRenewals uint8     // how many leases for that may be given after the first
+	offers        bool      // backups keep the values of their own writes (offer_test.go)
+	keepsDeleted  bool      // see WriteCall.Keep
+	fence         int       // see Config.Fence
+	queueLimit    int       // of all queues; 0: a high one
+	emptySyncs    bool      // a Sync carries no entries, as if they were too large
+	sweepsAtOnce  bool      // cleared entries do not wait for a call to come across them
+	older         memberSet // members that know no Validate
+	noRemnant     bool      // see Resume.BesideOlder
+}
+
+// churn says which members come and go.
+type churn struct {
+	join            memberSet
+	copyAhead       memberSet         // members that copy the slot ahead from the owner of table 0
+	leave           memberSet         // one member
+	crash           memberSet         // one member
+	crashIsHeard    bool              // the others may hear that its process has ended
+	startAfterCrash memberSet         // one member
+	otherCrash      memberSet         // one more member
+	onceBackedUp    bool              // the other crash comes last, when the slot has all its backups
+	otherCrashIf    func(*world) bool // what else must hold for it; optional
+}
+
+// partition describes members that go on without each other, and meet again (split_test.go, resume_search_test.go).
+type partition struct {
+	secondSide         memberSet
+	networkCut         bool      // no message passes between the sides for a while
+	meetAgain          memberSet // members that meet strangers with their last table, and so take their slots again
+	paused             memberSet // those of them that drop their copies then, because their process was paused
+	wakeAt             uint8     // the place in tableOrder at which they do that instead; 0: the last
+	silent             memberSet // members that stop serving, and resume with their copies
+	bypassed           bool      // they learn only that others have gone on without them
+	onlyBHearsVersions bool      // B has heard of A's versions, and C has not
+}
+
+// budget says how often each fault may happen, and where.
+type budget struct {
+	evictions       uint8     // of the entry or its tombstone
+	evictAt         memberSet // 0: all members. With want.setSurvives, the others must keep the entry
+	otherEvictions  uint8     // of other keys, which raise a floor
+	otherEvictAt    memberSet // under their first table; 0: all members, at any time
+	inOtherCache    bool      // those keys are of another cache
+	noRoomAt        memberSet // members at which staged entries do not fit
+	expiries        uint8
+	deadlines       uint8 // of writes
+	silentLoaders   uint8 // they lose their turn
+	lostMessages    uint8
+	doubledMessages uint8
+	mute            memberSet // members all of whose messages are lost
+	earlyUnsure     uint8     // a backup says Unsure although nothing was lost (pending_test.go)
+}
+
+// promises are checked in addition to those that hold in every case, such as that no read is stale.
+type promises struct {
+	setSurvives      bool // a confirmed Set is readable at the end
+	laterSetSurvives bool // so is one that begins after the tag was invalidated
+	tombstone        bool // a confirmed Delete leaves one
+	readsGoOn        bool // some member answers reads at every moment (frozen_test.go)
+	rereadDiffers    bool // the caller of a refused write does not find the same value again
+}
+
+// brokenRules are rules of the surrounding node that a test breaks, to show that they are needed.
+type brokenRules struct {
+	retriesAnyWrite     bool // a client also sends writes without a stamp again
+	tagsStayBehind      bool // a connection does not bring the tag before a Grant or a Sync
+	forgetsRemoved      bool // members no longer remember which ones they have removed
+	servesWithoutQuorum bool
+	takesWithoutWaiting bool // the others do not wait until such a member has stopped
+	announcesNoVersions bool
+	leaseCondition      laxness // a condition for a backup lease that is left out
+}
+
+// method says how the search goes through a case.
+type method struct {
+	unreduced     bool // it leaves no event out (reduce_test.go)
+	unhastened    bool // no message arrives at once
+	skipsLiveness bool // it does not look for ways to rest (live_test.go)
+}
+
+// tableSpec describes a Table.
+type tableSpec struct {
+	members memberSet
+	owner   uint8
+	backups memberSet
+	leaving memberSet
+	joining memberSet // revocations and clears reach them
 	digest  uint64
 }
 
@@ -125,11 +163,19 @@ const (
 	fellSilent   // the silent members have stopped serving
 )
 
+const nodeA, nodeB, nodeC, nodeD = 0, 1, 2, 3
+
+// memberSet has a bit for each member.
+type memberSet = uint8
+
 const (
 	inA, inB, inC, inD = 1, 2, 4, 8
 	inAB, inAC, inBC   = inA | inB, inA | inC, inB | inC
 	inABC              = inA | inB | inC
 )
+
+// onlyIn returns the member of a set of one.
+func onlyIn(set memberSet) uint8 { return uint8(bits.TrailingZeros8(set)) }
 
 func member(x uint8) Member { return Member(x) + 1 }
 func index(m Member) uint8  { return uint8(m) - 1 }
@@ -154,20 +200,20 @@ func membersOf(set uint8) []Member {
 }
 
 func (sc *scenario) prepare() {
-	for i, t := range sc.tabs {
+	for i, t := range sc.tables {
 		digest := t.digest
 		if digest == 0 {
 			digest = uint64(i) + 1
 		}
 		place := append([]Member{member(t.owner)}, membersOf(t.backups)...)
-		sc.tables = append(sc.tables, &Table{
+		sc.built = append(sc.built, &Table{
 			Digest: digest, Members: membersOf(t.members), Active: membersOf(t.members &^ t.leaving),
-			Reach: membersOf(t.members | t.joining), Older: membersOf(t.members & sc.older), MaxNear: nearFor,
+			Reach: membersOf(t.members | t.joining), Older: membersOf(t.members & sc.config.older), MaxNear: nearFor,
 			Place: func(int) []Member { return place },
 		})
 	}
-	if sc.getWho == 0 {
-		sc.getWho = 15
+	if sc.calls.readers == 0 {
+		sc.calls.readers = 15
 	}
 }
 
@@ -175,20 +221,20 @@ func (sc *scenario) limits() Shared {
 	sh := Shared{
 		MaxParked: 8, MaxQueued: 8, MaxLeases: 8, SyncBytes: 1 << 20, Tombstone: later, Resend: later,
 	}
-	if sc.max > 0 {
-		sh.MaxParked, sh.MaxQueued, sh.MaxLeases = sc.max, sc.max, sc.max
+	if sc.config.queueLimit > 0 {
+		sh.MaxParked, sh.MaxQueued, sh.MaxLeases = sc.config.queueLimit, sc.config.queueLimit, sc.config.queueLimit
 	}
-	if sc.extends {
+	if sc.config.extendsLeases {
 		sh.Extensions = extensionsUntil(now + later)
 	}
-	sh.Fenced = sc.fence > 0
-	if sc.backupReads {
+	sh.Fenced = sc.config.fence > 0
+	if sc.config.backupReads {
 		sh.Readers = new(backupLeases) // each node puts its own here
 	}
-	if sc.silent != 0 {
+	if sc.apart.silent != 0 {
 		sh.MayServe = func() bool { return true } // each node puts its own here
 	}
-	if sc.large {
+	if sc.config.emptySyncs {
 		sh.SyncBytes = 0
 	}
 	return sh
@@ -196,7 +242,7 @@ func (sc *scenario) limits() Shared {
 
 // evictingCache returns the cache of the other keys that are evicted.
 func (sc *scenario) evictingCache() uint32 {
-	if sc.elsewhere {
+	if sc.faults.inOtherCache {
 		return otherCache
 	}
 	return ref.Cache
@@ -204,7 +250,7 @@ func (sc *scenario) evictingCache() uint32 {
 
 // near returns the length of leases.
 func (sc *scenario) near() time.Duration {
-	if sc.none {
+	if sc.config.noNearCopies {
 		return 0
 	}
 	return nearFor
@@ -215,18 +261,18 @@ func (sc *scenario) near() time.Duration {
 func (r *runner) begin() *world {
 	sc := r.sc
 	w := &world{core: core{
-		gets: sc.gets, evict: sc.evict, floors: sc.floors, expire: sc.expire, retry: sc.retry,
-		deadlines: sc.deadlines, lose: sc.lose, dup: sc.dup, turns: sc.turns,
-		lostOne: sc.split != 0, renewals: sc.renewals, unsure: sc.unsure,
+		gets: sc.calls.reads, evict: sc.faults.evictions, floors: sc.faults.otherEvictions, expire: sc.faults.expiries, retry: sc.calls.retries,
+		deadlines: sc.faults.deadlines, lose: sc.faults.lostMessages, dup: sc.faults.doubledMessages, turns: sc.faults.silentLoaders,
+		lostOne: sc.apart.secondSide != 0, renewals: sc.config.leaseRenewals, unsure: sc.faults.earlyUnsure,
 	}}
 	for x := range w.nodes {
 		w.nodes[x] = nobody
-		if len(sc.seq[x]) > 0 && int(sc.restart) != x+1 {
+		if len(sc.tableOrder[x]) > 0 && sc.members.startAfterCrash != 1<<x {
 			n := r.newNode(uint8(x))
-			if sc.split != 0 {
+			if sc.apart.secondSide != 0 {
 				n.clock.self = uint64(n.shared.Self)
 			}
-			if sc.ahead>>x&1 == 1 {
+			if sc.start.clocksAhead>>x&1 == 1 {
 				n.clock.last = 100
 			}
 			w.nodes[x] = r.settle(n)
@@ -238,7 +284,7 @@ func (r *runner) begin() *world {
 			w = r.apply(w, step{kind: deliver, p: w.packets[0]})
 		}
 	}
-	joins := func(x uint8) bool { return !w.nodes[x].alive || sc.joiner>>x&1 == 1 }
+	joins := func(x uint8) bool { return !w.nodes[x].alive || sc.members.join>>x&1 == 1 }
 	for x := range uint8(4) {
 		if !joins(x) {
 			setup(x, r.firstTable(x))
@@ -249,31 +295,27 @@ func (r *runner) begin() *world {
 			setup(x, func(n *node) { n.slot.oldLeasesEnd = 0 })
 		}
 	}
-	owner := sc.tabs[sc.seq[firstOf(sc)][0]].owner
-	if sc.pre {
+	owner := sc.tables[sc.tableOrder[firstOf(sc)][0]].owner
+	if sc.start.written {
 		w.begun(1)
 		w.ops[1] = op{state: waiting, client: owner, target: owner}
-		setup(owner, func(n *node) {
-			c := WriteCall{Call: writeCall(1), Ref: ref, Value: values[1], Tags: sc.tagsOf(1), Deadline: never}
-			sc.asAdd(&c, 1)
-			n.slot.Write(c, now, &r.out)
-		})
+		setup(owner, func(n *node) { n.slot.Write(sc.callOf(1, writeCall(1)), now, &r.out) })
 		if w.ops[1].state != acked {
 			panic(fmt.Sprintf("%s: the first write failed", sc.name))
 		}
 	}
-	if sc.fence > 0 && !sc.pre { // a member announces its versions long before it makes them
+	if sc.config.fence > 0 && !sc.start.written { // a member announces its versions long before it makes them
 		r.announce(w, 0, 200)
 	}
-	if sc.split&sc.tabs[0].backups != 0 { // both sides know of the first write
+	if sc.apart.secondSide&sc.tables[0].backups != 0 { // both sides know of the first write
 		w.know[0], w.know[1] = w.know[0].with(&w.know[1]), w.know[1].with(&w.know[0])
 	}
 	w = r.readBefore(w)
 	for x := range uint8(4) {
-		if sc.backupReads && !joins(x) {
+		if sc.config.backupReads && !joins(x) {
 			r.lease(w, x)
 		}
-		if sc.stray>>x&1 == 1 {
+		if sc.start.strayCopy>>x&1 == 1 {
 			r.leaveStray(w, x)
 		}
 	}
@@ -288,7 +330,7 @@ func (r *runner) begin() *world {
 
 func firstOf(sc *scenario) uint8 {
 	for x := range uint8(4) {
-		if len(sc.seq[x]) > 0 && sc.joiner>>x&1 == 0 {
+		if len(sc.tableOrder[x]) > 0 && sc.members.join>>x&1 == 0 {
 			return x
 		}
 	}
@@ -298,7 +340,7 @@ func firstOf(sc *scenario) uint8 {
 // readBefore lets members read the first write, so that they have near copies at the start.
 func (r *runner) readBefore(w *world) *world {
 	for x := range uint8(4) {
-		if r.sc.nearPre>>x&1 == 1 {
+		if r.sc.start.nearCopies>>x&1 == 1 {
 			keep := w.gets
 			w.gets = 1
 			w = r.apply(w, step{kind: startGet, x: x})

@@ -71,82 +71,270 @@ func join() [4][]int { return [4][]int{{0, 1}, {0, 1}, {1}} }
 
 // Tables with three members.
 var (
-	ownA = tab{members: inABC, owner: 0}
-	ownB = tab{members: inABC, owner: 1}
-	ownC = tab{members: inABC, owner: 2}
+	ownA = tableSpec{members: inABC, owner: nodeA}
+	ownB = tableSpec{members: inABC, owner: nodeB}
+	ownC = tableSpec{members: inABC, owner: nodeC}
 	// Tables before C has joined, and after A has gone.
-	abA = tab{members: inAB, owner: 0}
-	abB = tab{members: inAB, owner: 1}
-	bcB = tab{members: inBC, owner: 1}
-	bcC = tab{members: inBC, owner: 2}
+	abA = tableSpec{members: inAB, owner: nodeA}
+	abB = tableSpec{members: inAB, owner: nodeB}
+	bcB = tableSpec{members: inBC, owner: nodeB}
+	bcC = tableSpec{members: inBC, owner: nodeC}
 )
 
 func stableCases() []scenario {
 	return []scenario{
-		{name: "stable", tabs: []tab{ownA}, seq: all(0), kinds: "ssd", pre: true, nearPre: inC, who: inBC, gets: 2},
-		{name: "clear stable", tabs: []tab{ownA}, seq: all(0), kinds: "scs", pre: true, nearPre: inC, who: inBC, gets: 2},
-		{name: "clear stable, swept", tabs: []tab{ownA}, seq: all(0), kinds: "sc", pre: true, nearPre: inC, who: inBC, gets: 2, sweeps: true},
-		{name: "two clears stable", tabs: []tab{ownA}, seq: all(0), kinds: "scc", pre: true, nearPre: inC, who: inBC, gets: 1},
-		{name: "retried set, delete, stable", tabs: []tab{ownA}, seq: all(0), kinds: "sd", who: inBC, gets: 1, retry: 1},
-		{name: "the table changes, the owner stays", tabs: []tab{ownA, ownA}, seq: all(0, 1), kinds: "sd", pre: true, nearPre: inC, who: inBC, gets: 2},
+		{
+			name:   "stable",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doSet, doSet, doDelete}, writers: inBC, reads: 2},
+		},
+		{
+			name:   "clear stable",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doSet, doClear, doSet}, writers: inBC, reads: 2},
+		},
+		{
+			name:   "clear stable, swept",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doClear}, writers: inBC, reads: 2},
+			config: settings{sweepsAtOnce: true},
+		},
+		{
+			name:   "two clears stable",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doSet, doClear, doClear}, writers: inBC, reads: 1},
+		},
+		{
+			name:   "retried set, delete, stable",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls: workload{writes: ops{doSet, doDelete}, writers: inBC, reads: 1, retries: 1},
+		},
+		{
+			name:   "the table changes, the owner stays",
+			tables: []tableSpec{ownA, ownA}, tableOrder: all(0, 1),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doSet, doDelete}, writers: inBC, reads: 2},
+		},
 	}
 }
 
 func joinCases() []scenario {
-	tabs := []tab{abA, ownC}
+	tabs := []tableSpec{abA, ownC}
 	return []scenario{
-		{name: "join, set", tabs: tabs, seq: join(), kinds: "ss", pre: true, nearPre: inB, who: inABC, gets: 2, joiner: inC, p2: true},
-		{name: "join, set+del", tabs: tabs, seq: join(), kinds: "ssd", pre: true, nearPre: inB, who: inAC, gets: 1, joiner: inC},
-		{name: "join, clear", tabs: tabs, seq: join(), kinds: "sc", pre: true, nearPre: inB, who: inABC, gets: 2, joiner: inC},
-		{name: "join, set+clear", tabs: tabs, seq: join(), kinds: "scs", pre: true, who: inBC, gets: 1, joiner: inC},
-		{name: "join, two clears", tabs: tabs, seq: join(), kinds: "scc", pre: true, who: inABC, gets: 1, joiner: inC},
-		{name: "retried set, delete, join", tabs: tabs, seq: join(), kinds: "sd", who: inB, gets: 1, retry: 1, joiner: inC},
-		{name: "join of a bystander, clear", tabs: []tab{abA, ownA}, seq: join(), kinds: "sc", pre: true, who: inAB, gets: 2, joiner: inC},
-		{name: "join of a bystander, set+del", tabs: []tab{abA, ownA}, seq: join(), kinds: "sd", pre: true, who: inAB, gets: 2, joiner: inC},
 		{
-			name: "join of a bystander, A leaving", tabs: []tab{abA, {members: inAB, owner: 1, leaving: inA}, ownA, {members: inABC, owner: 1, leaving: inA}},
-			seq: [4][]int{{0, 1, 3}, {0, 1, 3}, {2, 3}}, kinds: "ss", pre: true, who: inB, getWho: inC, gets: 1, joiner: inC, p2: true,
+			name:   "join, set",
+			tables: tabs, tableOrder: join(),
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doSet}, writers: inABC, reads: 2},
+			members: churn{join: inC},
+			want:    promises{setSurvives: true},
 		},
 		{
-			name: "two joins, different order",
-			tabs: []tab{{members: inA, owner: 0}, abB, {members: inAC, owner: 2}, ownC},
-			seq:  [4][]int{{0, 1, 3}, {1, 3}, {2, 3}}, kinds: "ss", pre: true, who: inABC, gets: 1, joiner: inBC, p2: true,
+			name:   "join, set+del",
+			tables: tabs, tableOrder: join(),
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doSet, doDelete}, writers: inAC, reads: 1},
+			members: churn{join: inC},
 		},
 		{
-			name: "the joiner is known before", tabs: []tab{abA, {members: inAB, joining: inC, digest: 1}, ownC},
-			seq: [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}}, kinds: "sc", pre: true, nearPre: inB, who: inABC, gets: 1, joiner: inC,
+			name:   "join, clear",
+			tables: tabs, tableOrder: join(),
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doClear}, writers: inABC, reads: 2},
+			members: churn{join: inC},
+		},
+		{
+			name:   "join, set+clear",
+			tables: tabs, tableOrder: join(),
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doClear, doSet}, writers: inBC, reads: 1},
+			members: churn{join: inC},
+		},
+		{
+			name:   "join, two clears",
+			tables: tabs, tableOrder: join(),
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doClear, doClear}, writers: inABC, reads: 1},
+			members: churn{join: inC},
+		},
+		{
+			name:   "retried set, delete, join",
+			tables: tabs, tableOrder: join(),
+			calls:   workload{writes: ops{doSet, doDelete}, writers: inB, reads: 1, retries: 1},
+			members: churn{join: inC},
+		},
+		{
+			name:   "join of a bystander, clear",
+			tables: []tableSpec{abA, ownA}, tableOrder: join(),
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doClear}, writers: inAB, reads: 2},
+			members: churn{join: inC},
+		},
+		{
+			name:   "join of a bystander, set+del",
+			tables: []tableSpec{abA, ownA}, tableOrder: join(),
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doDelete}, writers: inAB, reads: 2},
+			members: churn{join: inC},
+		},
+		{
+			name:       "join of a bystander, A leaving",
+			tables:     []tableSpec{abA, {members: inAB, owner: nodeB, leaving: inA}, ownA, {members: inABC, owner: nodeB, leaving: inA}},
+			tableOrder: [4][]int{{0, 1, 3}, {0, 1, 3}, {2, 3}},
+			start:      initial{written: true},
+			calls:      workload{writes: ops{doSet, doSet}, writers: inB, reads: 1, readers: inC},
+			members:    churn{join: inC},
+			want:       promises{setSurvives: true},
+		},
+		{
+			name:       "two joins, different order",
+			tables:     []tableSpec{{members: inA, owner: nodeA}, abB, {members: inAC, owner: nodeC}, ownC},
+			tableOrder: [4][]int{{0, 1, 3}, {1, 3}, {2, 3}},
+			start:      initial{written: true},
+			calls:      workload{writes: ops{doSet, doSet}, writers: inABC, reads: 1},
+			members:    churn{join: inBC},
+			want:       promises{setSurvives: true},
+		},
+		{
+			name:   "the joiner is known before",
+			tables: []tableSpec{abA, {members: inAB, joining: inC, digest: 1}, ownC}, tableOrder: [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}},
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doClear}, writers: inABC, reads: 1},
+			members: churn{join: inC},
 		},
 	}
 }
 
 func moveCases() []scenario {
-	leaves := []tab{ownA, {members: inABC, owner: 1, leaving: inA}, bcB}
-	leavesToC := []tab{ownA, {members: inABC, owner: 2, leaving: inA}, bcC}
+	leaves := []tableSpec{ownA, {members: inABC, owner: nodeB, leaving: inA}, bcB}
+	leavesToC := []tableSpec{ownA, {members: inABC, owner: nodeC, leaving: inA}, bcC}
 	seq := [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}}
 	need := [4][]need{nil, {nothing, hasLeft}, {nothing, hasLeft}}
 	return []scenario{
-		{name: "leave", tabs: leaves, seq: seq, need: need, kinds: "ss", pre: true, nearPre: inC, who: inBC, gets: 2, leaver: 1, p2: true},
-		{name: "leave, set+del", tabs: leavesToC, seq: seq, need: need, kinds: "ssd", pre: true, nearPre: inC, who: inBC, gets: 1, leaver: 1},
-		{name: "leave, clear", tabs: leaves, seq: seq, need: need, kinds: "sc", pre: true, nearPre: inC, who: inBC, gets: 1, leaver: 1},
-		{name: "A->B->C", tabs: []tab{ownA, ownB, ownC}, seq: all(0, 1, 2), kinds: "ss", pre: true, nearPre: inC, who: inBC, gets: 1, p2: true},
-		{name: "A->C->A", tabs: []tab{ownA, ownC, ownA}, seq: all(0, 1, 2), kinds: "ss", pre: true, nearPre: inB, who: inBC, gets: 1, p2: true},
-		{name: "A->C->A, same table again", tabs: []tab{ownA, ownC}, seq: all(0, 1, 0), kinds: "ss", pre: true, nearPre: inB, who: inBC, gets: 1, p2: true},
-		{name: "A->C->A, clear", tabs: []tab{{members: inAC, owner: 0}, {members: inAC, owner: 2}, {members: inAC, owner: 0}}, seq: [4][]int{{0, 1, 2}, nil, {0, 1, 2}}, kinds: "scs", pre: true, nearPre: inC, who: inAC, gets: 1},
-		{name: "A->C->A->C, same tables again", tabs: []tab{{members: inAC, owner: 0}, {members: inAC, owner: 2}}, seq: [4][]int{{0, 1, 0, 1}, nil, {0, 1, 0, 1}}, kinds: "ss", pre: true, who: inA, gets: 1, p2: true},
+		{
+			name:   "leave",
+			tables: leaves, tableOrder: seq, switchAfter: need,
+			start:   initial{written: true, nearCopies: inC},
+			calls:   workload{writes: ops{doSet, doSet}, writers: inBC, reads: 2},
+			members: churn{leave: inA},
+			want:    promises{setSurvives: true},
+		},
+		{
+			name:   "leave, set+del",
+			tables: leavesToC, tableOrder: seq, switchAfter: need,
+			start:   initial{written: true, nearCopies: inC},
+			calls:   workload{writes: ops{doSet, doSet, doDelete}, writers: inBC, reads: 1},
+			members: churn{leave: inA},
+		},
+		{
+			name:   "leave, clear",
+			tables: leaves, tableOrder: seq, switchAfter: need,
+			start:   initial{written: true, nearCopies: inC},
+			calls:   workload{writes: ops{doSet, doClear}, writers: inBC, reads: 1},
+			members: churn{leave: inA},
+		},
+		{
+			name:   "A->B->C",
+			tables: []tableSpec{ownA, ownB, ownC}, tableOrder: all(0, 1, 2),
+			start: initial{written: true, nearCopies: inC},
+			calls: workload{writes: ops{doSet, doSet}, writers: inBC, reads: 1},
+			want:  promises{setSurvives: true},
+		},
+		{
+			name:   "A->C->A",
+			tables: []tableSpec{ownA, ownC, ownA}, tableOrder: all(0, 1, 2),
+			start: initial{written: true, nearCopies: inB},
+			calls: workload{writes: ops{doSet, doSet}, writers: inBC, reads: 1},
+			want:  promises{setSurvives: true},
+		},
+		{
+			name:   "A->C->A, same table again",
+			tables: []tableSpec{ownA, ownC}, tableOrder: all(0, 1, 0),
+			start: initial{written: true, nearCopies: inB},
+			calls: workload{writes: ops{doSet, doSet}, writers: inBC, reads: 1},
+			want:  promises{setSurvives: true},
+		},
+		{
+			name:       "A->C->A, clear",
+			tables:     []tableSpec{{members: inAC, owner: nodeA}, {members: inAC, owner: nodeC}, {members: inAC, owner: nodeA}},
+			tableOrder: [4][]int{{0, 1, 2}, nil, {0, 1, 2}},
+			start:      initial{written: true, nearCopies: inC},
+			calls:      workload{writes: ops{doSet, doClear, doSet}, writers: inAC, reads: 1},
+		},
+		{
+			name:       "A->C->A->C, same tables again",
+			tables:     []tableSpec{{members: inAC, owner: nodeA}, {members: inAC, owner: nodeC}},
+			tableOrder: [4][]int{{0, 1, 0, 1}, nil, {0, 1, 0, 1}},
+			start:      initial{written: true},
+			calls:      workload{writes: ops{doSet, doSet}, writers: inA, reads: 1},
+			want:       promises{setSurvives: true},
+		},
 	}
 }
 
 func loadCases() []scenario {
 	return []scenario{
-		{name: "load + delete, stable", tabs: []tab{ownA}, seq: all(0), kinds: "ld", who: inABC, gets: 2, load: true},
-		{name: "load + set, stable", tabs: []tab{ownA}, seq: all(0), kinds: "lsl", who: inAB, gets: 2, load: true},
-		{name: "load + clear, stable", tabs: []tab{ownA}, seq: all(0), kinds: "lc", who: inAB, gets: 2, load: true},
-		{name: "load + delete, join", tabs: []tab{abA, ownC}, seq: join(), kinds: "ld", who: inAB, gets: 1, load: true, joiner: inC},
-		{name: "load, A->C->A, evict", tabs: []tab{{members: inAC, owner: 0}, {members: inAC, owner: 2}, {members: inAC, owner: 0}}, seq: [4][]int{{0, 1, 2}, nil, {0, 1, 2}}, kinds: "ls", who: inC, getWho: inA, gets: 1, load: true, evict: 1},
-		{name: "eviction and load, stable near", tabs: []tab{ownA}, seq: all(0), kinds: "sl", pre: true, nearPre: inC, who: inA, gets: 2, load: true, evict: 1},
-		{name: "load, a silent loader", tabs: []tab{ownA}, seq: all(0), kinds: "lsl", who: inA, gets: 2, load: true, turns: 1},
-		{name: "load, a silent loader, crash of a reader", tabs: []tab{ownA, {members: inAB, owner: 0}}, seq: [4][]int{{0, 1}, {0, 1}, {0}}, need: [4][]need{{hasCrashed}, {hasCrashed}, nil}, kinds: "ldl", who: inB, gets: 2, load: true, turns: 1, crash: 3, gone: true},
-		{name: "eviction and load, set", tabs: []tab{ownA}, seq: all(0), kinds: "sls", pre: true, nearPre: inC, who: inB, gets: 2, load: true, evict: 1},
+		{
+			name:   "load + delete, stable",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls: workload{writes: ops{doLoad, doDelete}, writers: inABC, reads: 2, loads: true},
+		},
+		{
+			name:   "load + set, stable",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls: workload{writes: ops{doLoad, doSet, doLoad}, writers: inAB, reads: 2, loads: true},
+		},
+		{
+			name:   "load + clear, stable",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls: workload{writes: ops{doLoad, doClear}, writers: inAB, reads: 2, loads: true},
+		},
+		{
+			name:   "load + delete, join",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			calls:   workload{writes: ops{doLoad, doDelete}, writers: inAB, reads: 1, loads: true},
+			members: churn{join: inC},
+		},
+		{
+			name:       "load, A->C->A, evict",
+			tables:     []tableSpec{{members: inAC, owner: nodeA}, {members: inAC, owner: nodeC}, {members: inAC, owner: nodeA}},
+			tableOrder: [4][]int{{0, 1, 2}, nil, {0, 1, 2}},
+			calls:      workload{writes: ops{doLoad, doSet}, writers: inC, reads: 1, readers: inA, loads: true},
+			faults:     budget{evictions: 1},
+		},
+		{
+			name:   "eviction and load, stable near",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doLoad}, writers: inA, reads: 2, loads: true},
+			faults: budget{evictions: 1},
+		},
+		{
+			name:   "load, a silent loader",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			calls:  workload{writes: ops{doLoad, doSet, doLoad}, writers: inA, reads: 2, loads: true},
+			faults: budget{silentLoaders: 1},
+		},
+		{
+			name:        "load, a silent loader, crash of a reader",
+			tables:      []tableSpec{ownA, {members: inAB, owner: nodeA}},
+			tableOrder:  [4][]int{{0, 1}, {0, 1}, {0}},
+			switchAfter: [4][]need{{hasCrashed}, {hasCrashed}, nil},
+			calls:       workload{writes: ops{doLoad, doDelete, doLoad}, writers: inB, reads: 2, loads: true},
+			members:     churn{crash: inC, crashIsHeard: true},
+			faults:      budget{silentLoaders: 1},
+		},
+		{
+			name:   "eviction and load, set",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doLoad, doSet}, writers: inB, reads: 2, loads: true},
+			faults: budget{evictions: 1},
+		},
 	}
 }
 
@@ -154,70 +342,355 @@ func crashCases() []scenario {
 	seq := [4][]int{{0}, {0, 1}, {0, 1}}
 	need1 := [4][]need{nil, {hasCrashed}, {hasCrashed}}
 	return []scenario{
-		{name: "crash of the owner", tabs: []tab{ownA, bcB}, seq: seq, need: need1, kinds: "ss", pre: true, nearPre: inC, who: inBC, gets: 2, crash: 1, gone: true},
-		{name: "crash of the owner, set+del", tabs: []tab{ownA, bcC}, seq: seq, need: need1, kinds: "ssd", pre: true, nearPre: inC, who: inBC, gets: 1, crash: 1},
-		{name: "crash of a bystander", tabs: []tab{ownA, {members: inAC, owner: 0}}, seq: [4][]int{{0, 1}, {0}, {0, 1}}, need: [4][]need{{hasCrashed}, nil, {hasCrashed}}, kinds: "sd", pre: true, nearPre: inBC, who: inC, gets: 1, crash: 2, gone: true},
-		{name: "join + crash of the old owner", tabs: []tab{abA, ownC, bcC}, seq: [4][]int{{0, 1}, {0, 1, 2}, {1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}, {hasCrashed}}, kinds: "ss", pre: true, nearPre: inB, who: inBC, gets: 1, joiner: inC, crash: 1},
-		{name: "join + crash of the new owner", tabs: []tab{abA, ownC, abB}, seq: [4][]int{{0, 1, 2}, {0, 1, 2}, {1}}, need: [4][]need{{nothing, hasCrashed}, {nothing, hasCrashed}, nil}, kinds: "ss", pre: true, nearPre: inB, who: inAB, gets: 1, joiner: inC, crash: 3},
-		{name: "join + crash of the new owner, back to A", tabs: []tab{abA, ownC, abA}, seq: [4][]int{{0, 1, 2}, {0, 1, 2}, {1}}, need: [4][]need{{nothing, hasCrashed}, {nothing, hasCrashed}, nil}, kinds: "ss", pre: true, who: inB, gets: 1, joiner: inC, crash: 3},
-		{name: "restart under the same name", tabs: []tab{ownA, {members: inBC | inD, owner: 3}}, seq: [4][]int{{0}, {0, 1}, {0, 1}, {1}}, need: [4][]need{nil, {hasRestarted}, {hasRestarted}}, kinds: "ss", pre: true, nearPre: inC, who: inBC, gets: 1, crash: 1, restart: 4},
-		{name: "restart, B serves meanwhile", tabs: []tab{ownA, bcB, {members: inBC | inD, owner: 3}}, seq: [4][]int{{0}, {0, 1, 2}, {0, 1, 2}, {2}}, need: [4][]need{nil, {hasCrashed, hasRestarted}, {hasCrashed, hasRestarted}}, kinds: "s", nearPre: 0, who: inB, gets: 1, crash: 1, restart: 4},
-		{name: "leave + crash of the new owner", tabs: []tab{ownA, {members: inABC, owner: 1, leaving: inA}, bcB, {members: inC, owner: 2}}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2, 3}}, need: [4][]need{nil, {nothing, hasLeft}, {nothing, hasLeft, hasCrashed}}, kinds: "ss", pre: true, who: inBC, gets: 1, leaver: 1, crash: 2},
+		{
+			name:   "crash of the owner",
+			tables: []tableSpec{ownA, bcB}, tableOrder: seq, switchAfter: need1,
+			start:   initial{written: true, nearCopies: inC},
+			calls:   workload{writes: ops{doSet, doSet}, writers: inBC, reads: 2},
+			members: churn{crash: inA, crashIsHeard: true},
+		},
+		{
+			name:   "crash of the owner, set+del",
+			tables: []tableSpec{ownA, bcC}, tableOrder: seq, switchAfter: need1,
+			start:   initial{written: true, nearCopies: inC},
+			calls:   workload{writes: ops{doSet, doSet, doDelete}, writers: inBC, reads: 1},
+			members: churn{crash: inA},
+		},
+		{
+			name:        "crash of a bystander",
+			tables:      []tableSpec{ownA, {members: inAC, owner: nodeA}},
+			tableOrder:  [4][]int{{0, 1}, {0}, {0, 1}},
+			switchAfter: [4][]need{{hasCrashed}, nil, {hasCrashed}},
+			start:       initial{written: true, nearCopies: inBC},
+			calls:       workload{writes: ops{doSet, doDelete}, writers: inC, reads: 1},
+			members:     churn{crash: inB, crashIsHeard: true},
+		},
+		{
+			name:        "join + crash of the old owner",
+			tables:      []tableSpec{abA, ownC, bcC},
+			tableOrder:  [4][]int{{0, 1}, {0, 1, 2}, {1, 2}},
+			switchAfter: [4][]need{nil, {nothing, hasCrashed}, {hasCrashed}},
+			start:       initial{written: true, nearCopies: inB},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inBC, reads: 1},
+			members:     churn{join: inC, crash: inA},
+		},
+		{
+			name:        "join + crash of the new owner",
+			tables:      []tableSpec{abA, ownC, abB},
+			tableOrder:  [4][]int{{0, 1, 2}, {0, 1, 2}, {1}},
+			switchAfter: [4][]need{{nothing, hasCrashed}, {nothing, hasCrashed}, nil},
+			start:       initial{written: true, nearCopies: inB},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inAB, reads: 1},
+			members:     churn{join: inC, crash: inC},
+		},
+		{
+			name:        "join + crash of the new owner, back to A",
+			tables:      []tableSpec{abA, ownC, abA},
+			tableOrder:  [4][]int{{0, 1, 2}, {0, 1, 2}, {1}},
+			switchAfter: [4][]need{{nothing, hasCrashed}, {nothing, hasCrashed}, nil},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inB, reads: 1},
+			members:     churn{join: inC, crash: inC},
+		},
+		{
+			name:        "restart under the same name",
+			tables:      []tableSpec{ownA, {members: inBC | inD, owner: nodeD}},
+			tableOrder:  [4][]int{{0}, {0, 1}, {0, 1}, {1}},
+			switchAfter: [4][]need{nil, {hasRestarted}, {hasRestarted}},
+			start:       initial{written: true, nearCopies: inC},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inBC, reads: 1},
+			members:     churn{crash: inA, startAfterCrash: inD},
+		},
+		{
+			name:        "restart, B serves meanwhile",
+			tables:      []tableSpec{ownA, bcB, {members: inBC | inD, owner: nodeD}},
+			tableOrder:  [4][]int{{0}, {0, 1, 2}, {0, 1, 2}, {2}},
+			switchAfter: [4][]need{nil, {hasCrashed, hasRestarted}, {hasCrashed, hasRestarted}},
+			start:       initial{nearCopies: 0},
+			calls:       workload{writes: ops{doSet}, writers: inB, reads: 1},
+			members:     churn{crash: inA, startAfterCrash: inD},
+		},
+		{
+			name:        "leave + crash of the new owner",
+			tables:      []tableSpec{ownA, {members: inABC, owner: nodeB, leaving: inA}, bcB, {members: inC, owner: nodeC}},
+			tableOrder:  [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2, 3}},
+			switchAfter: [4][]need{nil, {nothing, hasLeft}, {nothing, hasLeft, hasCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inBC, reads: 1},
+			members:     churn{leave: inA, crash: inB},
+		},
 	}
 }
 
 func evictCases() []scenario {
 	return []scenario{
-		{name: "eviction, A->C->B", tabs: []tab{ownA, ownC, ownB}, seq: all(0, 1, 2), kinds: "ss", pre: true, who: inA, gets: 1, getWho: inB, evict: 2},
-		{name: "eviction of a tombstone, A->C->B", tabs: []tab{ownA, ownC, ownB}, seq: all(0, 1, 2), kinds: "sd", pre: true, who: inA, gets: 1, getWho: inB, evict: 2},
-		{name: "owner stays, then B takes; evict", tabs: []tab{ownA, ownA, ownB}, seq: all(0, 1, 2), kinds: "ss", pre: true, who: inA, gets: 1, getWho: inB, evict: 2},
-		{name: "eviction and load, crash", tabs: []tab{ownA, bcB}, seq: [4][]int{{0}, {0, 1}, {0, 1}}, need: [4][]need{nil, {hasCrashed}, {hasCrashed}}, kinds: "sl", pre: true, nearPre: inC, who: inA, gets: 2, load: true, evict: 1, crash: 1},
+		{
+			name:   "eviction, A->C->B",
+			tables: []tableSpec{ownA, ownC, ownB}, tableOrder: all(0, 1, 2),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet}, writers: inA, reads: 1, readers: inB},
+			faults: budget{evictions: 2},
+		},
+		{
+			name:   "eviction of a tombstone, A->C->B",
+			tables: []tableSpec{ownA, ownC, ownB}, tableOrder: all(0, 1, 2),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doDelete}, writers: inA, reads: 1, readers: inB},
+			faults: budget{evictions: 2},
+		},
+		{
+			name:   "owner stays, then B takes; evict",
+			tables: []tableSpec{ownA, ownA, ownB}, tableOrder: all(0, 1, 2),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet}, writers: inA, reads: 1, readers: inB},
+			faults: budget{evictions: 2},
+		},
+		{
+			name:        "eviction and load, crash",
+			tables:      []tableSpec{ownA, bcB},
+			tableOrder:  [4][]int{{0}, {0, 1}, {0, 1}},
+			switchAfter: [4][]need{nil, {hasCrashed}, {hasCrashed}},
+			start:       initial{written: true, nearCopies: inC},
+			calls:       workload{writes: ops{doSet, doLoad}, writers: inA, reads: 2, loads: true},
+			members:     churn{crash: inA},
+			faults:      budget{evictions: 1},
+		},
 	}
 }
 
 // copyCases copy the slot ahead.
 func copyCases() []scenario {
-	known := tab{members: inAB, owner: 0, joining: inC}
+	known := tableSpec{members: inAB, owner: nodeA, joining: inC}
 	seq := [4][]int{{0, 1}, {0, 1}, {0, 1}}
 	return []scenario{
-		{name: "join, copied ahead, set", tabs: []tab{known, ownC}, seq: seq, kinds: "ss", pre: true, nearPre: inB, who: inB, gets: 1, joiner: inC, stage: inC, large: true, p2: true},
-		{name: "join, copied ahead, set+del", tabs: []tab{known, ownC}, seq: seq, kinds: "ssd", pre: true, who: inA, gets: 1, joiner: inC, stage: inC, large: true},
-		{name: "join, copied ahead, clear", tabs: []tab{abA, ownC}, seq: seq, kinds: "scs", pre: true, who: inA, gets: 1, joiner: inC, stage: inC, large: true},
-		{name: "join, copied ahead, evict", tabs: []tab{known, ownC}, seq: seq, kinds: "ss", pre: true, who: inA, gets: 1, joiner: inC, stage: inC, large: true, evict: 1},
-		{name: "join, copied ahead, a message lost", tabs: []tab{known, ownC}, seq: seq, kinds: "ss", pre: true, who: inA, gets: 1, joiner: inC, stage: inC, large: true, lose: 1, p2: true},
-		{name: "join, copied ahead, clear, swept", tabs: []tab{abA, ownC}, seq: seq, kinds: "scs", pre: true, who: inA, gets: 1, joiner: inC, stage: inC, large: true, sweeps: true},
-		{name: "leave, copied ahead", tabs: []tab{ownA, {members: inABC, owner: 1, leaving: inA}, bcB}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasLeft}, {nothing, hasLeft}}, kinds: "ss", pre: true, who: inC, gets: 1, leaver: 1, stage: inB, large: true, p2: true},
-		{name: "copied ahead, expiry, A->B->C", tabs: []tab{{members: inAB, owner: 0, joining: inC}, abB, ownC}, seq: [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}}, kinds: "ss", pre: true, who: inB, gets: 1, joiner: inC, stage: inC, none: true, expire: 1},
-		{name: "grants without contents, A->B->C", tabs: []tab{ownA, ownB, ownC}, seq: all(0, 1, 2), kinds: "ss", pre: true, who: inB, gets: 1, large: true, p2: true},
+		{
+			name:   "join, copied ahead, set",
+			tables: []tableSpec{known, ownC}, tableOrder: seq,
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doSet}, writers: inB, reads: 1},
+			config:  settings{emptySyncs: true},
+			members: churn{join: inC, copyAhead: inC},
+			want:    promises{setSurvives: true},
+		},
+		{
+			name:   "join, copied ahead, set+del",
+			tables: []tableSpec{known, ownC}, tableOrder: seq,
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doSet, doDelete}, writers: inA, reads: 1},
+			config:  settings{emptySyncs: true},
+			members: churn{join: inC, copyAhead: inC},
+		},
+		{
+			name:   "join, copied ahead, clear",
+			tables: []tableSpec{abA, ownC}, tableOrder: seq,
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doClear, doSet}, writers: inA, reads: 1},
+			config:  settings{emptySyncs: true},
+			members: churn{join: inC, copyAhead: inC},
+		},
+		{
+			name:   "join, copied ahead, evict",
+			tables: []tableSpec{known, ownC}, tableOrder: seq,
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doSet}, writers: inA, reads: 1},
+			config:  settings{emptySyncs: true},
+			members: churn{join: inC, copyAhead: inC},
+			faults:  budget{evictions: 1},
+		},
+		{
+			name:   "join, copied ahead, a message lost",
+			tables: []tableSpec{known, ownC}, tableOrder: seq,
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doSet}, writers: inA, reads: 1},
+			config:  settings{emptySyncs: true},
+			members: churn{join: inC, copyAhead: inC},
+			faults:  budget{lostMessages: 1},
+			want:    promises{setSurvives: true},
+		},
+		{
+			name:   "join, copied ahead, clear, swept",
+			tables: []tableSpec{abA, ownC}, tableOrder: seq,
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doClear, doSet}, writers: inA, reads: 1},
+			config:  settings{emptySyncs: true, sweepsAtOnce: true},
+			members: churn{join: inC, copyAhead: inC},
+		},
+		{
+			name:        "leave, copied ahead",
+			tables:      []tableSpec{ownA, {members: inABC, owner: nodeB, leaving: inA}, bcB},
+			tableOrder:  [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {nothing, hasLeft}, {nothing, hasLeft}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inC, reads: 1},
+			config:      settings{emptySyncs: true},
+			members:     churn{copyAhead: inB, leave: inA},
+			want:        promises{setSurvives: true},
+		},
+		{
+			name:       "copied ahead, expiry, A->B->C",
+			tables:     []tableSpec{{members: inAB, owner: nodeA, joining: inC}, abB, ownC},
+			tableOrder: [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}},
+			start:      initial{written: true},
+			calls:      workload{writes: ops{doSet, doSet}, writers: inB, reads: 1},
+			config:     settings{noNearCopies: true},
+			members:    churn{join: inC, copyAhead: inC},
+			faults:     budget{expiries: 1},
+		},
+		{
+			name:   "grants without contents, A->B->C",
+			tables: []tableSpec{ownA, ownB, ownC}, tableOrder: all(0, 1, 2),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doSet}, writers: inB, reads: 1},
+			config: settings{emptySyncs: true},
+			want:   promises{setSurvives: true},
+		},
 	}
 }
 
 // troubleCases have lost and repeated messages, deadlines that pass, and full queues.
 func troubleCases() []scenario {
 	return []scenario{
-		{name: "join, set, a message lost", tabs: []tab{abA, ownC}, seq: join(), kinds: "ss", pre: true, nearPre: inB, who: inA, gets: 1, joiner: inC, lose: 1, p2: true},
-		{name: "join, set, a message twice", tabs: []tab{abA, ownC}, seq: join(), kinds: "ss", pre: true, nearPre: inB, who: inA, gets: 1, joiner: inC, dup: 1, p2: true},
-		{name: "A->C->A, same table, a message twice", tabs: []tab{{members: inAC, owner: 0}, {members: inAC, owner: 2}}, seq: [4][]int{{0, 1, 0}, nil, {0, 1, 0}}, kinds: "ss", pre: true, who: inA, gets: 1, dup: 1, p2: true},
-		{name: "clear, a message lost", tabs: []tab{ownA}, seq: all(0), kinds: "sc", pre: true, nearPre: inC, who: inB, gets: 2, lose: 1},
-		{name: "clear, a message twice", tabs: []tab{ownA}, seq: all(0), kinds: "scc", pre: true, who: inBC, gets: 1, dup: 1},
-		{name: "set+del, a message lost", tabs: []tab{ownA}, seq: all(0), kinds: "sd", pre: true, nearPre: inC, who: inB, gets: 2, lose: 1},
-		{name: "set+del, a message twice", tabs: []tab{ownA}, seq: all(0), kinds: "ssd", pre: true, nearPre: inC, who: inB, gets: 1, dup: 1},
-		{name: "set+del, deadlines", tabs: []tab{ownA}, seq: all(0), kinds: "ssd", pre: true, nearPre: inC, who: inB, gets: 1, deadlines: 2},
-		{name: "join, set+del, deadlines", tabs: []tab{abA, ownC}, seq: join(), kinds: "sd", pre: true, nearPre: inB, who: inB, gets: 1, joiner: inC, deadlines: 2},
-		{name: "clear, deadline", tabs: []tab{ownA}, seq: all(0), kinds: "scs", pre: true, nearPre: inC, who: inB, gets: 1, deadlines: 1},
-		{name: "room for one", tabs: []tab{abA, ownC}, seq: join(), kinds: "sss", pre: true, nearPre: inB, who: inAB, gets: 1, joiner: inC, max: 1, p2: true},
+		{
+			name:   "join, set, a message lost",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doSet}, writers: inA, reads: 1},
+			members: churn{join: inC},
+			faults:  budget{lostMessages: 1},
+			want:    promises{setSurvives: true},
+		},
+		{
+			name:   "join, set, a message twice",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doSet}, writers: inA, reads: 1},
+			members: churn{join: inC},
+			faults:  budget{doubledMessages: 1},
+			want:    promises{setSurvives: true},
+		},
+		{
+			name:       "A->C->A, same table, a message twice",
+			tables:     []tableSpec{{members: inAC, owner: nodeA}, {members: inAC, owner: nodeC}},
+			tableOrder: [4][]int{{0, 1, 0}, nil, {0, 1, 0}},
+			start:      initial{written: true},
+			calls:      workload{writes: ops{doSet, doSet}, writers: inA, reads: 1},
+			faults:     budget{doubledMessages: 1},
+			want:       promises{setSurvives: true},
+		},
+		{
+			name:   "clear, a message lost",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doClear}, writers: inB, reads: 2},
+			faults: budget{lostMessages: 1},
+		},
+		{
+			name:   "clear, a message twice",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet, doClear, doClear}, writers: inBC, reads: 1},
+			faults: budget{doubledMessages: 1},
+		},
+		{
+			name:   "set+del, a message lost",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doDelete}, writers: inB, reads: 2},
+			faults: budget{lostMessages: 1},
+		},
+		{
+			name:   "set+del, a message twice",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doSet, doDelete}, writers: inB, reads: 1},
+			faults: budget{doubledMessages: 1},
+		},
+		{
+			name:   "set+del, deadlines",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doSet, doDelete}, writers: inB, reads: 1},
+			faults: budget{deadlines: 2},
+		},
+		{
+			name:   "join, set+del, deadlines",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doDelete}, writers: inB, reads: 1},
+			members: churn{join: inC},
+			faults:  budget{deadlines: 2},
+		},
+		{
+			name:   "clear, deadline",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start:  initial{written: true, nearCopies: inC},
+			calls:  workload{writes: ops{doSet, doClear, doSet}, writers: inB, reads: 1},
+			faults: budget{deadlines: 1},
+		},
+		{
+			name:   "room for one",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			start:   initial{written: true, nearCopies: inB},
+			calls:   workload{writes: ops{doSet, doSet, doSet}, writers: inAB, reads: 1},
+			config:  settings{queueLimit: 1},
+			members: churn{join: inC},
+			want:    promises{setSurvives: true},
+		},
 	}
 }
 
 // soloCases start with members that served without each other.
 func soloCases() []scenario {
-	aloneA, aloneB := tab{members: inA, owner: 0}, tab{members: inB, owner: 1}
+	aloneA, aloneB := tableSpec{members: inA, owner: nodeA}, tableSpec{members: inB, owner: nodeB}
 	return []scenario{
-		{name: "two alone meet, A owns", tabs: []tab{aloneA, aloneB, abA}, seq: [4][]int{{0, 2}, {1, 2}}, kinds: "s", who: inB, gets: 1, strange: inAB, p2: true},
-		{name: "two alone meet, B owns", tabs: []tab{aloneA, aloneB, abB}, seq: [4][]int{{0, 2}, {1, 2}}, kinds: "ss", pre: true, who: inA, gets: 1, strange: inAB, p2: true},
-		{name: "two alone meet, C joins", tabs: []tab{aloneA, aloneB, abA, ownA}, seq: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}}, kinds: "s", who: inB, gets: 0, joiner: inC, strange: inAB, p2: true},
-		{name: "two alone meet, then C owns", tabs: []tab{aloneA, aloneB, abA, ownC}, seq: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}}, kinds: "s", who: inB, gets: 0, joiner: inC, strange: inAB, p2: true},
-		{name: "two alone meet, nothing fits, C joins", tabs: []tab{aloneA, aloneB, abA, ownA}, seq: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}}, kinds: "s", who: inB, gets: 1, joiner: inC, strange: inAB, large: true, p2: true},
-		{name: "two alone meet, nothing fits, C owns", tabs: []tab{aloneA, aloneB, abA, ownC}, seq: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}}, kinds: "s", who: inB, gets: 1, joiner: inC, strange: inAB, large: true, p2: true},
+		{
+			name:   "two alone meet, A owns",
+			tables: []tableSpec{aloneA, aloneB, abA}, tableOrder: [4][]int{{0, 2}, {1, 2}},
+			calls: workload{writes: ops{doSet}, writers: inB, reads: 1},
+			apart: partition{meetAgain: inAB},
+			want:  promises{setSurvives: true},
+		},
+		{
+			name:   "two alone meet, B owns",
+			tables: []tableSpec{aloneA, aloneB, abB}, tableOrder: [4][]int{{0, 2}, {1, 2}},
+			start: initial{written: true},
+			calls: workload{writes: ops{doSet, doSet}, writers: inA, reads: 1},
+			apart: partition{meetAgain: inAB},
+			want:  promises{setSurvives: true},
+		},
+		{
+			name:   "two alone meet, C joins",
+			tables: []tableSpec{aloneA, aloneB, abA, ownA}, tableOrder: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}},
+			calls:   workload{writes: ops{doSet}, writers: inB, reads: 0},
+			members: churn{join: inC},
+			apart:   partition{meetAgain: inAB},
+			want:    promises{setSurvives: true},
+		},
+		{
+			name:   "two alone meet, then C owns",
+			tables: []tableSpec{aloneA, aloneB, abA, ownC}, tableOrder: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}},
+			calls:   workload{writes: ops{doSet}, writers: inB, reads: 0},
+			members: churn{join: inC},
+			apart:   partition{meetAgain: inAB},
+			want:    promises{setSurvives: true},
+		},
+		{
+			name:   "two alone meet, nothing fits, C joins",
+			tables: []tableSpec{aloneA, aloneB, abA, ownA}, tableOrder: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}},
+			calls:   workload{writes: ops{doSet}, writers: inB, reads: 1},
+			config:  settings{emptySyncs: true},
+			members: churn{join: inC},
+			apart:   partition{meetAgain: inAB},
+			want:    promises{setSurvives: true},
+		},
+		{
+			name:   "two alone meet, nothing fits, C owns",
+			tables: []tableSpec{aloneA, aloneB, abA, ownC}, tableOrder: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}},
+			calls:   workload{writes: ops{doSet}, writers: inB, reads: 1},
+			config:  settings{emptySyncs: true},
+			members: churn{join: inC},
+			apart:   partition{meetAgain: inAB},
+			want:    promises{setSurvives: true},
+		},
 	}
 }

@@ -17,6 +17,7 @@ import (
 // visits the nearest states first, so it finds the shortest way to an error.
 //
 //	scenario_test.go   a case and its start
+//	operations_test.go the kinds of writes, and their properties
 //	scenarios_test.go  the cases; more are in backups_test.go and splits_test.go
 //	world_test.go      a state: the nodes, the messages between them, what callers know
 //	step_test.go       the events that may happen next
@@ -175,7 +176,7 @@ func (w *worker) from(at *world, h uint64) bool {
 		w.s.wrong(h, why)
 		return false
 	}
-	if !r.sc.still {
+	if !r.sc.search.skipsLiveness {
 		if why := r.settles(&w.rest, at, h); why != "" {
 			w.s.wrong(h, why+onTheWay)
 			return false
@@ -291,7 +292,7 @@ func searchAll(t *testing.T, list []*scenario, limit int) {
 		if res.why != "" {
 			t.Errorf("%s: %s\n\t%s", res.sc.name, res.why, strings.Join(res.trace, "\n\t"))
 		}
-		if c := &res.count; res.complete && (c.quiet == 0 || res.sc.gets > 0 && c.hits == 0) {
+		if c := &res.count; res.complete && (c.quiet == 0 || res.sc.calls.reads > 0 && c.hits == 0) {
 			t.Errorf("%s: the search has checked nothing: %+v", res.sc.name, *c)
 		}
 	}
@@ -353,7 +354,7 @@ func TestSearch(t *testing.T) {
 	var list []*scenario
 	for _, sc := range scenarios() {
 		if only.MatchString(sc.name) {
-			sc.plain = *searchPlain
+			sc.search.unreduced = *searchPlain
 			list = append(list, sc)
 		}
 	}

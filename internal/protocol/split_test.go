@@ -27,9 +27,9 @@ type oracles [2]oracle
 // sides returns the set of oracles that know what x tells.
 func (sc *scenario) sides(n *node, x uint8) uint8 {
 	switch {
-	case sc.split == 0 || sc.fence > 0 || sc.silent != 0:
+	case sc.apart.secondSide == 0 || sc.config.fence > 0 || sc.apart.silent != 0:
 		return 1
-	case (n.slot.active || n.slot.Frozen() && sc.strange>>x&1 == 1) && sc.healed(n, x):
+	case (n.slot.active || n.slot.Frozen() && sc.apart.meetAgain>>x&1 == 1) && sc.healed(n, x):
 		return 3
 	}
 	return sc.sideOf(x)
@@ -37,14 +37,14 @@ func (sc *scenario) sides(n *node, x uint8) uint8 {
 
 // sideOf returns the oracle of x's own side.
 func (sc *scenario) sideOf(x uint8) uint8 {
-	if sc.fence > 0 || sc.silent != 0 {
+	if sc.config.fence > 0 || sc.apart.silent != 0 {
 		return 1
 	}
-	return 1 << (sc.split >> x & 1)
+	return 1 << (sc.apart.secondSide >> x & 1)
 }
 
 // healed reports whether x has its last table, in which all members are together.
-func (sc *scenario) healed(n *node, x uint8) bool { return int(n.at) == len(sc.seq[x])-1 }
+func (sc *scenario) healed(n *node, x uint8) bool { return int(n.at) == len(sc.tableOrder[x])-1 }
 
 // nearSides returns the oracles for a read of x's near copy: those that the lease's owner
 // had. A lease across the sides ends soon, and nothing is promised until then.
@@ -72,7 +72,7 @@ func (w *world) done(set, id uint8) {
 
 // reaches reports whether a message from x arrives at y.
 func (r *runner) reaches(w *world, x, y uint8) bool {
-	return w.nodes[y].alive && (!w.cut || w.healed || r.sc.split>>x&1 == r.sc.split>>y&1)
+	return w.nodes[y].alive && (!w.cut || w.healed || r.sc.apart.secondSide>>x&1 == r.sc.apart.secondSide>>y&1)
 }
 
 // sever ends all messages and calls between the sides.
@@ -103,7 +103,7 @@ func (r *runner) sever(w *world) {
 // now. When it removes x, it moves its own clock past that version.
 func (r *runner) announce(w *world, x uint8, version uint64) {
 	y := uint8(2)
-	if x == 2 || x == 0 && r.sc.tellsB {
+	if x == 2 || x == 0 && r.sc.apart.onlyBHearsVersions {
 		y = 1
 	}
 	r.local(w, y, falls, uint32(told)|uint32(version)<<8, func(n *node) { n.clock.told = max(n.clock.told, version) })
@@ -113,7 +113,7 @@ func (r *runner) announce(w *world, x uint8, version uint64) {
 // must answer it, including itself, or have answered it not long ago.
 func (r *runner) mayAnswer(w *world, x uint8) bool {
 	sc := r.sc
-	if sc.fence == 0 || sc.unfenced {
+	if sc.config.fence == 0 || sc.broken.servesWithoutQuorum {
 		return !w.nodes[x].lapsed
 	}
 	count := 0
@@ -122,7 +122,7 @@ func (r *runner) mayAnswer(w *world, x uint8) bool {
 			count++
 		}
 	}
-	return count >= sc.fence
+	return count >= sc.config.fence
 }
 
 // upholds reports whether y's answers count for x.
@@ -132,8 +132,8 @@ func (w *world) upholds(sc *scenario, y, x uint8) bool {
 		return false
 	}
 	was, out := false, false // x was in an earlier table of y; y has removed it since
-	for _, i := range sc.seq[y][:n.at+1] {
-		in := sc.tabs[i].members>>x&1 == 1
+	for _, i := range sc.tableOrder[y][:n.at+1] {
+		in := sc.tables[i].members>>x&1 == 1
 		out = out || was && !in
 		was = was || in
 	}
@@ -146,7 +146,9 @@ func (w *world) upholds(sc *scenario, y, x uint8) bool {
 	return true
 }
 
-func (sc *scenario) table(w *world, x uint8) *tab { return &sc.tabs[sc.seq[x][w.nodes[x].at]] }
+func (sc *scenario) table(w *world, x uint8) *tableSpec {
+	return &sc.tables[sc.tableOrder[x][w.nodes[x].at]]
+}
 
 // takesOut reports whether x's table at that place removes a member that has not said
 // goodbye.
@@ -154,28 +156,26 @@ func (sc *scenario) takesOut(x uint8, at int) bool {
 	if at == 0 {
 		return false
 	}
-	out := sc.tabs[sc.seq[x][at-1]].members &^ sc.tabs[sc.seq[x][at]].members
-	if sc.leaver != 0 {
-		out &^= 1 << (sc.leaver - 1)
-	}
+	out := sc.tables[sc.tableOrder[x][at-1]].members &^ sc.tables[sc.tableOrder[x][at]].members
+	out &^= sc.members.leave
 	return out != 0
 }
 
 // shutsOut reports whether such a member may still serve for a while, and the others wait
 // for that.
-func (sc *scenario) shutsOut(x uint8, at int) bool { return sc.fence > 0 && sc.takesOut(x, at) }
+func (sc *scenario) shutsOut(x uint8, at int) bool { return sc.config.fence > 0 && sc.takesOut(x, at) }
 
 // tableOf returns x's table at a place. Barred says whether a removed member may still
 // serve. Times grow with the places: Lost is just before the place at which x last removed
 // a member, and activated is just after the place at which it started to serve.
 func (sc *scenario) tableOf(x uint8, at int, barred bool) *Table {
-	t := sc.tables[sc.seq[x][at]]
-	if sc.fence == 0 {
+	t := sc.built[sc.tableOrder[x][at]]
+	if sc.config.fence == 0 {
 		return t
 	}
 	c := *t
 	c.Barred, c.Lost = 0, -1
-	if barred && !sc.unwaited {
+	if barred && !sc.broken.takesWithoutWaiting {
 		c.Barred = now + later
 	}
 	for i := range at + 1 {
@@ -240,9 +240,9 @@ func TestFenceIsNeeded(t *testing.T) {
 		t.Skip("takes long: make search-short")
 	}
 	for what, leave := range map[string]func(*scenario){
-		"the fence": func(sc *scenario) { sc.unfenced = true },
-		"waiting":   func(sc *scenario) { sc.unwaited = true },
-		"telling":   func(sc *scenario) { sc.untold = true },
+		"the fence": func(sc *scenario) { sc.broken.servesWithoutQuorum = true },
+		"waiting":   func(sc *scenario) { sc.broken.takesWithoutWaiting = true },
+		"telling":   func(sc *scenario) { sc.broken.announcesNoVersions = true },
 	} {
 		names := []string{"fence, A suspected, set", "fence, A suspected, set+del, backup", "fence, A cut off, set, backup", "fence, A suspected, clear"}
 		if what == "telling" {

@@ -71,7 +71,7 @@ func (r *runner) next(w *world) []step {
 		r.nextOf(w, x)
 		r.nextLeases(w, x)
 	}
-	if r.sc.cuts && !w.cut {
+	if r.sc.apart.networkCut && !w.cut {
 		r.add(cutApart, 0, 0, nil)
 	}
 	if w.cut && !w.healed {
@@ -82,7 +82,7 @@ func (r *runner) next(w *world) []step {
 			continue
 		}
 		r.add(deliver, p.to, p.from, p)
-		if p.kind == aWrite && r.sc.offers && w.lose > 0 {
+		if p.kind == aWrite && r.sc.config.offers && w.lose > 0 {
 			r.add(loseIt, p.to, p.from, p)
 		}
 		if p.kind == aMessage {
@@ -105,7 +105,7 @@ func (r *runner) add(kind stepKind, x, y uint8, p *packet) {
 func (r *runner) nextOf(w *world, x uint8) {
 	sc, n, side := r.sc, w.nodes[x], &w.sides[x]
 	if !n.alive {
-		if int(sc.restart) == int(x)+1 && w.crashed && !w.restarted {
+		if sc.members.startAfterCrash == 1<<x && w.crashed && !w.restarted {
 			r.add(restart, x, 0, nil)
 		}
 		return
@@ -130,22 +130,22 @@ func (r *runner) nextOf(w *world, x uint8) {
 	if r.outwaits(w, x) {
 		r.add(waitEnds, x, 0, nil)
 	}
-	if int(sc.leaver) == int(x)+1 && w.mayLeave(sc, x) {
+	if sc.members.leave == 1<<x && w.mayLeave(sc, x) {
 		r.add(leave, x, 0, nil)
 	}
 	if r.mayCrash(w, x) {
 		r.add(crash, x, 0, nil)
 	}
-	if sc.gone && w.crashed && side.gone == 0 {
-		r.add(toldGone, x, sc.crash-1, nil)
+	if sc.members.crashIsHeard && w.crashed && side.gone == 0 {
+		r.add(toldGone, x, onlyIn(sc.members.crash), nil)
 	}
-	if w.evict > 0 && n.mem.live(cache.Owned) && (sc.evicts == 0 || sc.evicts>>x&1 == 1) {
+	if w.evict > 0 && n.mem.live(cache.Owned) && (sc.faults.evictAt == 0 || sc.faults.evictAt>>x&1 == 1) {
 		r.add(evictIt, x, 0, nil)
 	}
-	if w.evict > 0 && n.mem.deleted[cache.Owned] != 0 && (sc.evicts == 0 || sc.evicts>>x&1 == 1) {
+	if w.evict > 0 && n.mem.deleted[cache.Owned] != 0 && (sc.faults.evictAt == 0 || sc.faults.evictAt>>x&1 == 1) {
 		r.add(crowdOut, x, 0, nil)
 	}
-	raises := sc.raisers == 0 || sc.raisers>>x&1 == 1 && n.at == 0
+	raises := sc.faults.otherEvictAt == 0 || sc.faults.otherEvictAt>>x&1 == 1 && n.at == 0
 	if w.floors > 0 && raises && n.slot.Term().held() && n.mem.Floors(0).Of(sc.evictingCache()) < n.clock.last {
 		r.add(evictOther, x, 0, nil)
 	}
@@ -158,8 +158,8 @@ func (r *runner) nextOf(w *world, x uint8) {
 	if w.turns > 0 && n.slot.loaded() {
 		r.add(turnEnds, x, 0, nil)
 	}
-	if sc.stage>>x&1 == 1 && side.copied == 0 {
-		r.add(copyAhead, x, sc.tabs[0].owner, nil)
+	if sc.members.copyAhead>>x&1 == 1 && side.copied == 0 {
+		r.add(copyAhead, x, sc.tables[0].owner, nil)
 	}
 }
 
@@ -181,7 +181,7 @@ func (r *runner) nextCalls(w *world, x uint8) {
 	if n.backed|n.frozen != 0 && !r.reduces() {
 		r.add(readHere, x, 0, nil)
 	}
-	if sc.getWho>>x&1 == 1 {
+	if sc.calls.readers>>x&1 == 1 {
 		served, near := r.reads(w, x)
 		if served|near != 0 && !r.reduces() {
 			r.add(readHere, x, 0, nil)
@@ -189,14 +189,14 @@ func (r *runner) nextCalls(w *world, x uint8) {
 			call(startGet, sendGet, 0)
 		}
 	}
-	for id := uint8(1); int(id) <= len(sc.kinds); id++ {
+	for id := uint8(1); int(id) <= len(sc.calls.writes); id++ {
 		o := &w.ops[id]
-		switch kind := sc.kinds[id-1]; {
-		case kind == 'l', kind == 'f', kind == 'i' && o.state == unborn && w.sides[x].learnt.basis == 0:
-		case o.state == unborn && sc.who>>x&1 == 1:
+		switch kind := sc.write(id); {
+		case kind.byLoader, kind == doSetIf && o.state == unborn && w.sides[x].learnt.basis == 0:
+		case o.state == unborn && sc.calls.writers>>x&1 == 1:
 			switch {
 			case r.reduces() && !r.first(w, id):
-			case !isClear(kind):
+			case !kind.clears:
 				call(startWrite, sendNow, id)
 			case w.switching == 0:
 				r.add(startWrite, x, id, nil)
@@ -204,7 +204,7 @@ func (r *runner) nextCalls(w *world, x uint8) {
 		case o.client != x:
 		case o.state == idle:
 			call(sendOn, sendNow, id)
-		case o.state == waiting && (r.sc.stamped(id) || sc.careless && !isClear(kind)) && w.retry > 0 && w.switching == 0:
+		case o.state == waiting && (r.sc.write(id).stamped || sc.broken.retriesAnyWrite && !kind.clears) && w.retry > 0 && w.switching == 0:
 			r.add(sendTwice, x, id, nil)
 		}
 	}
@@ -212,14 +212,14 @@ func (r *runner) nextCalls(w *world, x uint8) {
 
 // mayCrash reports whether x may crash now.
 func (r *runner) mayCrash(w *world, x uint8) bool {
-	if int(r.sc.crash) == int(x)+1 && !w.crashed {
+	if r.sc.members.crash == 1<<x && !w.crashed {
 		return true
 	}
-	afterFirst := w.crashed || r.sc.crash == 0
-	if r.sc.crashesIf != nil && !r.sc.crashesIf(w) {
+	afterFirst := w.crashed || r.sc.members.crash == 0
+	if r.sc.members.otherCrashIf != nil && !r.sc.members.otherCrashIf(w) {
 		return false
 	}
-	return int(r.sc.crash2) == int(x)+1 && !w.crashed2 && (!r.sc.rested || afterFirst && r.backedUp(w))
+	return r.sc.members.otherCrash == 1<<x && !w.crashed2 && (!r.sc.members.onceBackedUp || afterFirst && r.backedUp(w))
 }
 
 // backedUp reports whether every slot is backed up by what Stats says on the living nodes:
@@ -254,7 +254,7 @@ func (r *runner) due(w *world, x uint8) {
 		r.add(oldLeasesEnd, x, 0, nil)
 	}
 	if w.deadlines > 0 {
-		for id := uint8(1); int(id) <= len(r.sc.kinds); id++ {
+		for id := uint8(1); int(id) <= len(r.sc.calls.writes); id++ {
 			if w.ops[id].state == waiting && (s.hasCall(writeCall(id)) || w.nodes[x].clears.hasCall(writeCall(id))) {
 				r.add(deadline, x, id, nil)
 			}
@@ -367,12 +367,12 @@ func (r *runner) unlent(w *world) bool {
 
 func (w *world) maySwitch(sc *scenario, x uint8) bool {
 	at := int(w.nodes[x].at)
-	if at+1 >= len(sc.seq[x]) {
+	if at+1 >= len(sc.tableOrder[x]) {
 		return false
 	}
 	why := nothing
-	if at < len(sc.need[x]) {
-		why = sc.need[x][at]
+	if at < len(sc.switchAfter[x]) {
+		why = sc.switchAfter[x][at]
 	}
 	switch why {
 	case hasCrashed:

@@ -7,8 +7,8 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// A write of the kind 't' invalidates the one tag of the search. In a scenario that has one, every
-// value has that tag, except those in scenario.untagged. To the oracle it is a clear of these values.
+// doInvalidate invalidates the one tag of the search. In a scenario that has one, every
+// value has that tag, except those in calls.untagged. To the oracle it is a clear of these values.
 // It must also spare every value whose write begins after it has returned.
 //
 // This search has no time of day. The one in tag_search_test.go has, and knows nothing else.
@@ -16,33 +16,20 @@ import (
 var theTag = []uint64{7}
 
 // tagged reports whether the scenario invalidates the tag.
-func (sc *scenario) tagged() bool { return strings.Contains(sc.kinds, "t") }
+func (sc *scenario) tagged() bool { return sc.has(doInvalidate) }
 
 // tagsOf returns the tags that a write gives its value.
 func (sc *scenario) tagsOf(id uint8) []uint64 {
-	if !sc.tagged() || sc.untagged>>id&1 == 1 {
+	if !sc.tagged() || sc.calls.untagged>>id&1 == 1 {
 		return nil
 	}
 	return theTag
 }
 
-// isClear reports whether a kind of write goes to all members, and not to the owner.
-func isClear(kind byte) bool { return kind == 'c' || kind == 't' }
-
-// removes reports whether a kind of write removes the value.
-func removes(kind byte) bool { return isClear(kind) || kind == 'd' || kind == 'r' }
-
-func scopeOf(kind byte) Scope {
-	if kind == 't' {
-		return Scope{Cache: ref.Cache, Tag: theTag[0]}
-	}
-	return Scope{Cache: ref.Cache}
-}
-
 // spares reports whether nothing may remove the value of a write that begins now.
 func (r *runner) spares(w *world) bool {
-	for i := range len(r.sc.kinds) {
-		if removes(r.sc.kinds[i]) && w.ops[i+1].state != acked {
+	for id, kind := range r.sc.eachWrite {
+		if kind.removes() && w.ops[id].state != acked {
 			return false
 		}
 	}
@@ -53,15 +40,15 @@ func (r *runner) spares(w *world) bool {
 func (r *runner) startsWithTags(w *world, id uint8) {
 	w.ops[id].spared = r.spares(w)
 	for k := range w.know {
-		if r.sc.kinds[id-1] == 't' {
-			w.know[k].before[id] &^= r.sc.untagged
+		if r.sc.write(id) == doInvalidate {
+			w.know[k].before[id] &^= r.sc.calls.untagged
 		}
 	}
 }
 
 // losesSpared reports whether the owner has no value at rest, although nothing may have removed it.
 func (r *runner) losesSpared(w *world, owner *node) bool {
-	return r.sc.spares && owner.served == 0 && slices.ContainsFunc(w.ops[:], func(o op) bool { return o.spared && o.state == acked })
+	return r.sc.want.laterSetSurvives && owner.served == 0 && slices.ContainsFunc(w.ops[:], func(o op) bool { return o.spared && o.state == acked })
 }
 
 func (m *memory) InvalidatedIn(_ uint32, tags []uint64, version uint64) bool {
@@ -93,7 +80,7 @@ func (g *generations) raiseTag(above Generation) Generation {
 
 // tagBefore returns the version of the tag that a connection brings before a message.
 func (sc *scenario) tagBefore(n *node, m *Message) uint64 {
-	if !m.NeedsClears() || sc.tagsStay {
+	if !m.NeedsClears() || sc.broken.tagsStayBehind {
 		return 0
 	}
 	return n.mem.tag
@@ -104,8 +91,8 @@ func withTag(names ...string) []scenario {
 	list := casesNamed(names)
 	for i := range list {
 		sc := &list[i]
-		sc.name, sc.kinds = strings.ReplaceAll(sc.name, "clear", "tag"), strings.ReplaceAll(sc.kinds, "c", "t")
-		sc.spares = sc.split == 0 && sc.evict+sc.expire == 0 && (sc.crash == 0 || sc.tabs[0].backups != 0)
+		sc.name, sc.calls.writes = strings.ReplaceAll(sc.name, "clear", "tag"), sc.calls.writes.replace(doClear, doInvalidate)
+		sc.want.laterSetSurvives = sc.apart.secondSide == 0 && sc.faults.evictions+sc.faults.expiries == 0 && (sc.members.crash == 0 || sc.tables[0].backups != 0)
 	}
 	return list
 }
@@ -135,17 +122,87 @@ func tagCases() []scenario {
 		"clear, crash of the owner, backup", "split of two, set+clear, backup", "fence, A suspected, clear",
 	)
 	return append(cases, []scenario{
-		{name: "tag, the owner's clock is ahead", tabs: []tab{ownA}, seq: all(0), kinds: "sts", pre: true, nearPre: inC, who: inB, gets: 1, ahead: inA, spares: true},
-		{name: "tag + delete", tabs: []tab{abA}, seq: two, kinds: "std", pre: true, nearPre: inB, who: inAB, gets: 1},
-		{name: "tag + clear", tabs: []tab{abA}, seq: two, kinds: "stcs", pre: true, nearPre: inB, who: inB, gets: 1, spares: true},
-		{name: "tag over a value without it, crash of the owner, backup", tabs: []tab{ownAB, bcBC}, seq: seq, need: crashed, kinds: "sst", untagged: 1 << 1, pre: true, who: inC, none: true, crash: 1},
-		{name: "tag, A->B", tabs: []tab{abA, abB}, seq: moves, kinds: "sts", pre: true, nearPre: inB, who: inB, gets: 1, spares: true},
-		{name: "tag, C joins and owns", tabs: []tab{abA, ownC}, seq: join(), kinds: "st", pre: true, who: inB, none: true, joiner: inC},
-		{name: "tag, two alone meet", tabs: []tab{{members: inA}, {members: inB, owner: 1}, abA}, seq: [4][]int{{0, 2}, {1, 2}}, kinds: "ts", who: inAB, none: true, strange: inAB, split: inB},
-		{name: "tag, two readers of a load", tabs: []tab{abA}, seq: two, kinds: "ltl", who: inB, gets: 2, load: true, none: true},
-		{name: "tag, kept", tabs: []tab{abA}, seq: two, kinds: "ts", who: inB, gets: 1, keeps: true},
-		{name: "tag, kept, join", tabs: []tab{abA, ownC}, seq: join(), kinds: "ts", who: inB, none: true, keeps: true, joiner: inC},
-		{name: "set-if on a miss + tag, backup", tabs: []tab{abAB}, seq: two, kinds: "it", who: inAB, gets: 2, none: true},
-		{name: "repeated set, tag, crash of the owner, backup", tabs: []tab{ownAB, bcBC}, seq: seq, need: crashed, kinds: "ot", who: inC, none: true, crash: 1, retry: 1},
+		{
+			name:   "tag, the owner's clock is ahead",
+			tables: []tableSpec{ownA}, tableOrder: all(0),
+			start: initial{written: true, nearCopies: inC, clocksAhead: inA},
+			calls: workload{writes: ops{doSet, doInvalidate, doSet}, writers: inB, reads: 1},
+			want:  promises{laterSetSurvives: true},
+		},
+		{
+			name:   "tag + delete",
+			tables: []tableSpec{abA}, tableOrder: two,
+			start: initial{written: true, nearCopies: inB},
+			calls: workload{writes: ops{doSet, doInvalidate, doDelete}, writers: inAB, reads: 1},
+		},
+		{
+			name:   "tag + clear",
+			tables: []tableSpec{abA}, tableOrder: two,
+			start: initial{written: true, nearCopies: inB},
+			calls: workload{writes: ops{doSet, doInvalidate, doClear, doSet}, writers: inB, reads: 1},
+			want:  promises{laterSetSurvives: true},
+		},
+		{
+			name:   "tag over a value without it, crash of the owner, backup",
+			tables: []tableSpec{ownAB, bcBC}, tableOrder: seq, switchAfter: crashed,
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doSet, doInvalidate}, writers: inC, untagged: 1 << 1},
+			config:  settings{noNearCopies: true},
+			members: churn{crash: inA},
+		},
+		{
+			name:   "tag, A->B",
+			tables: []tableSpec{abA, abB}, tableOrder: moves,
+			start: initial{written: true, nearCopies: inB},
+			calls: workload{writes: ops{doSet, doInvalidate, doSet}, writers: inB, reads: 1},
+			want:  promises{laterSetSurvives: true},
+		},
+		{
+			name:   "tag, C joins and owns",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			start:   initial{written: true},
+			calls:   workload{writes: ops{doSet, doInvalidate}, writers: inB},
+			config:  settings{noNearCopies: true},
+			members: churn{join: inC},
+		},
+		{
+			name:   "tag, two alone meet",
+			tables: []tableSpec{{members: inA}, {members: inB, owner: nodeB}, abA}, tableOrder: [4][]int{{0, 2}, {1, 2}},
+			calls:  workload{writes: ops{doInvalidate, doSet}, writers: inAB},
+			config: settings{noNearCopies: true},
+			apart:  partition{secondSide: inB, meetAgain: inAB},
+		},
+		{
+			name:   "tag, two readers of a load",
+			tables: []tableSpec{abA}, tableOrder: two,
+			calls:  workload{writes: ops{doLoad, doInvalidate, doLoad}, writers: inB, reads: 2, loads: true},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "tag, kept",
+			tables: []tableSpec{abA}, tableOrder: two,
+			calls:  workload{writes: ops{doInvalidate, doSet}, writers: inB, reads: 1},
+			config: settings{keepsDeleted: true},
+		},
+		{
+			name:   "tag, kept, join",
+			tables: []tableSpec{abA, ownC}, tableOrder: join(),
+			calls:   workload{writes: ops{doInvalidate, doSet}, writers: inB},
+			config:  settings{noNearCopies: true, keepsDeleted: true},
+			members: churn{join: inC},
+		},
+		{
+			name:   "set-if on a miss + tag, backup",
+			tables: []tableSpec{abAB}, tableOrder: two,
+			calls:  workload{writes: ops{doSetIf, doInvalidate}, writers: inAB, reads: 2},
+			config: settings{noNearCopies: true},
+		},
+		{
+			name:   "repeated set, tag, crash of the owner, backup",
+			tables: []tableSpec{ownAB, bcBC}, tableOrder: seq, switchAfter: crashed,
+			calls:   workload{writes: ops{doStampedSet, doInvalidate}, writers: inC, retries: 1},
+			config:  settings{noNearCopies: true},
+			members: churn{crash: inA},
+		},
 	}...)
 }

@@ -113,12 +113,12 @@ func TestGrantOfTheWrongTakeIsIgnored(t *testing.T) {
 
 // Only a Sync frees a copy, and only if the new owner has seen that copy.
 func TestOwnerFreesWhatItWasGranted(t *testing.T) {
-	sc := scenario{tabs: []tab{ownA, ownB}}
+	sc := scenario{tables: []tableSpec{ownA, ownB}}
 	sc.prepare()
 	n := serving(t, nil)
 	var out Out
 	n.slot.Write(set(1, 1, never), now, &out)
-	n.slot.Switch(sc.tables[1], false, now, &out)
+	n.slot.Switch(sc.built[1], false, now, &out)
 	old := n.slot.term
 	for _, tt := range []struct {
 		name string
@@ -130,7 +130,7 @@ func TestOwnerFreesWhatItWasGranted(t *testing.T) {
 		{"a Done", Message{Kind: Done, Term: Term{8, member(1)}}, true},
 		{"a Sync for this copy", Message{Kind: Sync, Term: Term{9, member(1)}, Merged: []Copy{{member(0), old, 0}}}, false},
 	} {
-		tt.m.Digest = sc.tables[1].Digest
+		tt.m.Digest = sc.built[1].Digest
 		n.slot.Handle(member(1), &tt.m, now, &out)
 		if n.slot.Holds() != tt.kept || n.mem.has[cache.Owned] != tt.kept {
 			t.Fatalf("after %s the copy is kept: %v, want %v", tt.name, n.slot.Holds(), tt.kept)
@@ -158,13 +158,13 @@ func TestTakeWaitsUntilOldCopiesAreFreed(t *testing.T) {
 // A Held may be late, or come from a node that has left. Only a member that still has an old copy after
 // a Done makes the owner take the slot again.
 func TestOnlyAnUnseenCopyMeansAnotherTake(t *testing.T) {
-	sc := scenario{tabs: []tab{ownA, ownB}}
+	sc := scenario{tables: []tableSpec{ownA, ownB}}
 	sc.prepare()
 	giver := serving(t, nil)
 	var out Out
-	giver.slot.Switch(sc.tables[1], false, now, &out)
+	giver.slot.Switch(sc.built[1], false, now, &out)
 	giver.slot.Tick(now+time.Hour, &out)
-	giver.slot.Handle(member(1), &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: Term{9, member(1)}}, now, &out)
+	giver.slot.Handle(member(1), &Message{Kind: Done, Digest: sc.built[1].Digest, Term: Term{9, member(1)}}, now, &out)
 	held := sent(&out, Held)
 	if len(held) != 2 {
 		t.Fatalf("messages %+v, want a Held before the Done and one after it", held)
@@ -188,7 +188,7 @@ func TestOnlyAnUnseenCopyMeansAnotherTake(t *testing.T) {
 }
 
 func TestAskers(t *testing.T) {
-	sc := scenario{tabs: []tab{abA, ownA, ownC}}
+	sc := scenario{tables: []tableSpec{abA, ownA, ownC}}
 	sc.prepare()
 	for _, tt := range []struct {
 		name   string
@@ -204,15 +204,15 @@ func TestAskers(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			n := newNode(member(1), sc.limits(), false)
 			var out Out
-			n.slot.Switch(sc.tables[0], false, now, &out)
+			n.slot.Switch(sc.built[0], false, now, &out)
 			for _, nonce := range tt.asks {
-				n.slot.Handle(member(2), &Message{Kind: Take, Nonce: nonce, Digest: sc.tables[2].Digest}, now, &out)
+				n.slot.Handle(member(2), &Message{Kind: Take, Nonce: nonce, Digest: sc.built[2].Digest}, now, &out)
 			}
 			if len(out.Differ) != len(tt.asks) && len(out.Differ) != 1 {
 				t.Errorf("members with other tables: %v", out.Differ)
 			}
 			for _, i := range tt.tables {
-				n.slot.Switch(sc.tables[i], false, now, &out)
+				n.slot.Switch(sc.built[i], false, now, &out)
 			}
 			got := uint64(0)
 			for _, e := range sent(&out, Grant) {
@@ -229,11 +229,11 @@ func TestServingIsToldFirst(t *testing.T) {
 	var told []bool
 	n := serving(t, func(*Shared) {})
 	n.shared.Serving = func(_ int, active bool) { told = append(told, active) }
-	sc := scenario{tabs: []tab{ownB, {members: inA, owner: 0}}}
+	sc := scenario{tables: []tableSpec{ownB, {members: inA, owner: nodeA}}}
 	sc.prepare()
 	var out Out
-	n.slot.Switch(sc.tables[0], false, now, &out)
-	n.slot.Switch(sc.tables[1], false, now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
+	n.slot.Switch(sc.built[1], false, now, &out)
 	if !slices.Equal(told, []bool{false, true}) {
 		t.Errorf("Serving was called with %v, want false and then true", told)
 	}

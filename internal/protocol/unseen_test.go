@@ -19,14 +19,14 @@ type equalCopies struct {
 
 // repeatSet returns how a repeated Set ends after the take.
 func (c equalCopies) repeatSet(reversed bool) Status {
-	sc := scenario{tabs: []tab{ownA}}
+	sc := scenario{tables: []tableSpec{ownA}}
 	sc.prepare()
 	n, term := newNode(member(0), sc.limits(), false), Term{1, member(c.raiser)}
 	if c.onA {
 		n.slot.term = term
 	}
 	var out Out
-	n.slot.Switch(sc.tables[0], false, now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
 	takes := sent(&out, Take)
 	if reversed {
 		slices.Reverse(takes)

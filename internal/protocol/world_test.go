@@ -24,7 +24,7 @@ type core struct {
 	gets, evict, floors, expire, retry, deadlines, lose, dup, turns uint8 // how many more may happen
 
 	renewals uint8 // of backup leases
-	unsure   uint8 // see scenario.unsure
+	unsure   uint8 // see faults.earlyUnsure
 
 	touched uint16 // the highest version of a confirmed Touch
 
@@ -128,7 +128,7 @@ func (c *counts) add(x *counts) {
 // finish brings a new world into its standard form.
 func (r *runner) finish(w *world) {
 	r.dropMoot(w)
-	if r.reduces() && !r.sc.slow {
+	if r.reduces() && !r.sc.search.unhastened {
 		r.hasten(w)
 	}
 	kept := w.packets
@@ -277,8 +277,8 @@ func (r *runner) moot(w *world, p *packet) bool {
 // toCome reports whether x has the table with that digest, or may get it later. With skip,
 // only a later one counts.
 func (r *runner) toCome(n *node, x uint8, digest uint64, skip int) bool {
-	for _, i := range r.sc.seq[x][int(n.at)+skip:] {
-		if r.sc.tables[i].Digest == digest {
+	for _, i := range r.sc.tableOrder[x][int(n.at)+skip:] {
+		if r.sc.built[i].Digest == digest {
 			return true
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func TestWriteRefused(t *testing.T) {
 	idle := func(t *testing.T) *node {
 		t.Helper()
-		sc := scenario{tabs: []tab{ownA}}
+		sc := scenario{tables: []tableSpec{ownA}}
 		sc.prepare()
 		return newNode(member(1), sc.limits(), false)
 	}
@@ -159,7 +159,7 @@ func TestDeleteIsRemembered(t *testing.T) {
 }
 
 func TestLostSlotRefusesItsWrites(t *testing.T) {
-	sc := scenario{tabs: []tab{ownB}}
+	sc := scenario{tables: []tableSpec{ownB}}
 	sc.prepare()
 	n := lentToB(t, nil)
 	var out Out
@@ -167,7 +167,7 @@ func TestLostSlotRefusesItsWrites(t *testing.T) {
 	n.slot.Tick(now+1, &out)
 	n.slot.Write(set(4, 4, never), now, &out)
 	wantStatus(t, &out, map[Call]Status{3: Partial})
-	n.slot.Switch(sc.tables[0], false, now, &out)
+	n.slot.Switch(sc.built[0], false, now, &out)
 	if len(out.Again) != 1 || out.Again[0] != ref {
 		t.Errorf("deletes to send again: %v, want the key", out.Again)
 	}
