@@ -30,8 +30,11 @@ type catalogue struct {
 	random *rand.Rand
 }
 
-func newCatalogue(s *harness.Simulation, nodes int, nearTTL time.Duration) *catalogue {
+func newCatalogue(s *harness.Simulation, nodes int, nearTTL time.Duration, changes ...func(*cluster.Config)) *catalogue {
 	s.Change = func(c *cluster.Config) {
+		for _, change := range changes {
+			change(c)
+		}
 		c.Memory, c.MaxValue, c.NearTTL = itemsPerNode*(itemBytes+cache.Overhead+16), 4<<10, nearTTL
 	}
 	c := &catalogue{Simulation: s, nodes: harness.OnlyNodes(s.Cluster(nodes)), random: rand.New(rand.NewPCG(1, 1))}
@@ -45,7 +48,9 @@ func loadingItems() cluster.Options[string] {
 }
 
 // room returns for how many items the cluster has room, with their backups.
-func (c *catalogue) room() int { return len(c.nodes) * itemsPerNode / 2 }
+func (c *catalogue) room() int {
+	return len(c.nodes) * itemsPerNode / (1 + c.nodes[0].Stats().BackupsWanted)
+}
 
 // read lets the nodes take turns to read count items.
 func (c *catalogue) read(count int, item func(i int) int) {
@@ -119,11 +124,15 @@ func TestSimFullCacheKeepsHotKeysLocal(t *testing.T) {
 func TestSimHotCopiesDisplaceOnlyLoadedValues(t *testing.T) {
 	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), hotCopiesDisplaceOnlyLoadedValues)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) { displaceWithBackups(s, 1) })
 }
 
+// Without backups, which would go first, the copies must displace what the node owns.
+func hotCopiesDisplaceOnlyLoadedValues(s *harness.Simulation) { displaceWithBackups(s, 0) }
+
 // Everything just fits. The oldest entries, which nobody reads, are those that must stay.
-func hotCopiesDisplaceOnlyLoadedValues(s *harness.Simulation) {
-	c := newCatalogue(s, 4, 0)
+func displaceWithBackups(s *harness.Simulation, backups int) {
+	c := newCatalogue(s, 4, 0, harness.Backups(backups))
 	ctx, each, value := s.T.Context(), c.room()/10, strings.Repeat("s", itemBytes)
 	open := func(name string, change func(*cluster.Options[string])) *cluster.Cache[string] {
 		o := loadingItems()
@@ -140,7 +149,7 @@ func hotCopiesDisplaceOnlyLoadedValues(s *harness.Simulation) {
 			s.T.Fatal(err)
 		}
 	}
-	items := c.room()*94/100 - 4*each
+	items := c.room()*92/100 - 4*each
 	c.fill(items)
 	remote, _ := c.measure(4000, c.skewed(items))
 	var displaced uint64

@@ -290,7 +290,9 @@ func TestSimNearReadsKeepAnEntryAtItsOwner(t *testing.T) {
 		for round := range 40 {
 			l.wantNear("while the owner evicts", true)
 			time.Sleep(time.Second)
-			l.store(fmt.Sprint("cold", round, "-"), 150, 1000)
+			cold := l.store(fmt.Sprint("cold", round, "-"), 150, 1000)
+			_, err := l.owner.C.GetMany(l.T.Context(), cold[:75]) // so that one read at the owner does not keep an entry
+			l.must(err)
 		}
 		kept, err := l.owner.C.GetMany(l.T.Context(), l.keys)
 		l.must(err)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -32,20 +33,21 @@ func TestSimFullNodesKeepTheirSessionsOverAStop(t *testing.T) {
 	})
 }
 
-// Only the reserve tells the sessions from pages that were set.
+// Only the reserve tells the sessions from pages that are set, and the application has not named it yet.
 func TestSimFileCarriesTheReserves(t *testing.T) {
 	slow.Test(t)
-	simulate(t, 3, func(s *site, all ...*machine) {
+	simulate(t, 1, func(s *site, all ...*machine) {
 		s.Full = true
-		s.filled(all...)
-		sessions := harness.FillCache(s.T, all[0].run.Load().plain, 2000)
-		pages := harness.OpenBytes(s.T, all[0].node(), "pages")
-		for i := range 3000 {
-			s.must(pages.Set(ctx, key(i), make([]byte, 4000)))
-		}
-		s.stop(all...)
 		s.start(all...)
-		s.agreed(all...)
+		sessions := harness.FillCache(s.T, all[0].run.Load().plain, 1000)
+		s.stop(all...)
+		s.beforeOpening = func(n *cluster.Node) {
+			pages := harness.OpenBytes(s.T, n, "pages")
+			for i := range 1000 {
+				s.must(pages.Set(ctx, key(i), make([]byte, 4000)))
+			}
+		}
+		s.start(all...)
 		harness.CheckAll(s.T, all[0].run.Load().plain, sessions)
 	})
 }

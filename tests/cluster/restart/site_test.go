@@ -22,6 +22,8 @@ var ctx = context.Background()
 type site struct {
 	*harness.Simulation
 	machines []*machine
+	// beforeOpening runs between the start of a node and the opening of its caches, unless it is nil.
+	beforeOpening func(*cluster.Node)
 }
 
 type machine struct {
@@ -106,6 +108,9 @@ func (m *machine) begin() *run {
 	go func() {
 		defer close(r.started)
 		if r.node, r.err = cluster.Start(starting, cfg); r.err == nil {
+			if m.site.beforeOpening != nil {
+				m.site.beforeOpening(r.node)
+			}
 			r.c, r.err = cluster.NewCache(r.node, "sessions", cluster.Options[string]{KeepDeleted: 10 * time.Minute, Reserve: m.site.Reserve()})
 			r.plain, _ = cluster.NewCache(r.node, "plain", cluster.Options[[]byte]{Reserve: m.site.Reserve()}) // it fails only if the other does
 			m.site.LoadPages(r.node, func() {})
