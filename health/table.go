@@ -266,7 +266,7 @@ var table = []rule{
 		name: valuesNotDecoded, level: Amber, noun: "value", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} not decoded",
 		means: "Values cannot be decoded, and count as misses.",
-		next:  "If the type of the values has changed, give the cache a new name.",
+		next:  "If the type of the values has changed, give the cache a new name. A switch to AllFields needs none.",
 	},
 	{
 		name: valuesMismatched, level: Amber, noun: "read", about: aCache, lasts: 15 * time.Minute,

@@ -308,7 +308,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Values cannot be decoded, and count as misses."
-          description: "If the type of the values has changed, give the cache a new name. The status and the log have the details."
+          description: "If the type of the values has changed, give the cache a new name. A switch to AllFields needs none. The status and the log have the details."
 
       - alert: PeercacheValuesMismatched
         expr: max by (job, cache, member) (peercache_condition{condition="values_mismatched"})
