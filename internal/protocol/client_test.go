@@ -123,6 +123,7 @@ func (r *runner) startRead(w *world, x uint8, once bool) {
 	}
 	y := index(owner)
 	g := reading{open: true, fresh: true, since: uint8(w.nodes[x].gen.now.Count), target: y, healed: w.healed}
+	g.needsRow = r.sc.calls.insertsRow && r.spares(w)
 	for k := range w.know {
 		g.stale[k], g.older[k] = w.know[k].stale, w.know[k].seen
 	}
@@ -143,7 +144,7 @@ func (r *runner) startRead(w *world, x uint8, once bool) {
 
 // get is x's question to y.
 func (r *runner) get(w *world, x, y uint8) Get {
-	g := Get{Call: w.getCall(x), From: member(x), Ref: ref, Load: r.sc.calls.loads, Wait: true, Deadline: never}
+	g := Get{Call: w.getCall(x), From: member(x), Ref: ref, Load: r.sc.calls.loads, Wait: !r.sc.calls.impatient, Deadline: never}
 	if x != y {
 		g.Near, g.Extend = r.sc.near(), r.sc.config.extendsLeases
 	}
@@ -265,6 +266,7 @@ func (r *runner) hearGet(w *world, x, y uint8, a *Answer, known uint8, p *packet
 	}
 	w.sides[x].get = reading{}
 	r.learn(w, x, &g, a)
+	r.hearMiss(w, &g, a, known)
 	hit := a.Status == Found
 	if p != nil && a.Status != NotMine {
 		had := w.nodes[x].near
@@ -314,6 +316,11 @@ func (r *runner) fill(w *world, x uint8, p *packet, g *reading) bool {
 // beginLoad runs x's loader. It reads the database at once, as early as it can.
 func (r *runner) beginLoad(w *world, x, owner uint8, turn uint32) {
 	l := loading{turn: turn, owner: owner}
+	if r.lacksRow(w) {
+		l.w = noRow
+		w.sides[x].load, w.missedTurn = l, uint8(turn)
+		return
+	}
 	if r.sc.refreshes() {
 		l.w = r.beginRefresh(w, x)
 	}
@@ -338,7 +345,7 @@ func (r *runner) endLoad(w *world, x uint8) {
 	if l.w != 0 {
 		r.count.hits++
 	}
-	if l.w != 0 && !r.sc.refreshes() {
+	if l.w != 0 && l.w != noRow && !r.sc.refreshes() {
 		for k := range w.know {
 			if r.sc.sides(w.nodes[x], x)>>k&1 == 1 {
 				w.know[k].read(l.w, g.stale[k], g.older[k])
@@ -356,14 +363,16 @@ func (r *runner) endLoad(w *world, x uint8) {
 func (r *runner) serveLoaded(w *world, y, x uint8, turn uint32, v uint8) {
 	r.local(w, y, loaded, turn<<8|uint32(x)<<4|uint32(v), func(n *node) {
 		res := Loaded{From: member(x), Ref: ref, Turn: uint64(turn), Err: errLoad, Deadline: never}
-		if v != 0 {
+		if v == noRow {
+			res.Missing, res.Recall, res.Err = true, later, nil
+		} else if v != 0 {
 			res.Value, res.Tags, res.Err = values[v], r.sc.tagsOf(v), nil
 		}
 		n.slot.Loaded(&res, now, &r.out)
 	})
 }
 
-var errLoad = errorString("no such thing in the database")
+var errLoad = errorString("the database does not answer")
 
 type errorString string
 

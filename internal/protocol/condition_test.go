@@ -34,6 +34,7 @@ func (r *runner) newNode(x uint8) *node {
 	if r.sc.touches() {
 		n.clock.step, n.shared.MarksLoads = r.sc.stepOfClocks(), true
 	}
+	n.mem.endsMisses = r.sc.calls.insertsRow
 	n.mem.cramped = r.sc.faults.noRoomAt>>x&1 == 1
 	return n
 }

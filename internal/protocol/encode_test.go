@@ -125,7 +125,7 @@ func (e *encoder) items(list []Item) {
 		e.num(it.Version)
 		e.num(it.Count)
 		e.bit(it.Tombstone)
-		e.bit(it.Negative)
+		e.miss(it.Negative, it.Left)
 		e.bit(it.RaisesFloor)
 		e.bit(e.keeps && it.AfterDelete)
 		e.bit(len(it.Tags) > 0)
@@ -228,6 +228,9 @@ func (e *encoder) key(k *key) {
 	for _, l := range k.loads {
 		e.num(l.turn)
 		e.num(l.over)
+		if e.tags && l.over != 0 {
+			e.num(l.newest)
+		}
 		e.num(l.version)
 		e.num(l.generation)
 		e.bit(l.dirty)
@@ -280,7 +283,7 @@ func (e *encoder) write(w *write) {
 		e.value(w.value)
 		e.num(w.entry.Generation)
 		e.bit(w.entry.Tombstone)
-		e.bit(w.entry.Negative)
+		e.miss(w.entry.Negative, w.entry.Expires-now)
 		e.bit(e.keeps && w.entry.AfterDelete)
 		e.bit(len(w.entry.Tags) > 0)
 		e.joined(w.joined)

@@ -14,7 +14,3 @@ func TestRulesNeededForSpareCopies(t *testing.T) {
 	found.By(t, "full/unfit-leaves-floor", TestEntryThatDoesNotFitRaisesOnlyItsOwnFloor)
 	found.By(t, "full/unfit-raises-all-floors", TestEntryThatDoesNotFitRaisesOnlyItsOwnFloor)
 }
-
-func TestRulesNeededForFetches(t *testing.T) {
-	found.By(t, "handoff/fetches-replaced", TestGiverIsReplacedWhileMerging)
-}

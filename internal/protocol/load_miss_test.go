@@ -6,7 +6,7 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// To the search, every miss is right. So this tries all orders of a few events at one owner, whose loaders find nothing:
+// The search does not demand that a miss is remembered. This does, in all orders of a few events at one owner, whose loaders find nothing:
 // a reader waits (w), one only asks (a), a loader ends (e), and a tag is invalidated (t).
 func TestNoMissIsOlderThanAnInvalidation(t *testing.T) {
 	var try func(events string)

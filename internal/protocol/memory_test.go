@@ -40,8 +40,9 @@ type memory struct {
 	sweeps bool
 	misses bool // as after cache.Store.Remember; it follows from the node's place in its tables
 
-	evictions uint64 // only whether it has changed matters
-	cramped   bool   // staged entries do not fit
+	evictions  uint64 // only whether it has changed matters
+	cramped    bool   // staged entries do not fit
+	endsMisses bool   // a miss without time left is not stored. Otherwise it stays until the search expires it
 
 	nearPuts int // near copies kept so far
 }
@@ -95,7 +96,7 @@ func (m *memory) Put(_ cache.Ref, e cache.Entry) (cache.Result, error) {
 		}
 		return cache.Older, nil
 	}
-	if m.dead(&e) {
+	if m.dead(&e) || m.endsMisses && e.Negative && !isRemembered(e.Expires-now) {
 		return cache.Older, nil
 	}
 	deleted := m.deleted[e.Kind]

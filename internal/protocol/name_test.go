@@ -67,6 +67,9 @@ func (r *runner) name(w *world, st step) string {
 	case expireIt:
 		return x + ": what it has expires"
 	case loadEnds:
+		if w.sides[st.x].load.w == noRow {
+			return x + ": its loader returns no row"
+		}
 		return fmt.Sprintf("%s: load %d ends", x, w.sides[st.x].load.w)
 	case turnEnds:
 		return x + ": ends a silent loader's turn"
@@ -140,6 +143,9 @@ func (r *runner) packetName(p *packet) string {
 	case aFetch:
 		return "fetch for " + from
 	case aLoaded:
+		if p.w == noRow {
+			return "no row by " + from
+		}
 		return fmt.Sprintf("load %d by %s", p.w, from)
 	case aFetched:
 		return "fetched from " + from + " " + itemName(p.items)

@@ -44,6 +44,8 @@ type workload struct {
 	reads         uint8     // how many reads may ask the owner
 	readers       memberSet // members that may read; 0: all
 	loads         bool      // a miss runs a loader
+	insertsRow    bool      // loaders find nothing until the first removal begins (miss_search_test.go)
+	impatient     bool      // a reader does not wait for the loader of another one
 	retries       uint8     // how many writes with a stamp may be sent again
 	untagged      uint8     // a bit for each write whose value lacks the tag (tags_test.go)
 	deletesExpire bool      // deletes have WriteCall.Expires
@@ -129,9 +131,10 @@ type brokenRules struct {
 
 // method says how the search goes through a case.
 type method struct {
-	unreduced     bool // it leaves no event out (reduce_test.go)
-	unhastened    bool // no message arrives at once
-	skipsLiveness bool // it does not look for ways to rest (live_test.go)
+	unreduced     bool   // it leaves no event out (reduce_test.go)
+	unhastened    bool   // no message arrives at once
+	skipsLiveness bool   // it does not look for ways to rest (live_test.go)
+	violation     string // it looks only for this one; empty: for any
 }
 
 // tableSpec describes a Table.
@@ -161,6 +164,7 @@ const (
 	isSettled    // the owner of its table serves the slot, or has gone on to a later table
 	hasForgotten // A has deleted the key, and evicted the tombstone
 	fellSilent   // the silent members have stopped serving
+	readsAreOver // all reads have begun, and no message is on its way
 )
 
 const nodeA, nodeB, nodeC, nodeD = 0, 1, 2, 3

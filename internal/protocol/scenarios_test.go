@@ -16,6 +16,7 @@ var groups = []struct {
 	{"deletes that report", reportCases},
 	{"sets that are sent again", onceCases},
 	{"tags", tagCases},
+	{"remembered misses", missCases},
 	{"adds", addCases},
 	{"touches and refreshes", touchCases},
 	{"crashes and restarts", crashCases},

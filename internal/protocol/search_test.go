@@ -27,6 +27,7 @@ import (
 //	resume_search_test.go  silent members, and their copies
 //	return_search_test.go  what the return of a paused member must not remove
 //	tags_test.go       the tag, and its invalidation
+//	miss_search_test.go  loaders that find nothing, and remembered misses
 //	adds_test.go       Adds, and what a sum must have
 //	touch_test.go      Touches that keep the age, and refreshes
 //	reader_test.go     reads at backups, and their leases
@@ -172,18 +173,21 @@ func (w *worker) visit(now *level, by numbered) {
 // from takes one step in every direction. It returns false if there is an error.
 func (w *worker) from(at *world, h uint64) bool {
 	r := w.r
-	if why := r.rest(at); why != "" {
+	if why := r.rest(at); r.sc.looksFor(why) {
 		w.s.wrong(h, why)
 		return false
 	}
 	if !r.sc.search.skipsLiveness {
-		if why := r.settles(&w.rest, at, h); why != "" {
+		if why := r.settles(&w.rest, at, h); r.sc.looksFor(why) {
 			w.s.wrong(h, why+onTheWay)
 			return false
 		}
 	}
 	for _, st := range r.next(at) {
 		r.applyTo(&w.to, at, st)
+		if w.to.why != "" && !r.sc.looksFor(w.to.why) {
+			continue
+		}
 		nh := r.hash(&w.to)
 		if !w.s.seen.add(nh, h) {
 			continue
@@ -195,6 +199,11 @@ func (w *worker) from(at *world, h uint64) bool {
 		w.ahead.put(&w.to, nh)
 	}
 	return true
+}
+
+// looksFor reports whether the search ends at that violation.
+func (sc *scenario) looksFor(why string) bool {
+	return why != "" && (sc.search.violation == "" || why == sc.search.violation)
 }
 
 // wrong records the first error.

@@ -160,6 +160,15 @@ func splitCases() []scenario {
 			apart:  partition{secondSide: inBC, meetAgain: inABC},
 			want:   promises{setSurvives: true},
 		},
+		{ // If A takes B's empty answer for the copy, it frees the last real one at C.
+			name:   "the giver drops its copy before the fetch, its backup has the value",
+			tables: []tableSpec{ownBC, ownA, ownA}, tableOrder: all(0, 1, 2),
+			start:  initial{written: true},
+			calls:  workload{writes: ops{doSet}},
+			config: settings{noNearCopies: true},
+			apart:  partition{meetAgain: inABC, paused: inB},
+			want:   promises{setSurvives: true},
+		},
 		{ // B and C grant their copies to A, and lose it again.
 			name:   "A suspected twice and alive, del",
 			tables: []tableSpec{ownAB, bcBC, ownA, bcBC, ownAB}, tableOrder: [4][]int{{0, 2, 4}, {0, 1, 2, 3, 4}, {0, 1, 2, 3, 4}},

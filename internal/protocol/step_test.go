@@ -391,6 +391,8 @@ func (w *world) maySwitch(sc *scenario, x uint8) bool {
 		return w.healed
 	case fellSilent:
 		return w.haveFallenSilent(sc)
+	case readsAreOver:
+		return w.gets == 0 && len(w.packets) == 0
 	case isSettled:
 		return w.settled(sc, x)
 	case hasForgotten:

@@ -26,7 +26,8 @@ type core struct {
 	renewals uint8 // of backup leases
 	unsure   uint8 // see faults.earlyUnsure
 
-	touched uint16 // the highest version of a confirmed Touch
+	touched    uint16 // the highest version of a confirmed Touch
+	missedTurn uint8  // the last turn whose loader has found nothing
 
 	crashed, crashed2, restarted, left, lostOne bool
 	cut, healed                                 bool
@@ -51,6 +52,7 @@ type reading struct {
 	since        uint8 // the cache's generation at the reader when the read began
 	target       uint8
 	healed       bool     // it began after the split was over
+	needsRow     bool     // it began after the insert was over (miss_search_test.go)
 	stale, older [2]uint8 // the oracles' sets when the read began
 }
 
@@ -60,6 +62,9 @@ type loading struct {
 	owner uint8  // the member that gave the turn
 	w     uint8  // the value that it returns; 0: it fails
 }
+
+// noRow stands for the value of a loader that finds nothing. No write has this number.
+const noRow = 7
 
 // packet is a message between two nodes. It never changes.
 type packet struct {
@@ -203,6 +208,12 @@ func (r *runner) hash(w *world) uint64 {
 	}
 	if c.touched != 0 {
 		e.num(uint64(c.touched))
+	}
+	if r.sc.calls.insertsRow {
+		e.u8(c.missedTurn)
+		for i := range c.sides {
+			e.bit(c.sides[i].get.needsRow)
+		}
 	}
 	e.bit(c.crashed)
 	e.bit(c.crashed2)

@@ -22,13 +22,13 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 
 	// With these, random calls and faults lead to a read that is behind.
 	for _, mistake := range []string{
-		"no-marks", "no-first-delete", "removes-all-marks", "unmarks-after-failure",
-		"ignores-marks", "answers-waiters", "shares-running-query", "stores-marked-result",
-		"no-cache-marks", "no-first-invalidation", "no-first-clear", "ignores-everything",
-		"ignores-marked-tags", "miss-is-unmarked", "miss-outlives-tags",
+		"change/no-marks", "change/no-first-delete", "change/removes-all-marks", "change/unmarks-after-failure",
+		"change/ignores-marks", "change/answers-waiters", "change/shares-running-query", "change/stores-marked-result",
+		"change/no-cache-marks", "change/no-first-invalidation", "change/no-first-clear", "change/ignores-everything",
+		"change/ignores-marked-tags", "change/miss-is-unmarked", "protocol/miss-outlives-tags",
 	} {
 		t.Run(mistake, func(t *testing.T) {
-			mistakes.Make("change/" + mistake)
+			mistakes.Make(mistake)
 			for seed := range uint64(20) {
 				if finds(t, seed+2, changeUnderFaults) {
 					return
@@ -40,35 +40,35 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 
 	// Each of these rules is for one case.
 	for mistake, tell := range map[string]func(*story){
-		"commits-late":     pauseRenewsTheMarks,
-		"trusts-silence":   unreadableMarksCount,
-		"miss-after-load":  updateOfAMissSparesAnInsert,
-		"no-second-delete": lateCommitIsDeleted,
-		"short-marks":      marksOutlastAFailedCommit,
-		"keeps-marks":      noWayStoresAMarkedKey,
-		"marks-never-end":  markEndsOnABusyKey,
-		"moves-the-end":    markEndsOnABusyKey,
-		"shares-no-query":  markedReadersShareQueries,
+		"change/commits-late":     pauseRenewsTheMarks,
+		"change/trusts-silence":   unreadableMarksCount,
+		"change/miss-after-load":  updateOfAMissSparesAnInsert,
+		"change/no-second-delete": lateCommitIsDeleted,
+		"change/short-marks":      marksOutlastAFailedCommit,
+		"change/keeps-marks":      noWayStoresAMarkedKey,
+		"change/marks-never-end":  markEndsOnABusyKey,
+		"change/moves-the-end":    markEndsOnABusyKey,
+		"change/shares-no-query":  markedReadersShareQueries,
 
-		"no-second-invalidation": besideAnOlderMember,
-		"list-goes-to-waiters":   markedListGoesToEarlierCallers,
-		"update-ignores-tags":    updateWaitsForItsTags,
-		"late-waiter-gets-miss":  tagEndsARunningMiss,
-		"names-outdated-turn":    tagEndsARunningMiss,
-		"refresh-keeps-miss":     tagEndsARefreshedMiss,
-		"sweep-spares-misses":    tagEndsARememberedMiss,
-		"widens-beside-older":    besideAnOlderMember,
-		"cache-marks-need-room":  fullReserveWidens,
-		"merge-keeps-first-end":  failedCommitsMerge,
-		"merges-running-marks":   failedCommitsMerge,
-		"no-entry-for-backups":   backupAnswersForTheCache,
-		"watch-ignores-marks":    watcherSeesEachChange,
-		"watch-ignores-removals": watcherSeesEachChange,
-		"watch-reloads-at-once":  watchersWithTwoCodecs,
-		"gathers-no-turns":       awaitedKeysShareAQuery,
+		"change/no-second-invalidation":  besideAnOlderMember,
+		"change/list-goes-to-waiters":    markedListGoesToEarlierCallers,
+		"change/update-ignores-tags":     updateWaitsForItsTags,
+		"protocol/late-waiter-gets-miss": tagEndsARunningMiss,
+		"protocol/names-outdated-turn":   tagEndsARunningMiss,
+		"protocol/refresh-keeps-miss":    tagEndsARefreshedMiss,
+		"change/sweep-spares-misses":     tagEndsARememberedMiss,
+		"change/widens-beside-older":     besideAnOlderMember,
+		"change/cache-marks-need-room":   fullReserveWidens,
+		"change/merge-keeps-first-end":   failedCommitsMerge,
+		"change/merges-running-marks":    failedCommitsMerge,
+		"change/no-entry-for-backups":    backupAnswersForTheCache,
+		"change/watch-ignores-marks":     watcherSeesEachChange,
+		"change/watch-ignores-removals":  watcherSeesEachChange,
+		"change/watch-reloads-at-once":   watchersWithTwoCodecs,
+		"change/gathers-no-turns":        awaitedKeysShareAQuery,
 	} {
 		t.Run(mistake, func(t *testing.T) {
-			mistakes.Make("change/" + mistake)
+			mistakes.Make(mistake)
 			if !finds(t, 1, func(s *harness.Simulation) { tell(newStory(s)) }) {
 				t.Error("found nothing wrong with the mistake")
 			}
