@@ -85,7 +85,7 @@ var shows = []struct{ mistake, scenario, violation string }{
 	{"heir-syncs-no-lost-owner", "return, the heir crashes after its sync", lost},
 	{"backup-forgets-lost-owner", "return, the heir had no copy, and crashes", lost},
 	{"backup-forgets-lost-giver", "return, A has granted its copy, and the taker crashes", lost},
-	{"owner-stands-for-no-backup", "return, the owner crashes, and A was one of two backups", lost},
+	{"owner-stands-for-backup", "one of two backups is cut off, crash of the owner, del, the other evicts", staleHit},
 	{"kept-floor-doubts-heir", "return, A has evicted the entry, and keeps its copy", lost},
 	{"lists-lost-owner-early", "B is back with A, del, crash of B, A wakes up alone", staleHit},
 	{"forgets-lost-backup", "the backup A wakes up alone", lost},

@@ -1,5 +1,7 @@
 package protocol
 
+import "slices"
+
 // The invariant of these cases: a paused member's return removes no entry that is its key's latest confirmed write, if
 // the others serve it from a copy that descends from that member's own. Its earlier deletions still hold.
 //
@@ -52,6 +54,8 @@ func returnCases() (cases []scenario) {
 	add("no new holder had a copy, and the heir crashes", afterDone,
 		backedByD, takenFromD, tableSpec{members: inCD, owner: nodeC}, tableSpec{members: inACD, owner: nodeC})
 	add("the owner crashes, and A was one of two backups", anyTime, tableSpec{members: inABC, owner: nodeB, backups: inAC}, aloneC, acAC)
+	// Only its twin stays: C cannot know that A has seen no later deletion (see cutOffBackupCases).
+	cases = slices.Delete(cases, len(cases)-2, len(cases)-1)
 	add("A has granted its copy, and the taker crashes", func(sc *scenario) {
 		afterSync(sc)
 		sc.tableOrder[0], sc.switchAfter[0] = []int{0, 1, 3}, []need{nothing, wasBack}
@@ -60,6 +64,7 @@ func returnCases() (cases []scenario) {
 		afterSync(sc)
 		sc.apart.paused, sc.faults.evictions, sc.faults.evictAt = 0, 1, inA
 	}, ownAB, bcBC, aloneC, tableSpec{members: inAC, owner: nodeC})
+	cases = append(cases, cutOffBackupCases()...)
 	// Only B lists A's copy, until C hears that the take is over.
 	settled := []need{nothing, isSettled}
 	return append(cases, scenario{
@@ -73,4 +78,30 @@ func returnCases() (cases []scenario) {
 		apart:       partition{secondSide: inBCD, meetAgain: inAll, paused: inA},
 		want:        promises{setSurvives: true},
 	})
+}
+
+// In cutOffBackupCases, B goes on alone while A writes with its other backup, C. Then A crashes, and C forgets the
+// write. B's copy descends from A's, and yet C's floor must count against it.
+func cutOffBackupCases() []scenario {
+	cutOff := func(name string, write *operation) scenario {
+		crashed := []need{nothing, hasCrashed}
+		return scenario{
+			name:        "one of two backups is cut off, crash of the owner, " + name,
+			tables:      []tableSpec{ownABC, acAC, onlyB, bcBC, {members: inC, owner: nodeC}},
+			tableOrder:  [4][]int{{0, 1, 3}, {0, 2, 3}, {0, 1, 3}},
+			switchAfter: [4][]need{crashed, crashed, crashed},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, write}, writers: inA},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA},
+			apart:       partition{secondSide: inB, meetAgain: inBC},
+			faults:      budget{evictions: 1, evictAt: inC},
+			search:      method{skipsLiveness: true},
+		}
+	}
+	paused := cutOff("del, the other is paused", doDelete)
+	paused.faults = budget{}
+	paused.apart.paused, paused.apart.wakeAt = inC, 2
+	paused.tableOrder[nodeC] = []int{0, 1, 4, 3}
+	return []scenario{cutOff("del, the other evicts", doDelete), cutOff("set, the other evicts", doSet), paused}
 }
