@@ -6,30 +6,34 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 )
 
 func TestSimNeedsRulesOfTheOutbox(t *testing.T) {
+	const staleRow = `has \d+ \(<nil>\) for rows/\d+, and the database`
 	defer mistakes.Make("")
-	for mistake, story := range map[string]string{
-		"deletes-unapplied":     "removals fail",
-		"trusts-failing-worker": "removals fail",
-		"ignores-outsiders":     "a namesake alone",
-		"surveys-once":          "a partition during a removal",
-		"applies-once":          "a partition",
-		"never-catches-up":      "data folders that have missed records",
-		"trusts-unconfirmed":    "a whole cluster lapses",
-		"trusts-namesake":       "a namesake alone",
-		"trusts-newcomer":       "a lapsed replica merges",
-		"ignores-eviction":      "a lapse just before a read",
-		"inspects-last":         "a trigger is disabled",
+	for _, c := range []struct {
+		mistake   string
+		story     string
+		violation string
+	}{
+		{"deletes-unapplied", "removals fail", staleRow},
+		{"trusts-failing-worker", "removals fail", staleRow},
+		{"ignores-outsiders", "a namesake alone", staleRow},
+		{"surveys-once", "a partition during a removal", staleRow},
+		{"applies-once", "a partition", "applied again after the merge"},
+		{"never-catches-up", "data folders that have missed records", staleRow},
+		{"trusts-unconfirmed", "a whole cluster lapses", staleRow},
+		{"trusts-namesake", "a namesake alone", staleRow},
+		{"trusts-newcomer", "a lapsed replica merges", "clears: got"},
+		{"ignores-eviction", "a lapse just before a read", staleRow},
+		{"inspects-last", "a trigger is disabled", staleRow},
 	} {
-		mistakes.Make("outbox/" + mistake)
+		mistakes.Make("outbox/" + c.mistake)
 		s := simulate(t, 1, func(w *world) {
 			w.ExpectsErrors = true
-			stories[story](w)
+			stories[c.story](w)
 		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("the story %q does not find the mistake %s", story, mistake)
-		}
+		found.Among(t, c.mistake, s.Errors(), c.violation)
 	}
 }

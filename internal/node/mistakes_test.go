@@ -5,12 +5,14 @@ package node_test
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -21,40 +23,47 @@ import (
 
 const mistakeTries = 60
 
+const (
+	readsOldValue  = "^P1: .*(a stale read|a deleted value came back)"
+	losesWrite     = "^P2: "
+	missesDeadline = "^P4: .* took "
+)
+
 // mistakeSeeds are seeds with which TestSim finds each mistake of testdata/mistakes/cluster.
 // A seed does not determine everything (see TestSim), so each is tried a few times.
 var mistakeSeeds = []struct {
-	mistake string
-	seeds   []uint64
+	mistake   string
+	seeds     []uint64
+	violation string // a regular expression
 }{
-	{"keeps-revoked", []uint64{2}},
-	{"forgets-clear", []uint64{2}},
-	{"drops-writes", []uint64{2}},
-	{"wall-clock", []uint64{3}},
-	{"coarse-clock", []uint64{3}},
-	{"lease-from-answer", []uint64{48, 71, 22}},
-	{"answers-closed", []uint64{18}},
-	{"serves-staged", []uint64{19, 165, 206}},
-	{"reuses-numbers", []uint64{3}},
-	{"cuts-grant", []uint64{5, 17}},
-	{"repeats-grant", []uint64{13}},
-	{"frees-early", []uint64{18, 216}},
-	{"leaves-early", []uint64{18}},
-	{"meets-carelessly", []uint64{21, 10}},
-	{"same-incarnation", []uint64{4}},
-	{"drops-failures", []uint64{11}},
-	{"late-events", []uint64{42}},
-	{"sends-again", []uint64{42}},
-	{"deadline-again", []uint64{3}},
-	{"over-budget", []uint64{10, 31}},
-	{"loses-replica", []uint64{24, 12}},
-	{"wakes-blindly", []uint64{302}},
-	{"ignores-fence", []uint64{378}},
-	{"ignores-condition", []uint64{5}},
-	{"hits-tagged", []uint64{3}},
-	{"accepts-late-set", []uint64{5}},
-	{"stores-late-load", []uint64{2}},
-	{"refreshes-blindly", []uint64{2}},
+	{"keeps-revoked", []uint64{2}, readsOldValue},
+	{"forgets-clear", []uint64{2}, readsOldValue},
+	{"drops-writes", []uint64{2}, losesWrite},
+	{"wall-clock", []uint64{3}, missesDeadline},
+	{"coarse-clock", []uint64{3}, missesDeadline},
+	{"lease-from-answer", []uint64{48, 71, 22}, readsOldValue},
+	{"answers-closed", []uint64{18}, readsOldValue},
+	{"serves-staged", []uint64{19, 165, 206}, readsOldValue},
+	{"reuses-numbers", []uint64{3}, readsOldValue},
+	{"cuts-grant", []uint64{5, 17}, losesWrite},
+	{"repeats-grant", []uint64{13}, "the nodes do not agree"},
+	{"frees-early", []uint64{18, 216}, losesWrite},
+	{"leaves-early", []uint64{18}, losesWrite},
+	{"meets-carelessly", []uint64{21, 10}, "entries that only a split can have lost"},
+	{"same-incarnation", []uint64{4}, "the nodes do not agree"},
+	{"drops-failures", []uint64{11}, "the nodes do not agree"},
+	{"late-events", []uint64{42}, "the nodes do not agree"},
+	{"sends-again", []uint64{42}, readsOldValue},
+	{"deadline-again", []uint64{3}, missesDeadline},
+	{"over-budget", []uint64{10, 31}, "over its budget"},
+	{"loses-replica", []uint64{24, 12}, losesWrite},
+	{"wakes-blindly", []uint64{302}, readsOldValue},
+	{"ignores-fence", []uint64{378}, readsOldValue},
+	{"ignores-condition", []uint64{5}, readsOldValue},
+	{"hits-tagged", []uint64{3}, readsOldValue},
+	{"accepts-late-set", []uint64{5}, "whose Set had to be refused"},
+	{"stores-late-load", []uint64{2}, readsOldValue},
+	{"refreshes-blindly", []uint64{2}, readsOldValue},
 }
 
 // TestSim finds each mistake in the code around the protocol. With -seeds, it tries that many seeds
@@ -90,8 +99,8 @@ func TestSimFindsFaults(t *testing.T) {
 						s.plan.zones = 0
 						s.plan.faults = slices.DeleteFunc(s.plan.faults, func(k fault) bool { return k.kind == faultLink }) // the seeds are older
 					})
-					if len(s.found) > 0 {
-						first, _, _ := strings.Cut(s.found[0], "\n")
+					if i := slices.IndexFunc(s.found, regexp.MustCompile(m.violation).MatchString); i >= 0 {
+						first, _, _ := strings.Cut(s.found[i], "\n")
 						t.Logf("found with seed %d: %s", seed, first)
 						table = append(table, fmt.Sprintf("%-18s seed %3d  %.150s", m.mistake, seed, first))
 						return
@@ -101,7 +110,7 @@ func TestSimFindsFaults(t *testing.T) {
 					break
 				}
 			}
-			t.Errorf("not found with the seeds %v", seeds)
+			t.Errorf("%q is not found with the seeds %v", m.violation, seeds)
 		})
 	}
 	t.Log("deliberate mistakes and what found them:\n" + strings.Join(table, "\n"))
@@ -111,24 +120,22 @@ func TestSimFindsFaults(t *testing.T) {
 // testdata/mistakes/node, and one of edit, have simulations.
 func TestSimNeedsRulesOfTheNode(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, run := range map[string]func(*harness.Simulation){
-		"node/write-sent-twice":        setLosesItsAnswer,
-		"node/counts-twice":            addLosesItsAnswer,
-		"node/lists-only-owners":       deletingListedKeysLeavesNone,
-		"node/lists-no-near-copies":    keysOfEveryCopy,
-		"node/tags-stay":               joinerKnowsTags,
-		"node/claims-unread":           claimsWinOrLose,
-		"node/read-decides-sent-claim": sentClaimStaysInDoubt,
-		"node/writes-to-overdue-owner": writesWaitForAnOverdueOwner,
-		"edit/miss-stays-at-owner":     missHoldsAtTheBackup,
+	for _, c := range []struct {
+		mistake   string
+		run       func(*harness.Simulation)
+		violation string
+	}{
+		{"node/write-sent-twice", setLosesItsAnswer, "Get returns 1, <nil>, want 2"},
+		{"node/counts-twice", addLosesItsAnswer, "Get returns 3, <nil>, want 2"},
+		{"node/lists-only-owners", deletingListedKeysLeavesNone, "are still served"},
+		{"node/lists-no-near-copies", keysOfEveryCopy, "lists .*, want"},
+		{"node/tags-stay", joinerKnowsTags, "a late Set returns <nil>"},
+		{"node/claims-unread", claimsWinOrLose, "claims neither win nor lose"},
+		{"node/read-decides-sent-claim", sentClaimStaysInDoubt, "the claim returns .* condition has failed"},
+		{"node/writes-to-overdue-owner", writesWaitForAnOverdueOwner, "connection ended before the reply"},
+		{"edit/miss-stays-at-owner", missHoldsAtTheBackup, `is "old"`},
 	} {
-		mistakes.Make(mistake)
-		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			run(s)
-		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		mistakes.Make(c.mistake)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
 	}
 }

@@ -9,6 +9,6 @@ import (
 )
 
 func TestSimNeedsRulesOfOrder(t *testing.T) {
-	found.By(t, "overload/goodbye-before-grants", TestSimGoodbyeFollowsTheLastGrants)
-	found.By(t, "overload/repeats-late-tags", TestSimLateTagsWaitForAReceipt)
+	found.By(t, "overload/goodbye-before-grants", TestSimGoodbyeFollowsTheLastGrants, "tags before the grant have arrived")
+	found.By(t, "overload/repeats-late-tags", TestSimLateTagsWaitForAReceipt, "the tag was sent .* times")
 }

@@ -9,14 +9,14 @@ import (
 )
 
 func TestRulesNeededForCopying(t *testing.T) {
-	found.By(t, "overload/served-take-never-ends", TestNewTableRestartsATakeThatServes)
-	found.By(t, "overload/questions-late-offer", TestOfferIsNotQuestionedWhileItIsOnItsWay)
+	found.By(t, "overload/served-take-never-ends", TestNewTableRestartsATakeThatServes, "the take is given up")
+	found.By(t, "overload/questions-late-offer", TestOfferIsNotQuestionedWhileItIsOnItsWay, "the backup asks 1 times, want 0")
 }
 
 func TestRulesNeededForHandoffs(t *testing.T) {
-	found.By(t, "handoff/backup-misses-nothing", TestRepeatedSetAfterATakeOfEqualCopies) // the search does not see a value stored twice in a row
-	found.By(t, "handoff/merge-misses-nothing", TestRepeatedSetAfterATakeOfEqualCopies)
-	found.By(t, "handoff/answers-any-read", TestFrozenCopyAnswersOnlyPlainReads)
-	found.By(t, "handoff/misses-in-doubt", TestFrozenCopyMissesNothingWhileHoldersAreAwaited)
-	found.By(t, "handoff/never-freed", TestCopyThatNobodyWillFreeIsNotRead)
+	found.By(t, "handoff/backup-misses-nothing", TestRepeatedSetAfterATakeOfEqualCopies, "the taker has missed the value.* written, want changed") // the search does not see a value stored twice in a row
+	found.By(t, "handoff/merge-misses-nothing", TestRepeatedSetAfterATakeOfEqualCopies, "expires during the merge.* written, want changed")
+	found.By(t, "handoff/answers-any-read", TestFrozenCopyAnswersOnlyPlainReads, "found, want not mine")
+	found.By(t, "handoff/misses-in-doubt", TestFrozenCopyMissesNothingWhileHoldersAreAwaited, "missing, want not mine")
+	found.By(t, "handoff/never-freed", TestCopyThatNobodyWillFreeIsNotRead, "the copy still answers reads")
 }

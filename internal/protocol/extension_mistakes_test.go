@@ -9,6 +9,6 @@ import (
 )
 
 func TestRulesNeededForExtendedLeases(t *testing.T) {
-	found.By(t, "near/each-write-restarts-the-wait", TestWritesThatGiveUpStillCancelTheExtension)
-	found.By(t, "near/lost-value-stays-near", TestReportedLossRevokesExtendedLeases)
+	found.By(t, "near/each-write-restarts-the-wait", TestWritesThatGiveUpStillCancelTheExtension, "none, want written")
+	found.By(t, "near/lost-value-stays-near", TestReportedLossRevokesExtendedLeases, "0 revokes, want 1")
 }

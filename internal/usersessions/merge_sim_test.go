@@ -30,7 +30,7 @@ type mergeStory struct {
 	play         func(*partition)
 }
 
-func (x mergeStory) tell(t *testing.T, open kind, expectsErrors bool) (found int64) {
+func (x mergeStory) tell(t *testing.T, open kind, expectsErrors bool) (found []string) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Quiet, s.ExpectsErrors = true, expectsErrors
 		s.Change = func(c *cluster.Config) {
@@ -41,7 +41,7 @@ func (x mergeStory) tell(t *testing.T, open kind, expectsErrors bool) (found int
 		p.a, p.b = p.storeOn(p.nodes[0]), p.storeOn(p.nodes[x.nodes-1])
 		s.Settled()
 		x.play(p)
-		found = s.ErrorCount.Load()
+		found = s.Errors()
 	})
 	return found
 }
@@ -270,6 +270,7 @@ var cacheStories = map[string]mergeStory{
 		p.must(store.EndOthers(p.ctx, "ada"))
 		p.heal()
 		p.has(c, "ada", 0)
+		p.has(c, "bob", perUser)
 		p.NoneLost(50)
 	}},
 	"the other side adds the tags": {nodes: 2, play: func(p *partition) {
@@ -308,6 +309,7 @@ var cacheStories = map[string]mergeStory{
 	"overwrites expire": {nodes: 2, play: func(p *partition) {
 		c, _ := p.lasting(p.nodes[0])
 		p.fill(c, "ada")
+		p.fill(c, "bob") // each cache has its own floor
 		p.Fill(1000)
 		time.Sleep(2 * time.Minute) // until nobody is sought
 		p.cut()
@@ -317,6 +319,7 @@ var cacheStories = map[string]mergeStory{
 		}
 		p.heal()
 		p.has(c, "ada", 0)
+		p.has(c, "bob", perUser)
 		p.NoneLost(1000)
 	}},
 	"the records overflow": {nodes: 2, play: func(p *partition) {

@@ -7,24 +7,23 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // The search has no connections. So the mistakes of testdata/mistakes/client have simulations.
 func TestSimNeedsRulesOfClients(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, run := range map[string]func(*harness.Simulation){
-		"sets-while-behind":     clientsSetWaitsAcrossAClear,
-		"keeps-lost-clears":     clientFindsANewCluster,
-		"clear-confirmed-early": clientsClearWaitsForAll,
+	for _, c := range []struct {
+		mistake   string
+		run       func(*harness.Simulation)
+		violation string
+	}{
+		{"sets-while-behind", clientsSetWaitsAcrossAClear, "got <nil>"},
+		{"keeps-lost-clears", clientFindsANewCluster, "misses, generation"},
+		{"clear-confirmed-early", clientsClearWaitsForAll, "got <nil>, want that .* has not confirmed"},
 	} {
-		mistakes.Make("client/" + mistake)
-		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			run(s)
-		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		mistakes.Make("client/" + c.mistake)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
 	}
 }

@@ -9,6 +9,6 @@ import (
 )
 
 func TestRulesNeededForExtraBackups(t *testing.T) {
-	found.By(t, "release/any-old-member", TestScalingInStepsKeepsOldHolders)
-	found.By(t, "release/refills-room", TestTurningOldMovesNoExtraBackup)
+	found.By(t, "release/any-old-member", TestScalingInStepsKeepsOldHolders, "which joined before it was old")
+	found.By(t, "release/refills-room", TestTurningOldMovesNoExtraBackup, "is copied to .* have turned old")
 }

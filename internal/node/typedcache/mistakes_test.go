@@ -7,24 +7,23 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // The search has no time and no rounds. So these mistakes of testdata/mistakes/edit have simulations.
 func TestSimNeedsRulesOfEdits(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, run := range map[string]func(*harness.Simulation){
-		"edit/sends-time-left":        editsKeepTheEnd,
-		"edit/value-follows-deletion": deletionEndsTheRound,
-		"edit/trusts-repeated-remove": removeLosesItsAnswer,
+	for _, c := range []struct {
+		mistake   string
+		run       func(*harness.Simulation)
+		violation string
+	}{
+		{"edit/sends-time-left", editsKeepTheEnd, "the end has moved"},
+		{"edit/value-follows-deletion", deletionEndsTheRound, "a late Set returns <nil>"},
+		{"edit/trusts-repeated-remove", removeLosesItsAnswer, "Remove returns false"},
 	} {
-		mistakes.Make(mistake)
-		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			run(s)
-		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		mistakes.Make(c.mistake)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
 	}
 }

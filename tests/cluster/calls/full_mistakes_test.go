@@ -9,6 +9,6 @@ import (
 )
 
 func TestSimNeedsRulesOfReads(t *testing.T) {
-	found.By(t, "full/lent-reads-do-not-count", TestSimActiveSessionsOutlastBots)
-	found.By(t, "full/backups-hear-of-no-reads", TestSimActiveSessionsOutlastBots)
+	found.By(t, "full/lent-reads-do-not-count", TestSimActiveSessionsOutlastBots, "want at most 10, and 1.5 %")
+	found.By(t, "full/backups-hear-of-no-reads", TestSimActiveSessionsOutlastBots, "want at most 10, and 1.5 %")
 }

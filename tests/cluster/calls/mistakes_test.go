@@ -7,56 +7,48 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfRemovals(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, run := range map[string]func(*harness.Simulation){
-		"spares-loaded":       removalSparesLaterWrites,
-		"ignores-loads":       removalSparesLaterWrites,
-		"leaves-tombstone":    removalSparesLaterWrites,
-		"versions-as-times":   removalJustAfterADeparture,
-		"ignores-departures":  removalMissesADeparture,
-		"ignores-fast-clocks": removalBesideAFastClock,
-		"spares-the-future":   removalOfAValueFromTheFuture,
+	for _, c := range []struct {
+		mistake   string
+		run       func(*harness.Simulation)
+		violation string
+	}{
+		{"spares-loaded", removalSparesLaterWrites, `has "old"`},
+		{"ignores-loads", removalSparesLaterWrites, `has "old"`},
+		{"leaves-tombstone", removalSparesLaterWrites, "was deleted a short time ago"},
+		{"versions-as-times", removalJustAfterADeparture, "old values have stayed"},
+		{"ignores-departures", removalMissesADeparture, `has "old"`},
+		{"ignores-fast-clocks", removalBesideAFastClock, `has "old"`},
+		{"spares-the-future", removalOfAValueFromTheFuture, `has "old"`},
 	} {
-		mistakes.Make("removal/" + mistake)
-		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			run(s)
-		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		mistakes.Make("removal/" + c.mistake)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
 	}
 }
 
 func TestSimNeedsALaterRequest(t *testing.T) {
 	defer mistakes.Make("")
-	mistakes.Make("near/shares-earlier-answer")
-	s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		s.ExpectsErrors = true
-		readersAfterAWriteSeeIt(s)
-	})
-	if s.ErrorCount.Load() == 0 {
-		t.Error("found nothing wrong with the mistake")
-	}
+	const mistake = "near/shares-earlier-answer"
+	mistakes.Make(mistake)
+	found.Among(t, mistake, harness.ErrorsOf(t, 1, sim.LAN(), readersAfterAWriteSeeIt), `got "old"`)
 }
 
 func TestSimNeedsRulesOfHotCopies(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, run := range map[string]func(*harness.Simulation){
-		"displaces-set-values": hotCopiesDisplaceOnlyLoadedValues,
-		"displaces-protected":  hotCopiesDisplaceOnlyLoadedValues,
+	for _, c := range []struct {
+		mistake   string
+		run       func(*harness.Simulation)
+		violation string
+	}{
+		{"displaces-set-values", hotCopiesDisplaceOnlyLoadedValues, "a value that was set is gone"},
+		{"displaces-protected", hotCopiesDisplaceOnlyLoadedValues, "has evicted .* of the cache"},
 	} {
-		mistakes.Make("near/" + mistake)
-		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			run(s)
-		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		mistakes.Make("near/" + c.mistake)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
 	}
 }

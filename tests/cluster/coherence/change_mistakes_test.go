@@ -7,19 +7,13 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfChanges(t *testing.T) {
 	defer mistakes.Make("")
-	finds := func(t *testing.T, seed uint64, run func(*harness.Simulation)) bool {
-		s := harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			run(s)
-		})
-		return s.ErrorCount.Load() > 0
-	}
-
+	const behind = `the source ha[sd] .*(returns|returned|stays at)`
 	// With these, random calls and faults lead to a read that is behind.
 	for _, mistake := range []string{
 		"change/no-marks", "change/no-first-delete", "change/removes-all-marks", "change/unmarks-after-failure",
@@ -30,48 +24,51 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make(mistake)
 			for seed := range uint64(20) {
-				if finds(t, seed+2, changeUnderFaults) {
+				if found.Has(harness.ErrorsOf(t, seed+2, sim.LAN(), changeUnderFaults), behind) {
 					return
 				}
 			}
-			t.Error("found nothing wrong with the mistake")
+			t.Error("no read is behind")
 		})
 	}
 
 	// Each of these rules is for one case.
-	for mistake, tell := range map[string]func(*story){
-		"change/commits-late":     pauseRenewsTheMarks,
-		"change/trusts-silence":   unreadableMarksCount,
-		"change/miss-after-load":  updateOfAMissSparesAnInsert,
-		"change/no-second-delete": lateCommitIsDeleted,
-		"change/short-marks":      marksOutlastAFailedCommit,
-		"change/keeps-marks":      noWayStoresAMarkedKey,
-		"change/marks-never-end":  markEndsOnABusyKey,
-		"change/moves-the-end":    markEndsOnABusyKey,
-		"change/shares-no-query":  markedReadersShareQueries,
+	for _, c := range []struct {
+		mistake   string
+		tell      func(*story)
+		violation string
+	}{
+		{"change/commits-late", pauseRenewsTheMarks, behind},
+		{"change/trusts-silence", unreadableMarksCount, behind},
+		{"change/miss-after-load", updateOfAMissSparesAnInsert, behind},
+		{"change/no-second-delete", lateCommitIsDeleted, behind},
+		{"change/short-marks", marksOutlastAFailedCommit, "the mark has ended early"},
+		{"change/keeps-marks", noWayStoresAMarkedKey, "the key is not cached"},
+		{"change/marks-never-end", markEndsOnABusyKey, "the mark of the failed commit has not ended"},
+		{"change/moves-the-end", markEndsOnABusyKey, "the mark of the failed commit has not ended"},
+		{"change/shares-no-query", markedReadersShareQueries, "made .* queries"},
 
-		"change/no-second-invalidation":  besideAnOlderMember,
-		"change/list-goes-to-waiters":    markedListGoesToEarlierCallers,
-		"change/update-ignores-tags":     updateWaitsForItsTags,
-		"protocol/late-waiter-gets-miss": tagEndsARunningMiss,
-		"protocol/names-outdated-turn":   tagEndsARunningMiss,
-		"protocol/refresh-keeps-miss":    tagEndsARefreshedMiss,
-		"change/sweep-spares-misses":     tagEndsARememberedMiss,
-		"change/widens-beside-older":     besideAnOlderMember,
-		"change/cache-marks-need-room":   fullReserveWidens,
-		"change/merge-keeps-first-end":   failedCommitsMerge,
-		"change/merges-running-marks":    failedCommitsMerge,
-		"change/no-entry-for-backups":    backupAnswersForTheCache,
-		"change/watch-ignores-marks":     watcherSeesEachChange,
-		"change/watch-ignores-removals":  watcherSeesEachChange,
-		"change/watch-reloads-at-once":   watchersWithTwoCodecs,
-		"change/gathers-no-turns":        awaitedKeysShareAQuery,
+		{"change/no-second-invalidation", besideAnOlderMember, behind},
+		{"change/list-goes-to-waiters", markedListGoesToEarlierCallers, behind},
+		{"change/update-ignores-tags", updateWaitsForItsTags, "made .* queries"},
+		{"protocol/late-waiter-gets-miss", tagEndsARunningMiss, behind},
+		{"protocol/names-outdated-turn", tagEndsARunningMiss, behind},
+		{"protocol/refresh-keeps-miss", tagEndsARefreshedMiss, behind},
+		{"change/sweep-spares-misses", tagEndsARememberedMiss, behind},
+		{"change/widens-beside-older", besideAnOlderMember, "want ErrCommitNotRun"},
+		{"change/cache-marks-need-room", fullReserveWidens, "has not run its commit"},
+		{"change/merge-keeps-first-end", failedCommitsMerge, "has lost the latest end"},
+		{"change/merges-running-marks", failedCommitsMerge, "has absorbed a running one"},
+		{"change/no-entry-for-backups", backupAnswersForTheCache, "a load on node .* has the version"},
+		{"change/watch-ignores-marks", watcherSeesEachChange, "the source has .*, and the watcher"},
+		{"change/watch-ignores-removals", watcherSeesEachChange, "the source has .*, and the watcher"},
+		{"change/watch-reloads-at-once", watchersWithTwoCodecs, "made .* queries"},
+		{"change/gathers-no-turns", awaitedKeysShareAQuery, "made .* queries"},
 	} {
-		t.Run(mistake, func(t *testing.T) {
-			mistakes.Make(mistake)
-			if !finds(t, 1, func(s *harness.Simulation) { tell(newStory(s)) }) {
-				t.Error("found nothing wrong with the mistake")
-			}
+		t.Run(c.mistake, func(t *testing.T) {
+			mistakes.Make(c.mistake)
+			reported := harness.ErrorsOf(t, 1, sim.LAN(), func(s *harness.Simulation) { c.tell(newStory(s)) })
+			found.Among(t, c.mistake, reported, c.violation)
 		})
 	}
 }

@@ -17,7 +17,15 @@ import (
 // The calls of TestSimOrderly find these mistakes in the protocol. The others need crashes or splits, or only
 // the search finds them.
 func TestSimNeedsRules(t *testing.T) {
-	for _, mistake := range []string{"writes-without-revoking", "lends-during-write", "clear-does-not-wait", "takes-from-one", "depends-on-forgotten", "shows-before-validate"} {
+	const oldValue = "a stale read|a deleted value came back"
+	for mistake, violation := range map[string]string{
+		"writes-without-revoking": oldValue,
+		"lends-during-write":      oldValue,
+		"clear-does-not-wait":     oldValue,
+		"takes-from-one":          "entries are lost",
+		"depends-on-forgotten":    oldValue,
+		"shows-before-validate":   oldValue,
+	} {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make("protocol/" + mistake)
 			defer mistakes.Make("")
@@ -31,12 +39,12 @@ func TestSimNeedsRules(t *testing.T) {
 					}
 					sc.run()
 				})
-				if s.ErrorCount.Load() > 0 {
+				if found.Has(s.Errors(), violation) {
 					t.Logf("found with seed %d: %d faults", seed+1, s.ErrorCount.Load())
 					return
 				}
 			}
-			t.Errorf("found nothing wrong with %d seeds", most)
+			t.Errorf("none of %d seeds has reported %q", most, violation)
 		})
 	}
 }
@@ -63,17 +71,17 @@ func TestCoherenceNeedsRules(t *testing.T) {
 					return
 				}
 			}
-			t.Errorf("found nothing wrong in %d rounds", most)
+			t.Errorf("no stale read in %d rounds", most)
 		})
 	}
 }
 
 func TestSimNeedsRulesOfNearCopies(t *testing.T) {
-	found.By(t, "near/extends-beside-older", TestSimNearBesideAnOlderMember)
-	found.By(t, "near/extends-without-serving", TestSimNearCopiesEndWhenTheOwnerCannotServe)
-	found.By(t, "near/never-cancels", TestSimNearCopiesDelayNoWriteLonger)
-	found.By(t, "near/join-voids-copies", TestSimNearCopiesSurviveJoins)
-	found.By(t, "near/keeps-old-leases", TestSimNearRecordsMakeRoom)
-	found.By(t, "near/reads-untold", TestSimNearReadsKeepAnEntryAtItsOwner)
-	found.By(t, "near/extends-sessions", TestSimNearSessionsCostNoMore)
+	found.By(t, "near/extends-beside-older", TestSimNearBesideAnOlderMember, "beside an older member, .* keys are near")
+	found.By(t, "near/extends-without-serving", TestSimNearCopiesEndWhenTheOwnerCannotServe, "the copy is still extended")
+	found.By(t, "near/never-cancels", TestSimNearCopiesDelayNoWriteLonger, "a write takes")
+	found.By(t, "near/join-voids-copies", TestSimNearCopiesSurviveJoins, "after a join, .* keys are near")
+	found.By(t, "near/keeps-old-leases", TestSimNearRecordsMakeRoom, "keys have stayed near")
+	found.By(t, "near/reads-untold", TestSimNearReadsKeepAnEntryAtItsOwner, "the owner has .* hot keys")
+	found.By(t, "near/extends-sessions", TestSimNearSessionsCostNoMore, "messages a call, and .* without extensions")
 }

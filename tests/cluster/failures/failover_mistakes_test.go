@@ -7,23 +7,22 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfTheFailover(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, run := range map[string]func(*harness.Simulation){
-		"near-copy-without-lease": nearCopiesLapse,
-		"drops-without-probe":     nearCopiesLapse,
-		"drops-without-ping":      peerPortsWalled,
+	for _, c := range []struct {
+		mistake   string
+		run       func(*harness.Simulation)
+		violation string
+	}{
+		{"near-copy-without-lease", nearCopiesLapse, "a deleted key is read"},
+		{"drops-without-probe", nearCopiesLapse, "members were dropped"},
+		{"drops-without-ping", peerPortsWalled, "members were dropped"},
 	} {
-		mistakes.Make("members/" + mistake)
-		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			run(s)
-		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		mistakes.Make("members/" + c.mistake)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
 	}
 }

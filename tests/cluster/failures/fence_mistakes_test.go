@@ -8,21 +8,20 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 )
 
 func TestSimNeedsRulesOfTheFence(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, run := range map[string]func(*harness.Simulation){
-		"headroom-from-versions": func(s *harness.Simulation) { restartsKeepDurations(s, "leave") },
-		"ignores-clients-clock":  func(s *harness.Simulation) { clientIsAhead(s, time.Minute) },
+	for _, c := range []struct {
+		mistake   string
+		run       func(*harness.Simulation)
+		violation string
+	}{
+		{"headroom-from-versions", func(s *harness.Simulation) { restartsKeepDurations(s, "leave") }, "a KeepDeleted of 1 s lasted"},
+		{"ignores-clients-clock", func(s *harness.Simulation) { clientIsAhead(s, time.Minute) }, "ahead: Set .* took"},
 	} {
-		mistakes.Make("members/" + mistake)
-		s := harness.Simulate(t, 1, distant, func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			run(s)
-		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		mistakes.Make("members/" + c.mistake)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, distant, c.run), c.violation)
 	}
 }

@@ -9,21 +9,21 @@ import (
 )
 
 func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
-	found.By(t, "release/no-extra-backups", TestSimBrokenReleaseLosesNothing)
-	found.By(t, "release/reports-a-loss", TestSimBrokenReleaseLosesNothing)
-	found.By(t, "release/ignores-loss-reports", TestSimReleaseCrashesEarlyInAPause)
-	found.By(t, "release/tells-no-last-heard", TestSimReleaseVanishesEarlyInAPause)
-	found.By(t, "roster/late-failure-is-early", TestSimReleaseCrashesLateInAPause)
-	found.By(t, "release/stays-new", TestSimFirstMinuteEndsUnnoticed)
-	found.By(t, "release/no-limit", TestSimQuickDeploySparesTheLastOldReplica)
-	found.By(t, "release/forgets-earlier-size", TestSimQuickDeploySparesTheLastOldReplica)
-	found.By(t, "release/forgets-founders", TestSimDeployAfterAStaggeredStartSparesTheFirst)
-	found.By(t, "release/emptied-extra-counts", TestSimEmptiedExtraBackupIsNoCopy)
-	found.By(t, "release/one-digest", TestSimClientsSeeExtraBackups)
-	found.By(t, "release/evicts-for-extras", TestSimNothingIsEvictedForExtraBackups)
+	found.By(t, "release/no-extra-backups", TestSimBrokenReleaseLosesNothing, "entries are lost")
+	found.By(t, "release/reports-a-loss", TestSimBrokenReleaseLosesNothing, "the log reports a loss")
+	found.By(t, "release/ignores-loss-reports", TestSimReleaseCrashesEarlyInAPause, "entries are lost")
+	found.By(t, "release/tells-no-last-heard", TestSimReleaseVanishesEarlyInAPause, "entries are lost")
+	found.By(t, "roster/late-failure-is-early", TestSimReleaseCrashesLateInAPause, `the deleted entry \d+: <nil>`)
+	found.By(t, "release/stays-new", TestSimFirstMinuteEndsUnnoticed, "are held after the minute")
+	found.By(t, "release/no-limit", TestSimQuickDeploySparesTheLastOldReplica, "an old replica held .* and now holds")
+	found.By(t, "release/forgets-earlier-size", TestSimQuickDeploySparesTheLastOldReplica, "an old replica held .* and now holds")
+	found.By(t, "release/forgets-founders", TestSimDeployAfterAStaggeredStartSparesTheFirst, "the first replica holds")
+	found.By(t, "release/emptied-extra-counts", TestSimEmptiedExtraBackupIsNoCopy, "a claim while the holders are silent: <nil>")
+	found.By(t, "release/one-digest", TestSimClientsSeeExtraBackups, "the older client .* unavailable")
+	found.By(t, "release/evicts-for-extras", TestSimNothingIsEvictedForExtraBackups, "the old replica has evicted")
 }
 
 func TestSimNeedsRulesOfFullNodes(t *testing.T) {
-	found.By(t, "protocol/one-floor-for-all", TestSimFullNodesPause)
-	found.By(t, "full/extras-go-before-pages", TestSimNewReplicasOfFullNodesCrash)
+	found.By(t, "protocol/one-floor-for-all", TestSimFullNodesPause, "entries are lost")
+	found.By(t, "full/extras-go-before-pages", TestSimNewReplicasOfFullNodesCrash, "entries are lost")
 }

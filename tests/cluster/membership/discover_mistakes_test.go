@@ -7,22 +7,21 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfDiscover(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, story := range map[string]func(*harness.Simulation){
-		"members/failed-discover-finds-nobody": startsWithDiscover,
-		"members/first-refusal-ends-start":     joinsBesideAnotherCluster,
+	for _, c := range []struct {
+		mistake   string
+		story     func(*harness.Simulation)
+		violation string
+	}{
+		{"members/failed-discover-finds-nobody", startsWithDiscover, "1 members, want 2"},
+		{"members/first-refusal-ends-start", joinsBesideAnotherCluster, "the node cannot join"},
 	} {
-		mistakes.Make(mistake)
-		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			story(s)
-		})
-		if s.ErrorCount.Load() == 0 {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		mistakes.Make(c.mistake)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.story), c.violation)
 	}
 }

@@ -6,41 +6,46 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 )
 
 func TestSimNeedsRulesOfPatience(t *testing.T) {
-	defer mistakes.Make("")
-	for mistake, c := range map[string]struct {
+	type setup = struct {
 		shape shape
 		story func(*trial)
+	}
+	defer mistakes.Make("")
+	for _, c := range []struct {
+		mistake   string
+		setup     setup
+		violation string
 	}{
-		"serves-without-half":           {three, overwrittenWhileCutOff},
-		"has-no-patience":               {three, twoPauseTogether},
-		"slots-await-nobody":            {five, doubtIsNoMiss},
-		"joiner-awaits-nobody":          {five, doubtPassesToAJoiner},
-		"lists-in-doubt":                {five, listingsWait},
-		"strangers-wait-for-each-other": {fivePatient, strangersResume},
-		"deletes-later-write":           {five, ownerPausesInDeletes},
-		"login-waits":                   {five, sessionsWait},
-		"merged-at-once":                {two, writerDiesInMerge},
-		"serves-while-holding":          {five, oldCopiesWait},
-		"ignores-silent-clock":          {five, pausedHaveFastClocks},
-		"forgets-paused-ancestor":       {crashLooping, returnAfterCrashLoop},
-		"leaves-without-heir":           deployStories["the other one is paused"],
-		"hears-no-goodbyes":             deployStories["all others vanish during a pause"],
-		"doubts-witnessed-goodbye":      {fiveFenced, leaveInTurn},
-		"tries-no-seeds":                deployStories["all others are replaced during a partition"],
+		{"serves-without-half", setup{three, overwrittenWhileCutOff}, `the node that is cut off has "first"`},
+		{"has-no-patience", setup{three, twoPauseTogether}, `has "" for key`},
+		{"slots-await-nobody", setup{five, doubtIsNoMiss}, "not found, want ErrUnavailable"},
+		{"joiner-awaits-nobody", setup{five, doubtPassesToAJoiner}, "not found, want ErrUnavailable"},
+		{"lists-in-doubt", setup{five, listingsWait}, "<nil>, want ErrUnavailable"},
+		{"strangers-wait-for-each-other", setup{fivePatient, strangersResume}, "less than half of the members answer"},
+		{"deletes-later-write", setup{five, ownerPausesInDeletes}, `the later write is ""`},
+		{"login-waits", setup{five, sessionsWait}, "the members that may have the key are silent"},
+		{"merged-at-once", setup{two, writerDiesInMerge}, `has "first" for key`},
+		{"serves-while-holding", setup{five, oldCopiesWait}, `has "first" for key`},
+		{"ignores-silent-clock", setup{five, pausedHaveFastClocks}, `has "logged in" for key`},
+		{"forgets-paused-ancestor", setup{crashLooping, returnAfterCrashLoop}, `has "" for key`},
+		{"leaves-without-heir", deployStories["the other one is paused"], `has "" for key`},
+		{"hears-no-goodbyes", deployStories["all others vanish during a pause"], "when the trouble was over"},
+		{"doubts-witnessed-goodbye", setup{fiveFenced, leaveInTurn}, "the Leave of node .* took"},
+		{"tries-no-seeds", deployStories["all others are replaced during a partition"], `has "" for key`},
 	} {
-		mistakes.Make("patience/" + mistake)
-		shows := func(seed uint64) bool { // a seed does not fix the order of goroutines
-			s := simulate(t, seed, c.shape, func(tr *trial) {
+		mistakes.Make("patience/" + c.mistake)
+		var reported []string
+		for seed := uint64(1); seed <= 10 && !found.Has(reported, c.violation); seed++ { // a seed does not fix the order of goroutines
+			s := simulate(t, seed, c.setup.shape, func(tr *trial) {
 				tr.ExpectsErrors = true
-				c.story(tr)
+				c.setup.story(tr)
 			})
-			return s.ErrorCount.Load() > 0
+			reported = append(reported, s.Errors()...)
 		}
-		if !shows(1) && !shows(2) && !shows(3) {
-			t.Errorf("found nothing wrong with the mistake %s", mistake)
-		}
+		found.Among(t, c.mistake, reported, c.violation)
 	}
 }

@@ -9,5 +9,5 @@ import (
 )
 
 func TestSimNeedsTheSavedReserves(t *testing.T) {
-	found.By(t, "full/file-without-reserves", TestSimFileCarriesTheReserves)
+	found.By(t, "full/file-without-reserves", TestSimFileCarriesTheReserves, "entries are lost")
 }

@@ -33,8 +33,8 @@ func (g *game) strictRounds() {
 
 func (g *game) goesOn() bool { return !g.T.Failed() && g.ErrorCount.Load() == 0 }
 
-// play runs one seed. If it expects errors, it returns their number instead of failing.
-func play(t *testing.T, seed uint64, rounds func(*game), expectsErrors bool) (found int64) {
+// play runs one seed. If it expects errors, it returns them instead of failing.
+func play(t *testing.T, seed uint64, rounds func(*game), expectsErrors bool) (found []string) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	simulateSeed(t, seed, 1+r.IntN(4), func(s *site, all ...*machine) {
 		g := &game{site: s, r: r, backups: r.IntN(3)}
@@ -56,7 +56,7 @@ func play(t *testing.T, seed uint64, rounds func(*game), expectsErrors bool) (fo
 		}
 		g.note(fmt.Sprintf("%d nodes, %d backups, fence %d", len(all), g.backups, g.fence))
 		rounds(g)
-		found = s.ErrorCount.Load()
+		found = s.Errors()
 	})
 	return found
 }

@@ -40,12 +40,12 @@ func both(changes ...func(*cluster.Config)) func(*cluster.Config) {
 	}
 }
 
-// tell plays a story. If it expects errors, it returns their number instead of failing.
-func (x story) tell(t *testing.T, expectsErrors bool) (found int64) {
+// tell plays a story. If it expects errors, it returns them instead of failing.
+func (x story) tell(t *testing.T, expectsErrors bool) (found []string) {
 	simulate(t, x.nodes, func(s *site, all ...*machine) {
 		s.Change, s.ExpectsErrors = x.change, expectsErrors
 		x.play(s, all...)
-		found = s.ErrorCount.Load()
+		found = s.Errors()
 	})
 	return found
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -39,9 +40,12 @@ type Simulation struct {
 	over  atomic.Bool
 
 	MayFail       bool // a random call may end in ErrUnavailable
-	ExpectsErrors bool // errors are counted, not reported
+	ExpectsErrors bool // errors are kept for Errors, not reported
 	Quiet         bool // says nothing where nothing is wrong
 	ErrorCount    atomic.Int64
+
+	errorsMu sync.Mutex // guards errors
+	errors   []string
 
 	Closing sync.WaitGroup // of nodes that were killed
 
@@ -100,10 +104,30 @@ func Simulate(t *testing.T, seed uint64, link sim.Link, f func(s *Simulation)) *
 func (s *Simulation) Errorf(format string, args ...any) {
 	s.T.Helper()
 	if s.ExpectsErrors {
+		text := fmt.Sprintf(format, args...)
+		s.errorsMu.Lock()
+		defer s.errorsMu.Unlock()
+		s.errors = append(s.errors, text)
 		s.ErrorCount.Add(1)
 		return
 	}
 	s.T.Errorf(format, args...)
+}
+
+// Errors returns what Errorf has kept with ExpectsErrors.
+func (s *Simulation) Errors() []string {
+	s.errorsMu.Lock()
+	defer s.errorsMu.Unlock()
+	return slices.Clone(s.errors)
+}
+
+// ErrorsOf is like Simulate, but returns the errors instead of failing.
+func ErrorsOf(t *testing.T, seed uint64, link sim.Link, f func(s *Simulation)) []string {
+	t.Helper()
+	return Simulate(t, seed, link, func(s *Simulation) {
+		s.ExpectsErrors = true
+		f(s)
+	}).Errors()
 }
 
 // SimTotals is what all simulations of the run came to.
