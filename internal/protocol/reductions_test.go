@@ -140,6 +140,10 @@ func (w *world) covers(o *world, adds bool) bool {
 			}
 		}
 		a.stale, a.older, b.stale, b.older = [2]uint8{}, [2]uint8{}, [2]uint8{}, [2]uint8{}
+		if b.needsRow && !a.needsRow {
+			return false
+		}
+		a.needsRow, b.needsRow = false, false
 		l, m := &c.sides[i].learnt, &d.sides[i].learnt
 		if !has(l.later, m.later) {
 			return false
