@@ -1,5 +1,6 @@
-// Package cache is the memory of one node. It holds entries with a time to live, within a
-// budget of bytes, and knows nothing of the network.
+// Package cache is the memory of one node, and applications do not need it. They use package cluster.
+//
+// It holds entries with a time to live, within a budget of bytes, and knows nothing of the network.
 //
 // # The way of an entry
 //

@@ -60,8 +60,8 @@ type Codec[V any] interface {
 // Use it for the rows of a database, because the default loses a field with the tag json:"-".
 //
 // A struct without exported fields, such as a decimal, is stored by its own marshaler. A time keeps its instant
-// and its offset, but not its zone's name. What would not come back is an error that names the field: an
-// unexported field that is not zero, a func, a cycle, or a type of your own in an interface.
+// and its offset, but not its zone's name. If a field cannot be kept, encoding fails with an error that names it.
+// That happens for a non-zero unexported field, a func, a cycle, and a type of your own in an interface.
 //
 // With a loader, a stored value that lacks a field of V is loaded again, and is not served if that fails. Without
 // one, the field reads as zero, unless Options.MissOnMismatch is set. A value in JSON is a miss, and so is one of

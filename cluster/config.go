@@ -50,6 +50,8 @@ const FenceFor = timing.FenceFor // 2 s
 
 // Config says how a node runs. The zero value works on one machine: the node
 // listens on free ports of the loopback address, and is alone.
+//
+// Between machines, set Bind, Peer, Join and Secret. Most services also set Memory and Logger.
 type Config struct {
 	// Name places the node on the ring. It must differ from every other node's. Keep it
 	// over restarts, so that the node gets the same keys again. At most 128 bytes,

@@ -33,40 +33,70 @@
 // crash without a loss, because each entry has a backup. docs/guarantees.md says what other failures
 // do, above all a network partition.
 //
-// # Which call to use
+// # What every service needs
 //
-// Most applications need only [Cache.Get], [Cache.Set] and [Cache.Delete]. These names are easy to
-// confuse:
+//   - [Start] starts the node. Between machines, set the four fields above. Also set [Config].Memory,
+//     the node's budget for entries, and [Config].Logger, without which the node logs nothing.
+//   - [NewCache] opens a cache. [Options].TTL says how long its values live.
+//   - [Cache.Get], [Cache.Set] and [Cache.Delete] use it, and [IsMiss] tells a miss from a failure.
+//   - [Node.Ready] answers your readiness probe.
+//   - [Node.Leave] hands the entries to the other nodes. Call it before every exit.
 //
-//   - [Cache.Get] returns a value. Use [Cache.Read] if you also need its version or its expiry.
-//   - [Cache.Delete] deletes keys. Use [Cache.Remove] if you need to know whether the key had a value,
-//     as for a code that works only once.
-//   - [Cache.Update] changes a value that others change too, and gives it a new time to live. Use
-//     [Cache.Edit] to keep the expiry and the tags, or to decide whether to write or delete at all.
-//   - [Node.Leave] hands the node's entries to the others. [Node.Close] stops it as a crash does.
-//   - [Config].Fence is a quorum: a node that cannot reach a majority stops serving. It has nothing to
-//     do with the fencing token of a lock, which is Lock.Token in package lock.
+// In front of a database, let a loader fill the cache, and commit inside [Node.Change]. No read is then
+// behind the database, even if a replica dies just after its commit:
 //
-// For other tasks:
+//	users, err := cluster.NewCache(node, "users", cluster.Options[User]{
+//		TTL:           time.Hour,
+//		Load:          queryUser,                 // runs once for all callers that miss
+//		Codec:         cluster.AllFields[User](), // JSON would lose fields with json:"-"
+//		ChangeTimeout: 5 * time.Second,           // allows Change
+//		// Keeps the request's values, such as its transaction, from the loader.
+//		LoadContext: func(context.Context) context.Context { return context.Background() },
+//	})
 //
-//   - Load missing values from a database: [Options].Load, or [Cache.GetOrLoad] for one call.
+//	// The statements have run in the transaction tx. Only its commit is inside, because a
+//	// statement could wait for a lock until Change no longer protects it.
+//	err = node.Change(ctx, func(context.Context) error { return tx.Commit() }, users.ForKeys("42"))
+//
+// docs/database.md has a complete service. If other programs write to your PostgreSQL, use package outbox.
+// Sessions are in the packages scsstore, gorillastore and fiberstore.
+//
+// # For failures
+//
+// After [ErrUnavailable] or a [PartialError], a write may still take effect. These settings change what a
+// failure costs, and docs/operations.md explains them:
+//
+//   - A replica hangs: with [Options].WaitForFailover, calls wait instead of failing.
+//   - Several replicas crash together: [Config].Backups and [Config].Zone keep their entries.
+//   - The network is partitioned: [Config].Fence sets a quorum, so that only the majority serves.
+//     It has nothing to do with the fencing token of a lock.
+//   - All replicas stop: [Config].DataDir saves the entries to disk.
+//   - The memory is full: [Options].Reserve protects a cache from the others.
+//   - A slow request stores what was just deleted: [Options].KeepDeleted refuses it.
+//
+// To notice failures, use [Node.Stats], or the packages metrics, health and dashboard.
+//
+// # For other tasks
+//
+// docs/guide.md has examples.
+//
+//   - Read or store many values at once: [Cache.GetMany], [Cache.SetMany].
+//   - Give one call its own loader: [Cache.GetOrLoad].
+//   - Change a value that others change too: [Cache.Update], or [Cache.Edit] to keep its expiry and tags.
 //   - Store a value only if nobody has changed it: [Cache.Read], and then [Cache.SetIf].
+//   - Delete a key and learn whether it had a value: [Cache.Remove].
 //   - Count, or limit a rate: [Add].
 //   - Remove many values at once: store them with [Tags], and call [Cache.InvalidateTags].
-//   - Keep a slow request from bringing back what was deleted: [Options].KeepDeleted.
 //   - List keys: [Cache.Keys], or [Cache.KeysWithTag].
 //   - Learn that a key has changed: [Cache.Watch], or [Cache.Wait] for one change.
-//   - Send messages to other replicas: package pubsub.
+//   - Take a lock, or send messages to other replicas: the packages lock and pubsub.
 //   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
-//   - Answer a readiness probe, and monitor the node: [Node.Ready], [Node.Stats] and package metrics.
-//
-// Sessions are in the packages scsstore, gorillastore and fiberstore, and locks in package lock. docs/guide.md
-// has an example for each task, and docs/operations.md says what to know before you go live.
+//   - Test your application: package clustertest. There, [Node.Close] stops a node as a crash does.
 //
 // # Names that an application does not need
 //
-// These exist for packages that build on this one, such as the session stores, the dashboard and the
-// Redis listener: [Cache.CountRefused], [Cache.CountUndecodable], [Node.Ask], [Node.Handle],
+// Some names exist for the session stores, the dashboard and the Redis listener, which build on this package.
+// They are [Cache.CountRefused], [Cache.CountUndecodable], [Node.Ask], [Node.Handle],
 // [Node.OnLeave], [Node.Delete], [Node.CacheNames], [Node.MaxValue], [Node.Where], [Node.Holders],
 // [Node.Ring], [Node.HotKeys], [Version.Number], and [Observer] with its [Step].
 package cluster

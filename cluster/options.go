@@ -17,6 +17,8 @@ const DefaultLoadTimeout = 10 * time.Second
 
 // Options say how a Cache treats its values. They should be the same on every node that
 // opens the cache. Each node logs a difference in TTL or Codec.
+//
+// Most caches need only TTL. In front of a database, also set Load, LoadContext, Codec and ChangeTimeout.
 type Options[V any] struct {
 	// TTL is how long an entry lives. By default it lives until it is evicted. A loaded value ends up to a
 	// tenth earlier, so that values which came together do not end together.
@@ -127,13 +129,13 @@ type Options[V any] struct {
 	// MaxRefreshes is how many loaders may refresh values at the same time, through this handle. Further
 	// refreshes wait in the background. Loads of missing values do not count. Default 16. At most 1,024.
 	MaxRefreshes int
-	// LoadContext, if not nil, makes the context of a loader that may outlive its call: that of a refresh, and
-	// that of a miss, whose caller may give up. It runs before the call returns, and ctx has the caller's values.
-	// Copy what the loader needs into context.Background, and leave out what ends with the request, such as
-	// a transaction. Only the values of the result count. If the function returns nil, the loader runs within the call.
+	// LoadContext makes the context of a loader. Set it in every cache that has one. Without it, a loader sees all
+	// values of its caller's context, and may still run when the request has ended. It could then query in a
+	// transaction that is rolled back, or see the data of a later request. Load names the exceptions.
 	//
-	// Set it in every cache with a loader. Without it, a loader sees all values of its caller's context, even after
-	// the request has ended. Load names the exceptions.
+	// The function runs before the call returns, and ctx has the caller's values. Copy what the loader needs into
+	// context.Background, and leave out what ends with the request. Only the values of the result count.
+	// If the function returns nil, the loader runs within the call, also for a refresh.
 	LoadContext func(ctx context.Context) context.Context
 	// DetachGetOrLoad says that the functions given to GetOrLoad use nothing that ends with their request.
 	// They then refresh values in the background, as Load does.

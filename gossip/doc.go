@@ -1,5 +1,6 @@
-// Package gossip knows which nodes are in the cluster. It wraps memberlist in a small
-// interface: nodes find each other, and notice when a member joins, leaves or fails. They can
+// Package gossip knows which nodes are in the cluster, and applications do not need it. They use package cluster.
+//
+// It wraps memberlist in a small interface: nodes find each other, and notice when a member joins, leaves or fails. They can
 // say a few bytes about themselves (Config.Meta), and exchange state from time to time
 // (Config.LocalState and MergeState). Broadcast sends a message to all members.
 // The package does not know what the cluster is for.
