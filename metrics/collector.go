@@ -2,7 +2,7 @@
 //
 //	prometheus.MustRegister(metrics.NewCollector(node))
 //
-// docs/reference.md lists all metrics, and docs/operations.md says what to watch. Beside this file are
+// docs/metrics.md lists all metrics, and docs/operations.md says what to watch. Beside this file are
 // dashboard.json for Grafana and alerts.yaml for Prometheus.
 package metrics
 

@@ -77,9 +77,9 @@ func TestDashboardNamesRealLabels(t *testing.T) {
 	}
 }
 
-// docs/reference.md lists all metrics, and no others.
+// docs/metrics.md lists all metrics, and no others.
 func TestDocsListAllMetrics(t *testing.T) {
-	b, err := os.ReadFile("../docs/reference.md")
+	b, err := os.ReadFile("../docs/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 // Package lockmetrics gives Prometheus the figures of a lock.Locker.
 //
-// docs/reference.md lists the metrics.
+// docs/metrics.md lists the metrics.
 package lockmetrics
 
 import (

@@ -1,6 +1,6 @@
 // Package outboxmetrics gives Prometheus the figures of an outbox.Follower.
 //
-// docs/reference.md lists the metrics.
+// docs/metrics.md lists the metrics.
 package outboxmetrics
 
 import (

@@ -1,6 +1,6 @@
 // Package pubsubmetrics gives Prometheus the figures of a pubsub.Bus.
 //
-// docs/reference.md lists the metrics.
+// docs/metrics.md lists the metrics.
 package pubsubmetrics
 
 import (

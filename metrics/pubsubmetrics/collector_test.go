@@ -23,7 +23,7 @@ func TestMetricsMatchTheStatsAndTheDocs(t *testing.T) {
 		"sharded_channels": 12, "buffered_bytes": 13, "buffered_limit_bytes": 14,
 		"kept_bytes": 15, "history_bytes": 16, "resent_total": 17, "dropped_total": 18, "doubts_total": 19,
 	}
-	docs, err := os.ReadFile("../../docs/reference.md")
+	docs, err := os.ReadFile("../../docs/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
 // Package redismetrics gives Prometheus the figures of a Redis listener. It is apart from package
 // metrics, so that an application without such a listener does not depend on it.
 //
-// docs/reference.md lists the metrics.
+// docs/metrics.md lists the metrics.
 package redismetrics
 
 import (

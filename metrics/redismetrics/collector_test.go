@@ -56,7 +56,7 @@ func TestEachFigureHasItsMetric(t *testing.T) {
 	}
 }
 
-// docs/reference.md lists all metrics and causes, and no others.
+// docs/metrics.md lists all metrics and causes, and no others.
 func TestDocsListAllMetrics(t *testing.T) {
 	server, err := redisfront.New(clustertest.Start(t, 1)[0], redisfront.Options{})
 	if err != nil {
@@ -71,7 +71,7 @@ func TestDocsListAllMetrics(t *testing.T) {
 			known[word] = true
 		}
 	}
-	b, err := os.ReadFile("../../docs/reference.md")
+	b, err := os.ReadFile("../../docs/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

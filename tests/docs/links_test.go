@@ -13,7 +13,6 @@ var (
 	documentLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	codeBlock    = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	heading      = regexp.MustCompile(`(?m)^#+ (.+)`)
-	namedAnchor  = regexp.MustCompile(`<a id="([^"]+)">`)
 	notInAnchor  = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
@@ -22,9 +21,6 @@ func anchors(text string) (all []string) {
 	text = codeBlock.ReplaceAllString(text, "")
 	for _, found := range heading.FindAllStringSubmatch(text, -1) {
 		all = append(all, strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(found[1]), ""), " ", "-"))
-	}
-	for _, found := range namedAnchor.FindAllStringSubmatch(text, -1) {
-		all = append(all, found[1])
 	}
 	return all
 }
@@ -67,39 +63,19 @@ func TestDocumentLinks(t *testing.T) {
 	}
 }
 
-// Users have copies of released dashboards, manifests, packages and their comments, which link to these places.
-// Add those of each new release, and remove none.
+// Released programs, and files that users have copied or installed, name these places. Add those of each new release.
+// Go comments and the manual itself need no entry, because a module comes with the manual of its own version.
 func TestReleasedLinks(t *testing.T) {
 	links := linkChecker{}
 	for _, link := range []string{
-		// v0.1.0
-		"README.md#configuration",
-		"docs/guide.md#counters-and-rate-limits",
-		"docs/metrics.md",
-		"docs/operations.md#demo-node-a-node-as-a-process",
-		"docs/operations.md#kubernetes",
-		"docs/operations.md#the-fence",
-		"docs/promises.md",
-		// v0.2.0
-		"docs/operations.md#commands-for-a-cache",
-		"docs/operations.md#peercache-a-node-for-redis-clients",
-		"docs/redis.md",
-		"docs/vendure.md",
-		// v0.3.0 and v0.4.0
-		"docs/guarantees.md",
-		"docs/install.md",
-		"docs/moving.md",
-		"docs/operations.md#sizing",
-		"docs/reference.md",
-		"docs/restart.md",
-		"docs/sessions.md",
-		// v0.5.0
-		"docs/operations.md#quorum",
-		"docs/troubleshooting.md#a-node-is-full",
-		"docs/troubleshooting.md#conditions",
-		// v0.6.0
-		"docs/frameworks.md#fiber",
-		"docs/messages.md",
+		"CHANGELOG.md",              // the Debian package's changelog
+		"docs/frameworks.md#fiber",  // the advice to a child of Fiber's prefork
+		"docs/install.md",           // the systemd unit
+		"docs/metrics.md",           // the dashboard for Grafana
+		"docs/moving.md",            // the commands import and export
+		"docs/operations.md#sizing", // the manifests for Kubernetes
+		"docs/reference.md",         // an alert, and the status
+		"docs/vendure.md",           // the npm package's README
 	} {
 		links.check(t, "../../a release", link)
 	}
