@@ -24,13 +24,17 @@ var workloads = []workload{
 
 var visitedSites = []workload{{"views", oneBackup, "3 replicas"}, {"views12", oneBackup, "12 replicas"}}
 
-// headlineWorkloads are those that help a reader of the project's README to decide.
-var headlineWorkloads = []workload{
+// The project's README begins with the main job, a cache in front of a database.
+var headlineCatalogues = []workload{
+	{"catalogue", oneBackup, "A catalogue, 3 replicas"},
+	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
+}
+
+var headlineSessions = []workload{
 	{"sessions", oneBackup, "Sessions, 3 replicas"},
 	{"sessions12", oneBackup, "Sessions, 12 replicas"},
 	{"sticky12", localTokens, "The same, sticky and with local tokens"},
 	{"sticky12", afterDeploy, "The same after a rolling deploy"},
-	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
 }
 
 func benchesOf(list []workload) (names []string) {
@@ -51,7 +55,7 @@ func (all results) contenders(kase string) (ours, redis, caching report.Row) {
 
 // Headline returns the project's README with the table of these rows.
 func Headline(readme string, rows []report.Row) (string, error) {
-	benches := slices.Concat(benchesOf(visitedSites), benchesOf(headlineWorkloads), []string{"delay", "redis"})
+	benches := slices.Concat(benchesOf(headlineCatalogues), benchesOf(headlineSessions), benchesOf(visitedSites), []string{"delay", "redis"})
 	readme, err := summary{"speed", benches, headlineTable}.rewrite(readme, rows)
 	if err != nil {
 		return "", err
@@ -66,16 +70,20 @@ func headlineTable(all results) *report.Table {
 		t.Add(label, cell(ours, figure), cell(redis, figure), cell(caching, figure), quotient(ours, redis, figure))
 	}
 	add := func(label, bench, figure string) { addCase(label, bench, oneBackup, figure) }
-	t.Add("**CPU µs a page, at 1,000 a second**", "", "", "", "")
-	for _, w := range visitedSites {
-		addCase("Through scs, "+w.label, w.bench, w.kase, cpuFigure)
+	t.Add("**In front of a database, CPU µs a call**", "", "", "", "")
+	for _, w := range headlineCatalogues {
+		addCase(w.label, w.bench, w.kase, cpuFigure)
 	}
-	t.Add("**CPU µs a call, at full load**", "", "", "", "")
-	for _, w := range headlineWorkloads {
+	t.Add("**As a store, CPU µs a call**", "", "", "", "")
+	for _, w := range headlineSessions {
 		addCase(w.label, w.bench, w.kase, cpuFigure)
 	}
 	ours, redis := all.servers("SET", oneBackup)
 	t.Add("A Redis client's `SET`, 3 nodes", cell(ours, cpuFigure), cell(redis, cpuFigure), "", quotient(ours, redis, cpuFigure))
+	t.Add("**CPU µs a page, at 1,000 a second**", "", "", "", "")
+	for _, w := range visitedSites {
+		addCase("Through scs, "+w.label, w.bench, w.kase, cpuFigure)
+	}
 	t.Add("**Sessions on 3 replicas**", "", "", "", "")
 	add("A typical read, in µs", "delay", "read_p50_us")
 	add("A typical write, in µs", "delay", "write_p50_us")

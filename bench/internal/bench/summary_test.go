@@ -53,6 +53,15 @@ func TestBothPagesDivideTheMediansThatTheyShow(t *testing.T) {
 	wantIn(t, project, times+" | 0.25 |")
 }
 
+func TestHeadlineBeginsWithTheDatabase(t *testing.T) {
+	_, project := pagesWith(t,
+		recorded("catalogue", product.Peercache, oneBackup, cpuFigure, 2),
+		recorded("catalogue", plainRedis.name, "", cpuFigure, 8))
+	const endOfHead = "-: |\n"
+	wantIn(t, project, endOfHead+"| **In front of a database, CPU µs a call** | | | | |\n"+
+		"| A catalogue, 3 replicas | 2, n=1 | 8, n=1 | | 0.25 |")
+}
+
 func TestBothPagesShowThePageViewsAtAFixedRate(t *testing.T) {
 	benchmarks, project := pagesWith(t,
 		recorded("views12", product.Peercache, oneBackup, cpuFigure, 600),
