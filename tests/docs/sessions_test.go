@@ -37,7 +37,7 @@ func TestSessionsProgram(t *testing.T) {
 		t.Fatalf("the login answers %s with %d cookies", login.Status, len(login.Cookies()))
 	}
 	for _, c := range []struct{ method, path, want string }{
-		{http.MethodGet, "/me", "Hello, Ada Lovelace"},
+		{http.MethodGet, "/me", "Hello, ada"},
 		{http.MethodPost, "/logout", ""},
 		{http.MethodGet, "/me", "please log in"}, // with the old cookie
 	} {
