@@ -63,7 +63,8 @@ type Codec[V any] interface {
 // and its offset, but not its zone's name. If a field cannot be kept, encoding fails with an error that names it.
 // That happens for a non-zero unexported field, a func, a cycle, and a type of your own in an interface.
 //
-// With a loader, a stored value that lacks a field of V is loaded again, and is not served if that fails. Without
-// one, the field reads as zero, unless Options.MissOnMismatch is set. A value in JSON is a miss, and so is one of
-// AllFields for a replica with the default codec. A cache of strings or of []byte stores them as they are.
+// With Options.Load or LoadMany, a stored value that lacks a field of V is loaded again, and is not served if that fails.
+// Otherwise the field reads as zero, unless Options.MissOnMismatch is set. So set that if you load only with GetOrLoad.
+// A value in JSON is a miss, and so is one of AllFields for a replica with the default codec. A cache of strings or of
+// []byte stores them as they are.
 func AllFields[V any]() Codec[V] { return typedcache.AllFields[V]() }

@@ -18,9 +18,11 @@ import (
 // ErrCommitNotRun. Otherwise Change calls commit once, removes the values again even if ctx has ended, and returns
 // the result of commit. If commit fails or panics, the marks stay for twice the timeout, because the source
 // may still commit. If there are too many marks, Change marks the whole cache, and still removes only its targets.
+// Marking and removing must also fit into the timeout, so use ForAll for very many keys.
 //
 // While a value is marked, its reads run the loader, and nothing is stored. An Update or Edit that writes waits until
-// the marks are gone, and a SetIf that depends on such a read returns ErrChanged.
+// the marks are gone, and a SetIf that depends on such a read returns ErrChanged. A key that the source lacks counts
+// as marked while any tag of its cache is.
 //
 // The promise does not cover a Set, nor a loader that reads a lagging replica of the database. docs/guarantees.md has
 // all exceptions.
@@ -47,6 +49,7 @@ func (c *Cache[V]) ForKeys(keys ...string) Target { return Target{c.cache.ForKey
 
 // ForTags returns a target for the values that have one of the tags before the commit, see Options.Tags. A loader's
 // ErrNotFound counts as having every tag. Change removes the values as InvalidateTags does, so it waits for every member.
+// Without tags it names nothing.
 func (c *Cache[V]) ForTags(tags ...string) Target { return Target{c.cache.ForTags(tags...)} }
 
 // ForAll returns a target for all keys of the cache. Change removes them as Clear does, so it waits for every member.

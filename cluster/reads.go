@@ -61,6 +61,9 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 // With the Version of a read during a Change, Wait also returns when the marks of that Change end, even if its
 // process has died. The error is then usually ErrNotFound, and a Get returns what the source has by now.
 //
+// In a cache with a loader, a new value that this node cannot decode is reported half a second late. Otherwise
+// the watchers of two versions of a type would flood the source with reloads.
+//
 // While the key's owner does not answer, or this node is below Config.Fence, Wait keeps waiting. It ends with
 // ctx, and returns that context's error. If the last attempt to ask the owner has failed, that is an
 // ErrUnavailable too. The other errors are ErrClosed, those of a bad key, and ErrOverloaded if

@@ -96,8 +96,8 @@ type CacheStats struct {
 	Protected bool `json:"protected"`
 	// HasLoader says that the cache was opened with a loader on this node, or that one has run here.
 	HasLoader bool `json:"has_loader"`
-	// LostField names an exported field of the values that the default codec leaves out, as for the tag
-	// json:"-". AllFields keeps it.
+	// LostField names the exported fields of the values that the default codec leaves out, as for the tag
+	// json:"-". It lists up to 8, with commas. AllFields keeps them.
 	LostField string `json:"lost_field,omitempty"`
 	// CopiesMissing is about how many entries other nodes hold, and this one should hold too but had no room
 	// for. They have fewer copies than Config.Backups asks for. A full node compares its counts with the others
