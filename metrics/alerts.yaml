@@ -323,7 +323,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: After a pause, a partition or a restart, a node dropped entries that may have been deleted. Others may still have them."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: After a pause, a partition or a restart, a node dropped entries that may have been deleted. Others may still have them. Full nodes drop loaded values that had no backup."
           description: "Find out why nodes were away or crashed. If they were full, raise -memory (Config.Memory). The status and the log have the details."
 
       - alert: PeercacheTagsForgotten
