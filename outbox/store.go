@@ -90,9 +90,11 @@ func (p postgres) checkTriggers(ctx context.Context) (missing []error, err error
 				"run Config.SQL, and with partitions or inheritance let the rule name the topmost table", found.Lacking, rule.Cache))
 			continue
 		}
+		// ON CONFLICT alone would lock an unchanged row too.
 		err = p.query(ctx, "noting the triggers' version", nil, `
 			WITH changed AS (
-				INSERT INTO {schema}.rules AS known VALUES ($1, $2)
+				INSERT INTO {schema}.rules AS known SELECT $1::text, $2::text
+				WHERE NOT EXISTS (SELECT FROM {schema}.rules WHERE rule = $1 AND version = $2)
 				ON CONFLICT (rule) DO UPDATE SET version = $2 WHERE known.version <> $2 RETURNING 1)
 			INSERT INTO {schema}.records (cache) SELECT $3::text FROM changed`,
 			p.config.functionName(rule), found.Version, rule.Cache)

@@ -35,7 +35,7 @@ func testStatements(t *testing.T, db *database) {
 	for name, test := range map[string]func(*database){
 		"triggers": testTriggers, "odd names": testOddNames, "missing parts": testMissingParts, "partitions": testPartitions,
 		"odd records": testOddRecords, "late registration": testLateRegistration, "backlog": testBacklog,
-		"unrecorded changes": testUnrecordedChanges, "reused ID": testReusedID, "columns": testColumns,
+		"unrecorded changes": testUnrecordedChanges, "reused ID": testReusedID, "columns": testColumns, "locked rule": testLockedRule,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.t = t
@@ -143,6 +143,20 @@ func testMissingParts(db *database) {
 		db.run(c[0])
 		db.expectRefusal(rowsOnly, c[1])
 	}
+}
+
+// The check of unchanged triggers takes no lock, so it cannot wait for another follower.
+func testLockedRule(db *database) {
+	db.follow(rowsOnly)
+	holder, err := db.BeginTx(db.t.Context(), nil)
+	must(db.t, err)
+	defer holder.Rollback()
+	_, err = holder.Exec(`SELECT FROM peercache_outbox.rules FOR UPDATE`)
+	must(db.t, err)
+	node, cache := db.openCache("rows")
+	follower, err := outbox.Follow(db.t.Context(), node, db.DB, rowsOnly, cache)
+	must(db.t, err)
+	must(db.t, follower.Close(db.t.Context()))
 }
 
 func testPartitions(db *database) {
