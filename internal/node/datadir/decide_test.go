@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"math"
 	"reflect"
 	"slices"
 	"testing"
@@ -95,6 +96,15 @@ func TestStatusEncoding(t *testing.T) {
 		if size == older && (got.From != s.Run || len(got.trusted) > 0) {
 			t.Errorf("an older node's history is %+v", got.History)
 		}
+	}
+}
+
+// The node raises its clock to DropUpTo, and could then make no further version.
+func TestStatusWithImpossibleVersionIsRefused(t *testing.T) {
+	s := note("a", 1, Saved).is(Waiting)
+	s.DropUpTo = math.MaxUint64
+	if _, err := DecodeStatus(s.ID, s.Append(nil)); err == nil {
+		t.Error("the status was accepted")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -79,6 +80,9 @@ func DecodeStatus(from protocol.Member, b []byte) (Status, error) {
 	if d.More() {
 		s.History = decodeHistory(&d)
 		s.DropUpTo = d.Uvarint()
+		if !hlc.Plausible(s.DropUpTo) {
+			d.Fail()
+		}
 		return s, d.Err()
 	}
 	s.guessHistory()
