@@ -37,7 +37,7 @@ func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err) // names the field
 	}
-	m.gossip = g
+	m.gossip.Store(g)
 	m.reach.SetGossip(g)
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
 	m.spreadState()
@@ -51,10 +51,10 @@ func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 // Discovery is what a member that joins or leaves may do with gossip.Gossip, after StartGossip.
 type Discovery struct{ m *Members }
 
-func (d *Discovery) Addr() string                    { return d.m.gossip.Addr() }
-func (d *Discovery) Seeds() []gossip.Seed            { return d.m.gossip.Seeds() }
-func (d *Discovery) Search()                         { d.m.gossip.Search() }
-func (d *Discovery) Leave(ctx context.Context) error { return d.m.gossip.Leave(ctx) }
+func (d *Discovery) Addr() string                    { return d.m.gossip.Load().Addr() }
+func (d *Discovery) Seeds() []gossip.Seed            { return d.m.gossip.Load().Seeds() }
+func (d *Discovery) Search()                         { d.m.gossip.Load().Search() }
+func (d *Discovery) Leave(ctx context.Context) error { return d.m.gossip.Load().Leave(ctx) }
 
 // moveTo changes the host of both advertised addresses, and returns it. No member knows this node yet.
 func (m *Members) moveTo(host netip.Addr) netip.Addr {
@@ -121,7 +121,7 @@ func (m *Members) hear(e gossip.Event) {
 
 // GossipListsMember reports whether gossip knows an active or leaving node that is not gone. The roster hears of it a little later.
 func (m *Members) GossipListsMember() bool {
-	return slices.ContainsFunc(m.gossip.Members(), func(g gossip.Member) bool {
+	return slices.ContainsFunc(m.gossip.Load().Members(), func(g gossip.Member) bool {
 		d := codec.NewDecoder(g.Meta)
 		rec := roster.DecodeRecord(&d)
 		usable := d.Err() == nil && compat.SameMajor(rec.Speaks, codec.Protocol) && GossipID(&rec) == g.ID
@@ -152,7 +152,7 @@ func (m *Members) spreadState() {
 	m.spreading <- struct{}{} // not for long
 	defer func() { <-m.spreading }()
 	me := m.Self()
-	if err := m.gossip.SetMeta(me.Append(nil, m.cfg.Peers.Credentials())); err != nil {
+	if err := m.gossip.Load().SetMeta(me.Append(nil, m.cfg.Peers.Credentials())); err != nil {
 		m.cfg.Log.Warn("cluster: gossip did not take this node's state", "err", err)
 	}
 }

@@ -104,7 +104,7 @@ func (dt *detector) probe(rec roster.Record, mayDial bool) {
 			return
 		}
 		v := dt.m.View()
-		if dt.m.gossip.Ping(GossipID(&rec), rec.Gossip) == nil {
+		if dt.m.gossip.Load().Ping(GossipID(&rec), rec.Gossip) == nil {
 			p.NoteAlive()
 			return
 		}

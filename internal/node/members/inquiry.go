@@ -39,8 +39,8 @@ func (dt *detector) lookUpJoin(round uint64) {
 		isKnown := func(addr string) bool {
 			return slices.ContainsFunc(known, func(o roster.Record) bool { return o.Gossip == addr })
 		}
-		complete := dt.m.gossip.TrySeeds(isKnown)
-		for _, member := range dt.m.gossip.Members() { // gossip's own events may come after the end of the inquiry
+		complete := dt.m.gossip.Load().TrySeeds(isKnown)
+		for _, member := range dt.m.gossip.Load().Members() { // gossip's own events may come after the end of the inquiry
 			dt.m.hear(gossip.Event{Kind: gossip.Updated, Member: member})
 		}
 		if !complete {

@@ -98,7 +98,7 @@ type Config struct {
 // Members is one node's membership. Any goroutine may call its methods and those of its parts, except Tick and StartGossip.
 type Members struct {
 	cfg    Config
-	gossip *gossip.Gossip // nil before StartGossip, and on a client
+	gossip atomic.Pointer[gossip.Gossip] // nil before StartGossip, and on a client
 	view   atomic.Pointer[View]
 
 	// The parts. Each one says which lock guards it.

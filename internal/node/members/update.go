@@ -142,8 +142,8 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	}
 	for _, rec := range e.Redial {
 		m.detector.awaitReturn(rec)
-		if m.gossip != nil { // the next process at that address may not know this node
-			m.gossip.SearchFor(gossip.Member{ID: GossipID(&rec), Addr: rec.Gossip})
+		if g := m.gossip.Load(); g != nil { // the next process at that address may not know this node
+			g.SearchFor(gossip.Member{ID: GossipID(&rec), Addr: rec.Gossip})
 		}
 	}
 	m.warn(e)
@@ -218,7 +218,7 @@ func (m *Members) Tick() {
 	}
 	if now := m.cfg.Clock.Uptime(); now >= m.nextTick {
 		m.nextTick = now + roster.TickEvery
-		seeks := m.gossip.Sought()
+		seeks := m.gossip.Load().Sought()
 		m.Update(func(r *roster.Roster, now time.Duration) {
 			m.cfg.OnTick()
 			r.Tick(now, seeks)

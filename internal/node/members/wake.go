@@ -68,7 +68,7 @@ func (wd *watchdog) resume(since, now time.Duration) {
 	stop := wd.m.cfg.Authority.Suspend()
 	wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.Paused(stop, since, now) })
 	wd.m.cfg.Tasks.Go(func(ctx context.Context) {
-		wd.m.gossip.Refresh()
+		wd.m.gossip.Load().Refresh()
 		wd.tryLost(ctx)
 		wd.catchUp(ctx, stop)
 		if ctx.Err() != nil || wd.stoppedAgain(stop) {
