@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -140,11 +141,8 @@ func served(f *fenced) (list []uint64) {
 func TestSimFenceIsNeeded(t *testing.T) {
 	slow.Long(t)
 	for seed := range uint64(20) {
-		s := harness.Simulate(t, seed+1, sim.LAN(), func(s *harness.Simulation) {
-			s.ExpectsErrors = true
-			fencedLife(newFenced(s, 0))
-		})
-		if s.ErrorCount.Load() > 0 {
+		reported := harness.ErrorsOf(t, seed+1, sim.LAN(), func(s *harness.Simulation) { fencedLife(newFenced(s, 0)) })
+		if found.Has(reported, "a stale read|a deleted value came back") {
 			t.Logf("a stale read with seed %d", seed+1)
 			return
 		}
