@@ -45,6 +45,7 @@ func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) erro
 type Target struct{ target typedcache.Target }
 
 // ForKeys returns a target for some keys, which Change removes as Delete does. Without keys it names nothing.
+// Change skips a key that is too long, because the cache cannot hold it.
 func (c *Cache[V]) ForKeys(keys ...string) Target { return Target{c.cache.ForKeys(keys...)} }
 
 // ForTags returns a target for the values that have one of the tags before the commit, see Options.Tags. A loader's

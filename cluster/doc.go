@@ -30,8 +30,8 @@
 //
 // A call that returns nil has done its work. Once a write has returned nil, no node serves an older
 // value, but the cache may forget a value at any time: [ErrNotFound] is always possible. One node may
-// crash without a loss, because each entry has a backup. docs/guarantees.md says what other failures
-// do, above all a network partition.
+// crash without a loss, because each entry has a backup while there is room. docs/guarantees.md says
+// what other failures do, above all a network partition.
 //
 // # What every service needs
 //
