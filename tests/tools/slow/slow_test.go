@@ -13,13 +13,14 @@ func (o *outcome) Fatalf(string, ...any) { o.failed = true }
 
 // A gate that skips too much would leave every run green.
 func TestGates(t *testing.T) {
+	runsPrograms := !race && !testing.Short()
 	for _, tt := range []struct {
 		value                string
 		test, programs, long bool // whether it runs
 	}{
-		{"", false, false, false},
-		{"slow", true, !race, false},
-		{"long", true, !race, true},
+		{"", false, runsPrograms, false},
+		{"slow", true, runsPrograms, false},
+		{"long", true, runsPrograms, true},
 	} {
 		t.Setenv(Switch, tt.value)
 		runs := func(gate func(testing.TB)) bool {
