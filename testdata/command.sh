@@ -55,7 +55,7 @@ case $command in
 "make dist"* | "make deb" | "make test-dist") long; need goreleaser ;;
 "make micro") long; need benchstat ;;
 "make bench-replay "*) long; skip "the traces are only examples" ;;
-"go run ./change") long ;;
+"go run ./change" | "go test -short ./...") long ;;
 *" -traces "*) long; command=${command% -traces *} ;;
 *" -bench . ./outbox") long; cd "$top/tests/frameworks" ;;
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
