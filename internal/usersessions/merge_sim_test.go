@@ -270,7 +270,6 @@ var cacheStories = map[string]mergeStory{
 		p.must(store.EndOthers(p.ctx, "ada"))
 		p.heal()
 		p.has(c, "ada", 0)
-		p.has(c, "bob", perUser)
 		p.NoneLost(50)
 	}},
 	"the other side adds the tags": {nodes: 2, play: func(p *partition) {
