@@ -1,6 +1,9 @@
 package protocol
 
-import "slices"
+import (
+	"strings"
+	"testing"
+)
 
 // The invariant of these cases: a paused member's return removes no entry that is its key's latest confirmed write, if
 // the others serve it from a copy that descends from that member's own. Its earlier deletions still hold.
@@ -53,9 +56,9 @@ func returnCases() (cases []scenario) {
 	add("the heir had no copy, and crashes", anyTime, ownAC, bcBC, aloneC, acAC)
 	add("no new holder had a copy, and the heir crashes", afterDone,
 		backedByD, takenFromD, tableSpec{members: inCD, owner: nodeC}, tableSpec{members: inACD, owner: nodeC})
-	add("the owner crashes, and A was one of two backups", anyTime, tableSpec{members: inABC, owner: nodeB, backups: inAC}, aloneC, acAC)
-	// Only its twin stays: C cannot know that A has seen no later deletion (see cutOffBackupCases).
-	cases = slices.Delete(cases, len(cases)-2, len(cases)-1)
+	// C's copy descends from B's, and not from A's, so A may have seen a later deletion: see cutOffBackupCases.
+	mayLose := func(sc *scenario) { sc.want.setSurvives = false }
+	add("the owner crashes, and A was one of two backups", mayLose, tableSpec{members: inABC, owner: nodeB, backups: inAC}, aloneC, acAC)
 	add("A has granted its copy, and the taker crashes", func(sc *scenario) {
 		afterSync(sc)
 		sc.tableOrder[0], sc.switchAfter[0] = []int{0, 1, 3}, []need{nothing, wasBack}
@@ -104,4 +107,15 @@ func cutOffBackupCases() []scenario {
 	paused.apart.paused, paused.apart.wakeAt = inC, 2
 	paused.tableOrder[nodeC] = []int{0, 1, 4, 3}
 	return []scenario{cutOff("del, the other evicts", doDelete), cutOff("set, the other evicts", doSet), paused}
+}
+
+// A known limit, which docs/internals/protocol.md names. If B has not gone on alone, both copies are of one term,
+// so C's floor does not count against B's.
+func TestCutOffBackupOfTheSameTermMayBeStale(t *testing.T) {
+	sc := scenarioNamed(t, "one of two backups is cut off, crash of the owner, del, the other evicts")
+	sc.tableOrder[nodeB] = []int{0, 3}
+	sc.switchAfter[nodeB] = []need{hasCrashed}
+	if res := search(sc, 100_000, 1); !strings.HasPrefix(res.why, staleHit) {
+		t.Errorf("after %d states: %q, want a stale hit; if the limit is gone, remove it from the manual", res.states, res.why)
+	}
 }
