@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/roster"
@@ -99,11 +98,11 @@ func joinOldNodes(ctx context.Context, l *lab, w *fullShop) []*fleet.Node {
 func (l *lab) pauseAndAwait(ctx context.Context, length time.Duration, nodes []*fleet.Node) {
 	l.notef("%v paused at %s for %.1f s", namesOf(nodes), time.Now().Format(clockTime), length.Seconds())
 	for _, n := range nodes {
-		fleet.Must(n.Process.Signal(syscall.SIGSTOP))
+		fleet.Must(n.SetPaused(true))
 	}
 	fleet.Pause(ctx, length)
 	for _, n := range nodes {
-		fleet.Must(n.Process.Signal(syscall.SIGCONT))
+		fleet.Must(n.SetPaused(false))
 	}
 	l.c.AwaitBackups(ctx, l.nodes)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/roster"
@@ -31,7 +30,7 @@ func duringPause(play func(context.Context, *lab)) func(context.Context, *lab) {
 		l.DeleteFirst(ctx, l.rng, l.trial.keys/20)
 		l.c.AwaitBackups(ctx, l.nodes)
 		paused := l.pick(1)[0]
-		fleet.Must(paused.Process.Signal(syscall.SIGSTOP))
+		fleet.Must(paused.SetPaused(true))
 		l.c.AwaitBackups(ctx, l.nodes)
 		l.Use(l.nodes)
 		l.row.mayFail = true // until the leases of the paused node have ended
@@ -39,7 +38,7 @@ func duringPause(play func(context.Context, *lab)) func(context.Context, *lab) {
 		play(ctx, l)
 		l.notef("%d entries before the return", l.Check(ctx, l.nodes[0]))
 		l.nodes = append(l.nodes, paused)
-		fleet.Must(paused.Process.Signal(syscall.SIGCONT))
+		fleet.Must(paused.SetPaused(false))
 		l.checkSettled(ctx)
 	}
 }
@@ -74,14 +73,14 @@ func newOnesCrashInPause(ctx context.Context, l *lab) {
 	l.DeleteFirst(ctx, l.rng, l.trial.keys/10)
 
 	paused := old[l.rng.IntN(len(old))]
-	fleet.Must(paused.Process.Signal(syscall.SIGSTOP))
+	fleet.Must(paused.SetPaused(true))
 	fleet.Pause(ctx, crashAfter)
 	for _, n := range l.nodes[len(old):] {
 		fleet.Must(n.Process.Signal(os.Kill))
 	}
 	l.nodes = old
 	fleet.Pause(ctx, pause-crashAfter)
-	fleet.Must(paused.Process.Signal(syscall.SIGCONT))
+	fleet.Must(paused.SetPaused(false))
 	l.checkSettled(ctx)
 }
 
