@@ -106,7 +106,7 @@ func TestSavingACachedModelErasesNothing(t *testing.T) {
 	check(t, db.Create(&user{
 		Password: "hash", Nick: sql.NullString{Valid: true}, Age: new(0), Token: uuid.New(), Balance: decimal.New(1999, -2),
 		Roles: pq.StringArray{}, Born: datatypes.Date(time.Now()), Wakes: datatypes.NewTime(7, 0, 0, 0), Raw: datatypes.JSON("[]"),
-		Extra: datatypes.JSONMap{"n": 1<<60 + 1}, Settings: datatypes.NewJSONType(settings{"dark"}), Earlier: []settings{{"light"}},
+		Extra: datatypes.JSONMap{"n": int64(1<<60 + 1)}, Settings: datatypes.NewJSONType(settings{"dark"}), Earlier: []settings{{"light"}},
 	}).Error)
 	row := func() (text string) {
 		check(t, db.Raw("SELECT to_jsonb(users) - 'updated_at' FROM users").Row().Scan(&text))
