@@ -79,6 +79,7 @@ case $command in
 	printf 'package main\nimport _ "github.com/peercache/peercache/cluster"\nfunc main() {}\n' >main.go
 	command="$command && go build"
 	;;
+"go mod init "*) cd "$TMPDIR" ;;
 "go install "*) export GOBIN="$TMPDIR" ;;
 demo-node*)
 	go build -o "$TMPDIR" ./cmd/demo-node
