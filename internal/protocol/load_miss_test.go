@@ -6,7 +6,8 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// The search does not demand that a miss is remembered. This does, in all orders of a few events at one owner, whose loaders find nothing:
+// The search does not demand that a miss is remembered. This test does, at one owner whose loaders find nothing.
+// It tries all orders of these events:
 // a reader waits (w), one only asks (a), a loader ends (e), and a tag is invalidated (t).
 func TestNoMissIsOlderThanAnInvalidation(t *testing.T) {
 	var try func(events string)
