@@ -18,7 +18,7 @@ import (
 //
 //	scenario_test.go   a case and its start
 //	operations_test.go the kinds of writes, and their properties
-//	scenarios_test.go  the cases; more are in backups_test.go and splits_test.go
+//	scenarios_test.go  the cases; more are in backups_test.go, backup_crashes_test.go and splits_test.go
 //	world_test.go      a state: the nodes, the messages between them, what callers know
 //	step_test.go       the events that may happen next
 //	apply_test.go      what an event does
