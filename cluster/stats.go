@@ -232,7 +232,7 @@ func (n *Node) Stats() Stats {
 		SlotsBackedUp: parts.Members.BackedUp(v), SlotsBacking: v.Backing, SlotsExtra: v.Extra,
 		SlotsActive: parts.Slots.Served(), SlotsHeld: parts.Slots.Held(), Leases: parts.Shared.Leases.Used(), Store: parts.Store.Stats(),
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
-		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead(),
+		Dropped: parts.Peers.Dropped(), Malformed: parts.Peers.Malformed(), Copied: parts.Contents.Ahead(),
 		Traffic: traffic(parts), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
 		BackupsWanted: v.Backups, BackupsLimitedBy: v.Compat.BackupsLimitedBy, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
 		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence, Failover: v.Times.Failover,
@@ -253,14 +253,14 @@ func (n *Node) Stats() Stats {
 	if parts.Clock.Uptime() < parts.Leases.Held() {
 		s.SlotsReadable = parts.Slots.Backed()
 	}
-	for k := range parts.Peers.Messages {
-		if c := parts.Peers.Messages[k].Load(); c > 0 {
-			s.Messages[protocol.Kind(k).String()] = c
+	for k := range protocol.Kinds {
+		if c := parts.Peers.Messages(k); c > 0 {
+			s.Messages[k.String()] = c
 		}
 	}
-	for k := range parts.Peers.Requests {
-		if c := parts.Peers.Requests[k].Load(); c > 0 {
-			s.Requests[codec.KindName(wire.Kind(k))] = c
+	for k := range wire.Kind(codec.KindCount) {
+		if c := parts.Peers.Requests(k); c > 0 {
+			s.Requests[codec.KindName(k)] = c
 		}
 	}
 	for _, ns := range parts.Caches.AllUnlisted() { // first, so that a cache that is added meanwhile is not missed

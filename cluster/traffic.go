@@ -55,14 +55,14 @@ func traffic(parts *node.Parts) Traffic {
 		Latency: make(map[string]Latency), Peers: make(map[string]PeerStats), Revocations: latencyOf(parts.Revoked),
 		Waiting: parts.Caches.UnlistedCalls.Calls(), WritingBytes: parts.Shared.Writes.Used(), WaitsParked: parts.Server.ParkedWaits(),
 	}
-	for k := range parts.Peers.Took {
-		if l := latencyOf(&parts.Peers.Took[k]); l.Count > 0 {
-			t.Latency[codec.KindName(wire.Kind(k))] = l
+	for k := range wire.Kind(codec.KindCount) {
+		if l := latencyOf(parts.Peers.Took(k)); l.Count > 0 {
+			t.Latency[codec.KindName(k)] = l
 		}
 	}
 	for _, p := range parts.Peers.All() {
 		t.Peers[p.Name] = PeerStats{
-			Connected: p.Connected(), Relayed: p.Relayed.Load(), Reads: latencyOf(&p.Reads), Failures: p.Failures.Load(), Queued: p.Queued(),
+			Connected: p.Connected(), Relayed: p.IsRelayed(), Reads: latencyOf(p.Reads()), Failures: p.Failures(), Queued: p.Queued(),
 		}
 	}
 	for _, ns := range parts.Caches.All() {

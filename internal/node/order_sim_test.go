@@ -32,14 +32,14 @@ func TestSimGoodbyeFollowsTheLastGrants(t *testing.T) {
 		s.Settled()
 		ctx, cancel := context.WithTimeout(s.T.Context(), time.Minute)
 		defer cancel()
-		meetings := &node.Of(nodes[0]).Inside().Peers.Requests[codec.KindMeet]
-		before := meetings.Load()
+		meetings := func() uint64 { return node.Of(nodes[0]).Inside().Peers.Requests(codec.KindMeet) }
+		before := meetings()
 		var goodbye sync.WaitGroup
 		goodbye.Go(func() {
 			grantBehindTags(nodes[0], nodes[1], tags)
 			node.Of(nodes[0]).Inside().Leaver.SayGoodbye(ctx)
 		})
-		harness.Eventually(s.T, "the goodbye is sent", func() bool { return meetings.Load() > before || len(nodes[1].Members()) == 1 })
+		harness.Eventually(s.T, "the goodbye is sent", func() bool { return meetings() > before || len(nodes[1].Members()) == 1 })
 		if got := node.Of(nodes[1]).Inside().Store.TagChanges(); got < tags {
 			s.Errorf("%d of the %d tags before the grant have arrived", got, tags)
 		}
@@ -66,7 +66,7 @@ func TestSimLateTagsWaitForAReceipt(t *testing.T) {
 			s.Errorf("the grant that waits for the tags does not count as queued")
 		}
 		time.Sleep(4500 * time.Millisecond)
-		if sent, arrived := sender.Peers.Requests[codec.KindTags].Load(), receiver.Store.TagChanges(); sent != 1 || arrived != 0 {
+		if sent, arrived := sender.Peers.Requests(codec.KindTags), receiver.Store.TagChanges(); sent != 1 || arrived != 0 {
 			s.Errorf("the tag was sent %d times and has arrived %d times, want 1 and 0", sent, arrived)
 		}
 		harness.Eventually(s.T, "the tag has arrived", func() bool { return receiver.Store.TagChanges() == 1 })

@@ -32,15 +32,15 @@ func testSyncOfNobody(t *harness.Bubble) {
 		}, node.Of(backup).Inside().Caches)
 	}
 	synctest.Wait()
-	confirmed := &node.Of(backup).Inside().Peers.Messages[protocol.Synced]
-	before := confirmed.Load()
+	confirmed := func() uint64 { return node.Of(backup).Inside().Peers.Messages(protocol.Synced) }
+	before := confirmed()
 	node.Of(backup).Inside().Server.OnBatch(node.Of(owner).Inside().ID, nil, frame)
 	node.Of(backup).Inside().Slots.Look(slot, func(s *protocol.Slot) {
 		if want := (protocol.Term{Count: 1 << 40}); s.Term() != want {
 			t.Errorf("the backup has the term %+v, want %+v", s.Term(), want)
 		}
 	})
-	if sent := confirmed.Load() - before; sent != 1 {
+	if sent := confirmed() - before; sent != 1 {
 		t.Errorf("%d answers were sent, want only the refusal of the second Sync", sent)
 	}
 }

@@ -24,7 +24,7 @@ func TestMalformedPackIsCountedAndStopsNoOtherEntry(t *testing.T) {
 		frame = codec.AppendMessage(frame, &revoke, receiver.Caches)
 
 		receiver.Server.OnBatch(sender.ID, nil, frame)
-		malformed, answered := receiver.Peers.Malformed.Load(), receiver.Peers.Messages[protocol.Revoked].Load()
+		malformed, answered := receiver.Peers.Malformed(), receiver.Peers.Messages(protocol.Revoked)
 		if malformed != 1 || answered != 1 {
 			t.Errorf("%d entries count as malformed and %d are answered, want 1 and 1", malformed, answered)
 		}

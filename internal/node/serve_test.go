@@ -39,11 +39,11 @@ func TestCopiesHoldNothingUp(t *testing.T) {
 	})
 	<-locked
 	defer close(unlock)
-	sent := &node.Of(nodes[1]).Inside().Peers.Requests[codec.KindCopy]
-	before := sent.Load()
+	sent := func() uint64 { return node.Of(nodes[1]).Inside().Peers.Requests(codec.KindCopy) }
+	before := sent()
 	for range requests {
 		go from.Call(ctx, codec.KindCopy, codec.Append(nil, codec.Copy{Slots: []int{0}}), harness.Slowest) // ends with ctx
 	}
-	harness.Eventually(t, "all requests are on their way", func() bool { return sent.Load() == before+requests })
+	harness.Eventually(t, "all requests are on their way", func() bool { return sent() == before+requests })
 	settled()
 }

@@ -275,7 +275,7 @@ func (d *desk) settled() {
 	served, dropped := 0, uint64(0)
 	for _, n := range d.order {
 		served += n.slots.Served()
-		dropped += n.peers.Dropped.Load() + n.peers.Malformed.Load()
+		dropped += n.peers.Dropped() + n.peers.Malformed()
 	}
 	if served != cache.Slots || dropped > 0 {
 		d.t.Fatalf("%d slots of %d are served, %d messages were dropped", served, cache.Slots, dropped)

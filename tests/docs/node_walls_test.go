@@ -15,7 +15,6 @@ var (
 	// A part calls what its Config names, and nothing behind that. Protocol is no part, but the slots' own configuration.
 	reachesThrough = regexp.MustCompile(`\.(?:cfg|parts)\.([A-Z]\w*)\.[A-Z]\w*(?:\[.*\])?\.\w+$`)
 	isConfig       = regexp.MustCompile(`^\*?(\w+\.)?Config$`)
-	isCounter      = regexp.MustCompile(`^(\[.*\])?(atomic\.Uint64|latency\.Histogram)$`)
 )
 
 // structsOf returns the struct types of a file by name.
@@ -58,7 +57,7 @@ func exposures(file *ast.File, parts []string) (list []string) {
 				continue
 			}
 			isDependency := isConfig.MatchString(typ) || slices.Contains(parts, typ)
-			isState := isPart && field.Names != nil && !isCounter.MatchString(typ)
+			isState := isPart && field.Names != nil
 			if isDependency || isState {
 				list = append(list, name+" exports or embeds a "+typ)
 			}
@@ -110,13 +109,14 @@ func TestPartsOfTheNodeHaveWalls(t *testing.T) {
 
 func TestBreachesAreFound(t *testing.T) {
 	for source, want := range map[string]int{
-		"type Gate struct{ cfg Config; clock *hlc.Clock; Refused atomic.Uint64 }": 0,
+		"type Gate struct{ cfg Config; clock *hlc.Clock; refused atomic.Uint64 }": 0,
 		"type Config struct{ Clock *hlc.Clock }":                                  0,
 		"var _ = g.cfg.Members.View().Table.Digest":                               0,
 		"type Gate struct{ Config }":                                              1,
 		"type loop struct{ *Config }":                                             1,
 		"type Loop struct{ Clock *hlc.Clock }":                                    1,
 		"type Gate struct{ cfg Config; Shut atomic.Bool }":                        1,
+		"type Gate struct{ cfg Config; Refused atomic.Uint64 }":                   1,
 		"var _ = g.cfg.Members.Pinger.WantVersion()":                              1,
 		"var _ = g.cfg.Peers.Requests[kind].Add(1)":                               1,
 		"var _ = members.Query(m, (*roster.Roster).Others)":                       1,

@@ -156,15 +156,15 @@ func TestWhoWinsAHedgedRead(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var owner peers.Peer
-			owner.Slow.Store(c.wasSlow)
+			owner.SetSlow(c.wasSlow)
 			others := startRace(t.Context(), func(ctx context.Context) bool {
 				tasks.Sleep(ctx, c.spare)
 				return ctx.Err() == nil
 			})
 			synctest.Wait()
 			reply := (&attempt{err: c.err}).ownersReply(&protocol.Answer{Status: c.status})
-			if won := others.end(&owner, reply, time.Second); won != c.won || owner.Slow.Load() != c.isSlow {
-				t.Errorf("%s: the backup has won: %t, the owner counts as slow: %t", name, won, owner.Slow.Load())
+			if won := others.end(&owner, reply, time.Second); won != c.won || owner.IsSlow() != c.isSlow {
+				t.Errorf("%s: the backup has won: %t, the owner counts as slow: %t", name, won, owner.IsSlow())
 			}
 		})
 	}

@@ -77,7 +77,7 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 // isSlow waits for an attempt that has begun, for hedgeAfter at most. It does not wait for an owner that was slow
 // the last time, nor for this node, which does not serve the slot yet.
 func (t *attempt) isSlow() bool {
-	if !t.isRemote() || t.owner.Peer.Slow.Load() {
+	if !t.isRemote() || t.owner.Peer.IsSlow() {
 		return true
 	}
 	return t.sent && t.request.TurnsSlow(t.request.Ctx)
@@ -138,7 +138,7 @@ func (r *race) end(owner *peers.Peer, reply ownersReply, left time.Duration) (wo
 	}
 	won = <-r.won && grace > 0
 	if owner != nil && (won || answered) {
-		owner.Slow.Store(!answered)
+		owner.SetSlow(!answered)
 	}
 	return won
 }

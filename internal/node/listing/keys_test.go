@@ -34,7 +34,7 @@ func pagesOf(t testing.TB, caches []*cluster.Cache[[]byte], count int) (pages []
 
 func keysRequests(nodes []*cluster.Node) (sum uint64) {
 	for _, n := range nodes {
-		sum += node.Of(n).Parts().Peers.Requests[codec.KindKeys].Load()
+		sum += node.Of(n).Parts().Peers.Requests(codec.KindKeys)
 	}
 	return sum
 }

@@ -40,7 +40,7 @@ func (v *View) OtherBackup(slot int) (backup *Holder) {
 	}
 	for _, at := range holders[1:] {
 		h := &v.Holders[at]
-		if h.Peer != nil && (backup == nil || backup.Peer.Slow.Load()) {
+		if h.Peer != nil && (backup == nil || backup.Peer.IsSlow()) {
 			backup = h
 		}
 	}
@@ -174,7 +174,7 @@ func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
 		return
 	}
 	if p := bl.m.cfg.Peers.Get(from); p != nil {
-		p.Slow.Store(false)
+		p.SetSlow(false)
 	}
 	asked, until := bl.m.cfg.Leases.Answered(from, time.Duration(l.Sent), l.For)
 	if until == 0 || bl.m.cfg.Slots.Served() != v.Owned { // a slot that it still takes is read under the last owner's lease

@@ -144,7 +144,7 @@ func (l *answerLane) use(c *wire.Conn) (unconfirmed []sentAnswer) {
 	l.conn, l.unconfirmed = c, nil
 	for _, a := range l.waiting {
 		if l.send(a.id, a.body) != nil {
-			l.peers.Dropped.Add(1)
+			l.peers.counts.dropped.Add(1)
 			_ = l.requests.ReplyLost(a.id) // it is small, so it may still fit
 		}
 	}

@@ -127,7 +127,7 @@ func TestLaneWithoutAnInvitationIsClosed(t *testing.T) {
 		defer c.Close()
 		err := errors.Join(c.Send(codec.KindLane, []byte{laneDialed}), sendLaneStep(c, laneDialed, 99))
 		time.Sleep(time.Second)
-		if malformed := high.Malformed.Load(); err != nil || !hasEnded(c) || malformed != 1 {
+		if malformed := high.Malformed(); err != nil || !hasEnded(c) || malformed != 1 {
 			t.Errorf("ended is %t, %d messages count as malformed, error %v", hasEnded(c), malformed, err)
 		}
 	})

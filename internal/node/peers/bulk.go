@@ -44,7 +44,7 @@ type abandonedWrite struct {
 
 // hasBulkLane is hasLanes for the lane of this file. A relayed one would stay in use when the direct way is open again.
 func (p *Peer) hasBulkLane(main *wire.Conn) bool {
-	return p.peers.hasLanes(main) && !p.Relayed.Load()
+	return p.peers.hasLanes(main) && !p.relayed.Load()
 }
 
 // connForValue returns the connection for a value of that size, or nil if it must wait for the lane.

@@ -49,12 +49,12 @@ func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, t
 
 // count counts a request that has ended.
 func (p *Peer) count(kind wire.Kind, took time.Duration, err error) {
-	p.peers.Took[kind].Add(took)
+	p.peers.counts.took[kind].Add(took)
 	if kind == codec.KindGet || kind == codec.KindGetMany {
-		p.Reads.Add(took)
+		p.reads.Add(took)
 	}
 	if err != nil && unanswered(err) {
-		p.Failures.Add(1)
+		p.failures.Add(1)
 	}
 }
 
@@ -64,7 +64,7 @@ func (p *Peer) Poll(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 	if c == nil {
 		return nil, ErrNoConnection
 	}
-	p.peers.Requests[kind].Add(1)
+	p.peers.counts.requests[kind].Add(1)
 	b, _, err := c.Call(ctx, kind, body, timeout)
 	return b, err
 }

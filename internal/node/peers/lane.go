@@ -110,7 +110,7 @@ func (l *lane) send(p *Peer, entry []byte) bool {
 	case len(l.waiting) < 2*maxQueued: // as much as a connection takes
 		l.waiting = append(l.waiting, entry...)
 	default:
-		p.peers.Dropped.Add(1)
+		p.peers.counts.dropped.Add(1)
 	}
 	return true
 }
@@ -123,7 +123,7 @@ func (l *lane) run(p *Peer, timeout time.Duration) {
 		p.sendFrames(c, l.waiting)
 		l.left = p.peers.cfg.Now()
 	} else if len(l.waiting) > 0 {
-		p.peers.Dropped.Add(1)
+		p.peers.counts.dropped.Add(1)
 	}
 	if l.dialed != nil {
 		close(l.dialed)
@@ -154,7 +154,7 @@ func (l *lane) keptFor(p *Peer) time.Duration {
 
 // dialLane connects the way that the main connection goes, or returns nil.
 func (p *Peer) dialLane(timeout time.Duration) *wire.Conn {
-	if p.Relayed.Load() {
+	if p.relayed.Load() {
 		return p.peers.dialThrough(p.life, p.ID, p.Addr, timeout, askFew)
 	}
 	c, err := p.peers.dialMember(p.life, p.ID, p.Addr, timeout)

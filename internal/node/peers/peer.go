@@ -44,10 +44,10 @@ type Peer struct {
 	bulk     bulk
 	hadTags  atomic.Bool // see AwaitTags
 
-	Reads    latency.Histogram // how long requests for keys took, the failed ones included
-	Failures atomic.Uint64     // requests without an answer, for want of a connection too
-	Slow     atomic.Bool       // a backup has answered a read before this member did, and it has been silent since
-	Relayed  atomic.Bool       // see relayed.go
+	reads    latency.Histogram
+	failures atomic.Uint64
+	slow     atomic.Bool // see IsSlow
+	relayed  atomic.Bool // see relayed.go
 
 	firstDial atomic.Bool   // see Dials
 	needed    chan struct{} // has room for one; filled when the first dial may not wait
@@ -60,6 +60,14 @@ type Peer struct {
 	life   context.Context    // ends with the peer. It is set before the first connection.
 	end    context.CancelFunc // nil until start. Only Set uses it.
 }
+
+// IsSlow reports whether a backup has answered a read before this member did, and it has been silent since.
+func (p *Peer) IsSlow() bool { return p.slow.Load() }
+
+func (p *Peer) SetSlow(slow bool) { p.slow.Store(slow) }
+
+// IsRelayed reports whether another member passes everything on.
+func (p *Peer) IsRelayed() bool { return p.relayed.Load() }
 
 // start begins to keep up a connection, in a goroutine that ends with the peer.
 func (p *Peer) start() {
@@ -188,7 +196,7 @@ func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.
 	}
 	p.NoteAlive()
 	p.failed.Store(nil)
-	p.Relayed.Store(relayed)
+	p.relayed.Store(relayed)
 	began = cfg.Now()
 	if !relayed {
 		p.useDirect(ctx, c)
@@ -196,7 +204,7 @@ func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.
 		return p.use(ctx, direct, false) // even if ctx has ended, because that closes it
 	}
 	p.conn.Store(nil)
-	p.Relayed.Store(false)
+	p.relayed.Store(false)
 	c.Close()
 	return began
 }

@@ -29,7 +29,6 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/ends"
-	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -86,11 +85,7 @@ type Peers struct {
 	// strained says that many nodes seem to lack processors. Then silent connections are kept for longer, and a relay is offered without a dial.
 	strained atomic.Bool
 
-	Messages  [protocol.Kinds]atomic.Uint64  // protocol messages sent, by kind
-	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind
-	Took      [codec.KindCount]latency.Histogram
-	Dropped   atomic.Uint64 // messages and answers that could not be sent
-	Malformed atomic.Uint64 // messages that were not understood
+	counts counts
 }
 
 // MaxFrame has room for any member's values, and for all that a node knows of members and
@@ -135,12 +130,6 @@ func (s *Peers) bothKnow(c *wire.Conn) compat.Peer {
 		return compat.Peer{}
 	}
 	return compat.ForBoth(c.PeerVersion(), s.wire.Protocol)
-}
-
-// NoteMalformed counts and logs a malformed message.
-func (s *Peers) NoteMalformed(from protocol.Member, err error) {
-	s.Malformed.Add(1)
-	s.cfg.Log.Warn("cluster: a message was not understood", "from", uint64(from), "err", err)
 }
 
 // Get returns a peer, or nil if there is none of that incarnation.
@@ -196,7 +185,7 @@ func (s *Peers) Send(list []protocol.Envelope) {
 		p.queue.mu.Lock()
 		for j := i; j < len(list); j++ { // all for this peer under one lock
 			if e := &list[j]; e.To == to {
-				s.Messages[e.Message.Kind].Add(1)
+				s.counts.messages[e.Message.Kind].Add(1)
 				p.put(&e.Message)
 				e.To = 0
 			}
@@ -210,8 +199,3 @@ func (s *Peers) Send(list []protocol.Envelope) {
 func (s *Peers) Strained() bool { return s.strained.Load() }
 
 func (s *Peers) SetStrained(strained bool) { s.strained.Store(strained) }
-
-// CountDropped, CountMessage and CountRequest count what another part has dropped, or has sent past the queues.
-func (s *Peers) CountDropped()                   { s.Dropped.Add(1) }
-func (s *Peers) CountMessage(kind protocol.Kind) { s.Messages[kind].Add(1) }
-func (s *Peers) CountRequest(kind wire.Kind)     { s.Requests[kind].Add(1) }

@@ -132,7 +132,7 @@ func (p *Peer) put(m *protocol.Message) {
 		return
 	}
 	if len(q.out) >= maxQueued {
-		p.peers.Dropped.Add(1)
+		p.peers.counts.dropped.Add(1)
 		return
 	}
 	if m.Kind == protocol.Sync && len(m.Content) > 0 && p.muchWaits() {
@@ -207,7 +207,7 @@ func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 		case <-c.Done():
 			return
 		case <-p.offered:
-			if !p.Relayed.Load() && p.peers.offers.latest(p) != c {
+			if !p.relayed.Load() && p.peers.offers.latest(p) != c {
 				return
 			}
 		case <-p.queue.wake:
@@ -256,7 +256,7 @@ func (p *Peer) send(c *wire.Conn, frame []byte) bool {
 	if err == nil {
 		return true
 	}
-	p.peers.Dropped.Add(1)
+	p.peers.counts.dropped.Add(1)
 	level := slog.LevelDebug
 	if errors.Is(err, wire.ErrTooLong) { // it would be too long again
 		level = slog.LevelError

@@ -30,7 +30,7 @@ const (
 )
 
 // direct reports whether there is a direct connection to a member. Only then this node can relay to it.
-func direct(p *Peer) bool { return p != nil && p.Connected() && !p.Relayed.Load() }
+func direct(p *Peer) bool { return p != nil && p.Connected() && !p.relayed.Load() }
 
 // dialThrough connects to a member through another one, or returns nil.
 func (s *Peers) dialThrough(ctx context.Context, id protocol.Member, addr string, timeout time.Duration, atATime int) *wire.Conn {

@@ -29,10 +29,10 @@ func (p *Peer) Start(ctx context.Context, kind wire.Kind, body, room []byte, tim
 // startOn is Start on one of the peer's connections, or on nil if there is none.
 func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, room []byte, timeout, slowAfter time.Duration) (Request, error) {
 	if c == nil {
-		p.Failures.Add(1)
+		p.failures.Add(1)
 		return Request{}, ErrNoConnection
 	}
-	p.peers.Requests[kind].Add(1)
+	p.peers.counts.requests[kind].Add(1)
 	r := Request{peer: p, conn: c, kind: kind, Ctx: ctx}
 	observe := p.peers.cfg.Observe
 	if observe != nil {

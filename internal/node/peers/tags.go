@@ -174,7 +174,7 @@ func (t *tagSender) sendChanges(ctx context.Context, since uint64, compare bool)
 func (t *tagSender) call(ctx context.Context, tags codec.Tags) ([]uint64, error) {
 	body := codec.AppendTags(nil, tags, t.peer.peers.cfg.Caches)
 	for {
-		t.peer.peers.Requests[codec.KindTags].Add(1)
+		t.peer.peers.counts.requests[codec.KindTags].Add(1)
 		b, _, err := t.conn.Call(ctx, codec.KindTags, body, DialFor)
 		switch {
 		case errors.Is(err, wire.ErrTimeout):
