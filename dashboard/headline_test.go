@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -173,5 +174,20 @@ func TestSafetyNamesTheMemberThatLimitsBackups(t *testing.T) {
 	v := s.safety([]*member{upgraded, {report: report{Backups: 2}}})
 	if v.Title != "Every entry has 2 backups" || !strings.Contains(v.Text, "old runs an older version") {
 		t.Errorf("%+v", v)
+	}
+}
+
+func TestSafetyInvitesNoCrashWhileEntriesMove(t *testing.T) {
+	m := &member{}
+	m.Backups, m.Slots.Served, m.Slots.BackedUp = 1, 1, 1
+	for level, conditions := range map[health.Level][]health.Condition{
+		health.Green: nil,
+		health.Busy:  {{Name: "rebalancing", Level: health.Busy}},
+	} {
+		s := &state{Slots: 1, Nodes: []nodeState{{State: "alive"}, {State: "alive"}}}
+		s.judge(health.Verdict{Level: level, Conditions: conditions}, time.Now(), nil, []*member{m})
+		if strings.Contains(s.Safety.Text, "may crash") != (level == health.Green) {
+			t.Errorf("at the level %s it says %+v", level, s.Safety)
+		}
 	}
 }

@@ -97,6 +97,10 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 	s.Sizing = sizingAdvice(s.Table)
 	s.Safety = s.safety(here)
 	if s.Safety.Level == "good" {
+		isMove := func(c health.Condition) bool { return c.Name == "rebalancing" }
+		if slices.ContainsFunc(v.Conditions, isMove) {
+			s.Safety.Text = "That may change while entries are moving."
+		}
 		s.Safety = s.safetyOfCopies(r, members)
 	}
 	isLoss := func(c health.Condition) bool { return c.Name == "entries_lost" }

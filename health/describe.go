@@ -35,6 +35,17 @@ func describeCause(x *facts, g group, c *Condition) {
 	}
 }
 
+// describeFailedCalls blames no member while loaders fail, because their errors count as failed calls too.
+func describeFailedCalls(x *facts, g group, c *Condition) {
+	last := slices.MinFunc(g, byAge)
+	coincides := func(s sighting) bool { return s.Subject == last.Subject && (s.age-last.age).Abs() < together }
+	if slices.ContainsFunc(x.findings[loadsFail], coincides) {
+		c.Title += " while loads failed"
+		return
+	}
+	describeCause(x, g, c)
+}
+
 // bySilence separates the dropped members that have only been silent from the others.
 func (x *facts) bySilence(members []string) (silent, ended []string) {
 	for _, member := range members {
@@ -103,12 +114,15 @@ func describeReturn(x *facts, _ group, c *Condition) {
 			continue
 		}
 		wasPaused := func(s sighting) bool { return s.node == member && s.age < dropAge+wakingFor }
+		runAge := x.now.Sub(run.started)
+		isNewRun := runAge < dropAge+slack
+		wasBackBefore := func(s sighting) bool { return s.Subject == member && s.age < dropAge && s.age > runAge+slack }
 		switch {
-		case x.now.Sub(run.started) < dropAge+slack:
+		case isNewRun && !slices.ContainsFunc(x.findings[nodeReturned], wasBackBefore):
 			c.Evidence += " " + member + " was restarted."
 		case slices.ContainsFunc(x.findings[nodePaused], wasPaused):
 			c.Evidence += " " + member + " was paused."
-		default:
+		case !isNewRun:
 			c.Evidence += " " + member + " ran all the time, and lost contact."
 		}
 	}

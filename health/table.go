@@ -137,7 +137,7 @@ var table = []rule{
 		next:  "If this lasts longer than KeepDeleted, look for frequent calls of Clear, or for full nodes.",
 	},
 	{
-		name: callsFail, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second, needsNodes: true, describe: describeCause,
+		name: callsFail, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second, needsNodes: true, describe: describeFailedCalls,
 		title: "{count} failed",
 		means: "At least 1 % of the calls return an error to the application.",
 		next:  "Read the errors in the application's log.",
@@ -239,7 +239,7 @@ var table = []rule{
 		next:  "Check its CPU and its network.",
 	},
 	{
-		name: someCallsFail, level: Amber, noun: "call", about: aCache, lasts: 30 * time.Second, hiddenBy: callsFail, describe: describeCause,
+		name: someCallsFail, level: Amber, noun: "call", about: aCache, lasts: 30 * time.Second, hiddenBy: callsFail, describe: describeFailedCalls,
 		title: "{count} failed",
 		means: "Less than 1 % of the calls return an error to the application.",
 		next:  "Read the errors in the application's log.",
