@@ -164,3 +164,22 @@ func TestSimDeleteOfManyKeysPassesAPausedMember(t *testing.T) {
 		h.resume()
 	})
 }
+
+func TestSimSetManyHidesNoDoubtBehindARefusal(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		writes := []cluster.Write[[]byte]{
+			{Key: s.KeyBackedUpBy(nodes[0], nodes[1]), Options: []cluster.SetOption{cluster.IfPresent()}},
+			{Key: s.OwnedBy(nodes[2], "keep", 1)[0]},
+		}
+		nodes[2].Freeze()
+		defer nodes[2].Thaw()
+		err := nodes[0].Keep.SetMany(s.T.Context(), writes)
+		if !cluster.IsMiss(writes[0].Err) || !errors.Is(writes[1].Err, cluster.ErrUnavailable) {
+			s.T.Fatalf("the writes have ended with %v and %v", writes[0].Err, writes[1].Err)
+		}
+		if !errors.Is(err, cluster.ErrNotFound) || !errors.Is(err, cluster.ErrUnavailable) {
+			s.Errorf("SetMany returns %v, want both errors", err)
+		}
+	})
+}

@@ -2,10 +2,13 @@ package typedcache
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -25,20 +28,21 @@ func (c *Cache[V]) SetMany(ctx context.Context, count int, write func(i int) Wri
 		c.addSet(ctx, b, w.Key, w.Value, w.Options, w.Err)
 	}
 	b.Run(ctx)
-	var first error
-	failed := 0
+	var failed []error
 	for i := range count {
 		if err := *write(i).Err; err != nil {
-			failed++
-			if first == nil {
-				first = err
-			}
+			failed = append(failed, err)
 		}
 	}
-	if first != nil {
-		return fmt.Errorf("cluster: %d of %d writes have failed, the first of them: %w", failed, count, first)
+	if len(failed) == 0 {
+		return nil
 	}
-	return nil
+	err := fmt.Errorf("cluster: %d of %d writes have failed, the first of them: %w", len(failed), count, failed[0])
+	isInDoubt := func(err error) bool { return errors.Is(err, failure.ErrUnavailable) }
+	if i := slices.IndexFunc(failed, isInDoubt); i > 0 {
+		return fmt.Errorf("%w; another one: %w", err, failed[i])
+	}
+	return err
 }
 
 // addSet adds a Set to a batch. If that is full or has the key already, its writes are carried out first.
