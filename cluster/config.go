@@ -128,7 +128,7 @@ type Config struct {
 	Zone string
 	// Memory is the budget in bytes for keys, values and a fixed overhead for each entry,
 	// copies included. A full node evicts. Decoded values use what entries leave free. Default 256 MiB.
-	// The minimum is a little over 4 times MaxValue, so about 4 MiB by default.
+	// The minimum is 4 times MaxValue plus 17 kB, so about 4 MiB by default.
 	Memory int64
 	// MaxValue is the longest value in bytes. Default 1 MiB, at most 16 MiB. Above 1 MiB, it is
 	// also the longest payload of package pubsub.
@@ -144,7 +144,8 @@ type Config struct {
 	NearTTL time.Duration
 	// RequestTimeout limits every call, in addition to its context. Only Update, Edit, Wait, Watch and callers with
 	// a loader wait as long as their contexts allow, and Change waits for a failover and for its commit. A cache can
-	// give its calls more time: see Options.WriteTimeout and Options.WaitForFailover. Default 1 s.
+	// give its calls more time: see Options.WriteTimeout and Options.WaitForFailover. A call with many keys or
+	// tags may take this long for each batch of them. Default 1 s.
 	RequestTimeout time.Duration
 	// JoinWait is how long a node that finds no active member waits before it starts
 	// alone, or a Client before it gives up. Default 2 s. Without Join and Discover it does not wait.

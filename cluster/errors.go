@@ -56,8 +56,11 @@ var (
 	ErrTooManyCaches = registry.ErrTooManyCaches
 )
 
-// IsMiss reports whether an error says for certain that the key has no value. That is an ErrNotFound
-// which is not an ErrUnavailable too.
+// IsMiss reports whether an error says for certain that the cache has no usable value for the key.
+// That is an ErrNotFound which is not an ErrUnavailable too.
+//
+// A value that cannot be decoded is a miss. So is one whose holders have all been silent for longer
+// than Config.Patience, although it may return with them. So let a logout call Delete even after a miss.
 func IsMiss(err error) bool { return miss.Is(err) }
 
 // PartialError says that some members have not confirmed a Delete, a Clear or an InvalidateTags
