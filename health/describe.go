@@ -35,15 +35,16 @@ func describeCause(x *facts, g group, c *Condition) {
 	}
 }
 
-// describeFailedCalls blames no member while loaders fail, because their errors count as failed calls too.
+// describeFailedCalls blames no member if loaders may explain all failures, because their errors count as failed calls too.
 func describeFailedCalls(x *facts, g group, c *Condition) {
-	last := slices.MinFunc(g, byAge)
-	coincides := func(s sighting) bool { return s.Subject == last.Subject && (s.age-last.age).Abs() < together }
-	if slices.ContainsFunc(x.findings[loadsFail], coincides) {
-		c.Title += " while loads failed"
-		return
+	for _, call := range g {
+		coincides := func(load sighting) bool { return load.Subject == call.Subject && (load.age-call.age).Abs() < together }
+		if !slices.ContainsFunc(x.findings[loadsFail], coincides) {
+			describeCause(x, g, c)
+			return
+		}
 	}
-	describeCause(x, g, c)
+	c.Title += " while loads failed"
 }
 
 // bySilence separates the dropped members that have only been silent from the others.
@@ -113,14 +114,19 @@ func describeReturn(x *facts, _ group, c *Condition) {
 		if run == nil {
 			continue
 		}
-		wasPaused := func(s sighting) bool { return s.node == member && s.age < dropAge+wakingFor }
 		runAge := x.now.Sub(run.started)
 		isNewRun := runAge < dropAge+slack
-		wasBackBefore := func(s sighting) bool { return s.Subject == member && s.age < dropAge && s.age > runAge+slack }
+		pauses := x.findings[nodePaused].where(func(s sighting) bool { return s.node == member && s.age < dropAge+wakingFor })
+		earlierReturns := x.findings[nodeReturned].where(func(s sighting) bool {
+			return s.Subject == member && s.age < dropAge && s.age > runAge+slack
+		})
+		if len(earlierReturns) > 0 { // the present run says nothing about the drop
+			pauses = pauses.where(func(s sighting) bool { return s.age > max(runAge, earlierReturns.age()-wakingFor) })
+		}
 		switch {
-		case isNewRun && !slices.ContainsFunc(x.findings[nodeReturned], wasBackBefore):
+		case isNewRun && len(earlierReturns) == 0:
 			c.Evidence += " " + member + " was restarted."
-		case slices.ContainsFunc(x.findings[nodePaused], wasPaused):
+		case len(pauses) > 0:
 			c.Evidence += " " + member + " was paused."
 		case !isNewRun:
 			c.Evidence += " " + member + " ran all the time, and lost contact."

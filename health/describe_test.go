@@ -25,6 +25,17 @@ func TestFailedLoadsAreNotBlamedOnACrash(t *testing.T) {
 	}
 }
 
+func TestFailedLoadsHideNoCrashInAnotherCache(t *testing.T) {
+	r := reading{event: cluster.Event{Kind: cluster.MemberFailed, Name: "b"}}
+	r.Caches = map[string]cacheStats{
+		"products": {Loads: 1, LoadFailures: 1, FailedReads: 1},
+		"sessions": {Writes: 500, FailedWrites: 500},
+	}
+	if got := newDesk().read(time.Hour, r).Conditions[0].Title; got != "501 calls failed when b failed" {
+		t.Errorf("it says %q", got)
+	}
+}
+
 func TestLaterRestartDoesNotExplainADrop(t *testing.T) {
 	for name, c := range map[string]struct {
 		paused, restarted bool
@@ -47,7 +58,8 @@ func TestLaterRestartDoesNotExplainADrop(t *testing.T) {
 			t.Errorf("after %s it says %s", name, got)
 		}
 
-		d.others = append(d.others, report{Node: "b", started: d.now.Add(time.Minute)})
+		laterPause := []finding{{Name: nodePaused, At: time.Second}}
+		d.others = append(d.others, report{Node: "b", started: d.now.Add(time.Minute), Findings: laterPause})
 		got := fmt.Sprint(d.read(2*time.Minute, reading{}).Earlier)
 		if !strings.Contains(got, c.wantLater+" "+nodeReturned.rule().next) {
 			t.Errorf("after %s and a deploy it says %s", name, got)
