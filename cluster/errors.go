@@ -17,8 +17,7 @@ import (
 var (
 	// ErrNotFound says that the cache has no such entry. It may have forgotten it. A node below
 	// Config.Fence cannot know, and neither can one that waits for all holders of the key (Config.Patience).
-	// The error of a read is an ErrUnavailable too then. If a miss means "nothing to do", as in a logout,
-	// test it with IsMiss.
+	// The error of a read is an ErrUnavailable too then. If a miss means "nothing to do", test it with IsMiss.
 	ErrNotFound = miss.ErrNotFound
 	// ErrClosed says that the node has left or was closed.
 	ErrClosed = failure.ErrClosed
@@ -56,11 +55,10 @@ var (
 	ErrTooManyCaches = registry.ErrTooManyCaches
 )
 
-// IsMiss reports whether an error says for certain that the cache has no usable value for the key.
-// That is an ErrNotFound which is not an ErrUnavailable too.
+// IsMiss reports whether an error is a miss and not a failure: an ErrNotFound which is not an ErrUnavailable too.
 //
-// A value that cannot be decoded is a miss. So is one whose holders have all been silent for longer
-// than Config.Patience, although it may return with them. So let a logout call Delete even after a miss.
+// A value that cannot be decoded counts as missing. The same holds if all its holders have been silent for longer
+// than Config.Patience, although it may return with them. A logout should therefore call Delete even after a miss.
 func IsMiss(err error) bool { return miss.Is(err) }
 
 // PartialError says that some members have not confirmed a Delete, a Clear or an InvalidateTags

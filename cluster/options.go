@@ -88,7 +88,7 @@ type Options[V any] struct {
 
 	// Load, if not nil, gets a value that no node has. It runs where it is called, once for all
 	// callers that wait, on all nodes. Any error for which IsMiss holds says that there is no value,
-	// so never join ErrNotFound with a failure. The caller for which it runs gets
+	// so never join ErrNotFound with a failure. The caller for which the loader runs gets
 	// its error as it is, and the others a *LoadError, which wraps the error on that node. Other nodes
 	// get only its text, which should not name a key.
 	//
@@ -102,7 +102,7 @@ type Options[V any] struct {
 	// is canceled, and another caller loads. The cache cannot know every such context.
 	Load func(ctx context.Context, key string) (V, error)
 	// LoadMany, if not nil, gets several values at once, for GetMany. Keys that are not in the
-	// result have no value. An error counts for all keys, even ErrNotFound. Without Load it is used for single keys too.
+	// result have no value. An error, even ErrNotFound, applies to all keys. Without Load it is used for single keys too.
 	LoadMany func(ctx context.Context, keys []string) (map[string]V, error)
 	// LoadTimeout is the deadline of the context that a loader gets. A loader that has not returned
 	// soon after that is abandoned: its caller gets a timeout, and the next caller loads. Default 10 s.
@@ -137,7 +137,7 @@ type Options[V any] struct {
 	// The function runs before the call returns, and ctx has the caller's values. Copy what the loader needs into
 	// context.Background, and leave out what ends with the request. Only the values of the result count.
 	// If the function returns nil, the loader runs within the call, also for a refresh. If the caller gives up,
-	// the loader is canceled, and the call waits only 100 ms for each run of it.
+	// the loader is canceled. One that ignores that for 100 ms may outlive the call.
 	LoadContext func(ctx context.Context) context.Context
 	// DetachGetOrLoad says that the functions given to GetOrLoad use nothing that ends with their request.
 	// They then refresh values in the background, as Load does.
