@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/peercache/peercache/internal/node/typedcache"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Change runs commit, which changes the source of the targets, such as a database. Once the source has the change, no
@@ -15,9 +16,11 @@ import (
 // database may carry it out long after its context or its process has ended. Reads would then stay behind.
 //
 // Change marks all targets and removes their values, waiting for a failover if it must. If that fails, the error is an
-// ErrCommitNotRun. Otherwise Change calls commit once, removes the values again even if ctx has ended, and returns
+// ErrCommitNotRun. It fails at once on a node that has lacked its quorum for Config.Failover.
+// Otherwise Change calls commit once, removes the values again even if ctx has ended, and returns
 // the result of commit. If commit fails or panics, the marks stay for twice the timeout, because the source
-// may still commit. If there are too many marks, Change marks the whole cache, and still removes only its targets.
+// may still commit. They end at once if the error's SQLState method proves a rollback: 40001, 40P01 or class 23.
+// If there are too many marks, Change marks the whole cache, and still removes only its targets.
 // Marking and removing must also fit into the timeout, so use ForAll for very many keys.
 //
 // While a value is marked, its reads run the loader, and nothing is stored. An Update or Edit that writes waits until
@@ -39,6 +42,11 @@ func (n *Node) Change(ctx context.Context, commit func(context.Context) error, t
 func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
 	return c.cache.Change(ctx, commit, keys...)
 }
+
+// ChangedLately tells a loader, from its context, that it must read the primary database because a standby may lack
+// a change. It holds during a Change of what the loader may return, for the cache's SourceLag after it, and whenever the
+// cache cannot rule that out. A cache without SourceLag never sets it.
+func ChangedLately(ctx context.Context) bool { return requestctx.ChangedLately(ctx) }
 
 // Target names values of one cache that a [Node.Change] makes outdated. It comes from ForKeys, ForTags or ForAll,
 // and may be used again, from any goroutine.

@@ -40,6 +40,7 @@ type Authority struct {
 	stops       uint64        // how often
 	ended       bool          // see End
 	quorum      int           // members that have to answer, this node included
+	quorumEnd   time.Duration // like quorumUntil, but it stays when that is reset
 	inTable     bool          // this node is in its own table
 	others      map[protocol.Member]pong
 }

@@ -33,6 +33,16 @@ func (a *Authority) LacksQuorum() bool {
 	return int64(a.clock.Uptime()) >= a.quorumUntil.Load()
 }
 
+// HasLackedQuorumFor reports whether the node has been without its quorum for that long, and not because it was paused.
+func (a *Authority) HasLackedQuorumFor(d time.Duration) bool {
+	if !a.LacksQuorum() || a.waking() {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.clock.Uptime()-a.quorumEnd >= d
+}
+
 // count finds out until when a quorum has answered, and up to which version it lets this
 // node count. Members that allow less than this node has counted already are not part of
 // it. The caller holds mu.
@@ -57,6 +67,7 @@ func (a *Authority) count() {
 	if a.fenced && !a.inTable {
 		until = 0
 	}
+	a.quorumEnd = max(until, min(a.quorumEnd, a.clock.Uptime()))
 	a.quorumUntil.Store(int64(until))
 	a.publish()
 }

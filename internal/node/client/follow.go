@@ -75,6 +75,7 @@ type Follower struct {
 	adopted    report          // zero before the first
 	candidates []roster.Record // that seeds have named; empty while a member serves
 	lost       chan struct{}   // has room for one; filled when no member serves
+	lostAt     time.Duration   // since when none serves; 0: one does
 	seeking
 }
 
@@ -173,7 +174,9 @@ func (f *Follower) choose(newCandidates bool) {
 	best := f.best()
 	if best.serves {
 		newCandidates, f.candidates = newCandidates || len(f.candidates) > 0, nil
+		f.lostAt = 0
 	} else {
+		f.lostAt = cmp.Or(f.lostAt, f.cfg.Clock.Uptime())
 		tasks.Signal(f.lost)
 	}
 	if !best.seated {
@@ -270,4 +273,14 @@ func (f *Follower) Behind() bool {
 		}
 	}
 	return true
+}
+
+// HasLackedMembersFor reports whether this node is a client that no member has served for that long. On a member, f is nil.
+func (f *Follower) HasLackedMembersFor(d time.Duration) bool {
+	if f == nil {
+		return false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.lostAt != 0 && f.cfg.Clock.Uptime()-f.lostAt >= d
 }

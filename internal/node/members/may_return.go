@@ -11,3 +11,10 @@ func (m *Members) mayReturn() (list []protocol.Member) {
 	}
 	return list
 }
+
+// CountMayReturn returns how many dropped members may still be serving, behind a partition.
+func (m *Members) CountMayReturn() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.mayReturn())
+}

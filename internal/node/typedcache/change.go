@@ -34,15 +34,21 @@ func Change(ctx context.Context, all *Caches, commit func(context.Context) error
 	if err := x.addTargets(ctx, commit, targets); err != nil {
 		return x.notRun(err)
 	}
-	deadline, err := x.prepare(failure.WithRetries(ctx))
-	if err != nil {
-		x.release(ctx, false)
+	if err := x.checkInTouch(); err != nil {
 		return x.notRun(err)
 	}
+	inTouch, stop := x.whileInTouch(ctx)
+	deadline, err := x.prepare(failure.WithRetries(inTouch))
+	if err != nil {
+		x.release(inTouch, false)
+		return x.notRun(cmp.Or(stop(), err))
+	}
+	_ = stop() // the marks are set
+	all.warnIfCutOff()
 	mayStillCommit := true // also after a panic
 	defer func() { x.release(ctx, mayStillCommit) }()
 	err = x.commitAndRemove(ctx, deadline, commit)
-	mayStillCommit = err != nil
+	mayStillCommit = err != nil && !provesRollback(err)
 	return err
 }
 
@@ -94,8 +100,6 @@ func (x *change) notRun(cause error) error {
 
 // prepare marks and removes the targets, and returns the deadline of the commit. The marks outlast that.
 func (x *change) prepare(ctx context.Context) (deadline time.Time, err error) {
-	ctx, cancel := requestctx.WithCancel(ctx)
-	defer cancel()
 	timeout := x.timeout
 	for round := 1; ; round++ {
 		begun := time.Now()

@@ -7,6 +7,7 @@ package typedcache
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -64,6 +65,8 @@ type Caches struct {
 	cfg        Config
 	types      sync.Map // by name: the reflect.Type of a cache's values
 	lostFields sync.Map // by the name of a cache, the field that JSON leaves out
+
+	viewOfLastCommit atomic.Pointer[members.View]
 }
 
 // New returns the caches of a node. None is open yet.

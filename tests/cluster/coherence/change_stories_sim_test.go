@@ -68,6 +68,10 @@ var changeStories = map[string]func(*story){
 	"watchers with two codecs spare the source":  watchersWithTwoCodecs,
 	"a Wait ends with the marks":                 waitEndsWithTheMarks,
 	"awaited keys share a query":                 awaitedKeysShareAQuery,
+
+	"a rollback ends the marks":              rollbackEndsTheMarks,
+	"a node that is cut off refuses at once": cutOffChangeFailsAtOnce,
+	"a node that was paused waits":           changeWaitsAfterAPause,
 }
 
 func TestSimChangeStories(t *testing.T) {

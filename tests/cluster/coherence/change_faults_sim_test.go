@@ -1,0 +1,91 @@
+package coherence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// sqlError is like the errors of pgx and lib/pq.
+type sqlError string
+
+func (e sqlError) Error() string    { return "SQLSTATE " + string(e) }
+func (e sqlError) SQLState() string { return string(e) }
+
+func emptyCommit(context.Context) error { return nil }
+
+func rollbackEndsTheMarks(x *story) {
+	for _, c := range []struct {
+		err        error
+		rolledBack bool
+	}{
+		{sqlError("40001"), true},
+		{sqlError("40P01"), true},
+		{fmt.Errorf("saving: %w", sqlError("23505")), true},
+		{errors.Join(sqlError("40001"), nil), true},
+		{sqlError("40003"), false}, // the outcome is unknown
+		{sqlError("08006"), false},
+		{errors.Join(sqlError("40001"), errConnection), false},
+	} {
+		for _, target := range x.targetsOf("k") {
+			err := x.nodes[0].Change(x.ctx, func(context.Context) error { return c.err }, target)
+			if cached := x.isCached("k"); cached != c.rolledBack || err != c.err {
+				x.Errorf("after %v, Change returns %v, and the key is cached: %t", c.err, err, cached)
+			}
+			if !c.rolledBack {
+				time.Sleep(2*changeTimeout + 10*time.Millisecond)
+			}
+		}
+	}
+}
+
+func cutOffChangeFailsAtOnce(x *story) {
+	client := x.StartClient("client", x.Addrs())
+	defer client.Close()
+	for _, n := range []*harness.SimNode{client, x.nodes[0]} {
+		rows := harness.OpenEach(x.T, []*cluster.Node{n.Node}, "rows", x.db.options(changeTimeout))[0]
+		x.during(rows, func() {}, "k")
+		x.Isolate(n)
+		for _, limit := range []time.Duration{5 * time.Second, 0} { // the first begins before the node knows
+			begun := time.Now()
+			x.expectRefusal(x.ctx, rows, cluster.ErrUnavailable, " this ", "k")
+			if took := time.Since(begun); took > limit {
+				x.Errorf("a Change on %s has held its locks for %v, want at most %v", n.Name(), took, limit)
+			}
+		}
+	}
+}
+
+func changeWaitsAfterAPause(x *story) {
+	x.nodes[0].Freeze()
+	time.Sleep(6 * time.Second)
+	x.nodes[0].Thaw()
+	x.during(x.rows[0], func() {}, "k")
+}
+
+func TestSimUnseenCommitIsLogged(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		var log harness.NodeLog
+		s.Change = harness.LogTo(&log)
+		nodes := s.Cluster(3)
+		rows := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "rows", cluster.Options[int]{ChangeTimeout: changeTimeout})
+		expectWarnings := func(node, want int) {
+			err := rows[node].Change(context.Background(), emptyCommit, "k")
+			if got := log.Count("may be cut off"); got != want || err != nil {
+				s.Errorf("after a Change on node %d there are %d warnings, want %d, and the error is %v", node, got, want, err)
+			}
+		}
+		expectWarnings(0, 0)
+		s.Isolate(nodes[0])
+		s.Apart(nodes[:1], nodes[1:])
+		expectWarnings(1, 0)
+		expectWarnings(0, 1)
+		expectWarnings(0, 1)
+	})
+}
