@@ -62,7 +62,7 @@ type Node struct {
 	token string // for HTTP
 	err   error  // with which the process has ended; set before Ended is closed
 
-	askToLeave func() error
+	askToLeave *func() error // a pointer, so that Node is comparable
 }
 
 // New builds the program of the nodes in a new directory. The caller has to call Close.
@@ -166,7 +166,7 @@ func start(ctx context.Context, logFile string, command ...string) (*Node, error
 	defer context.AfterFunc(ctx, func() { _ = out.Close() })() // ends the read
 	line, err := bufio.NewReader(io.LimitReader(out, 4096)).ReadBytes('\n')
 	ended := make(chan struct{})
-	n := &Node{Process: cmd.Process, Ended: ended, askToLeave: askToLeave}
+	n := &Node{Process: cmd.Process, Ended: ended, askToLeave: &askToLeave}
 	go func() { // ends with the program, at the latest after kill
 		n.err = cmd.Wait()
 		close(ended)
@@ -193,7 +193,7 @@ func start(ctx context.Context, logFile string, command ...string) (*Node, error
 func (f *Fleet) Stop(ctx context.Context, n *Node) error {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
-	err := n.askToLeave() // fails if it has already ended
+	err := (*n.askToLeave)() // fails if it has already ended
 	if err == nil {
 		select {
 		case <-n.Ended:

@@ -74,3 +74,13 @@ func TestProcessMistakes(t *testing.T) {
 		t.Error("a program survived KillAll")
 	}
 }
+
+// Programs that were written for earlier releases may compare nodes, or use them as keys.
+func TestNodeIsComparable(t *testing.T) {
+	leave := func() error { return nil }
+	n := Node{Name: "a", askToLeave: &leave}
+	seen := map[Node]bool{n: true}
+	if !seen[n] {
+		t.Error("a node differs from its copy")
+	}
+}
