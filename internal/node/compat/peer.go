@@ -82,7 +82,7 @@ func (p Peer) HasBounds() bool     { return p.minor >= 6 } // protocol.WriteCall
 func (p Peer) HasMemberAges() bool { return p.minor >= 6 } // records say when a member has turned old, and old members keep extra backups
 func (p Peer) HasGaveUp() bool     { return p.minor >= 6 } // a goodbye says whether the member has handed its entries over
 
-// Protocol 5.7.
+// Protocol 5.7, of v0.7.0.
 
 func (p Peer) HasCacheFloors() bool { return p.minor >= 7 } // each cache has its own floor; older members get the highest
 func (p Peer) HasCacheMarks() bool  { return p.minor >= 7 } // loads read the marks of their whole cache; older members skip codec.Wait.Removals
