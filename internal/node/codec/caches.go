@@ -17,6 +17,10 @@ type Caches interface {
 	// Find returns a cache's number and how its keys are hashed. With add, a new name
 	// gets a number if there is room. Otherwise the number of a new name is NoCache.
 	Find(name []byte, add bool) (number uint32, keys ring.Hasher)
+	// Count returns how many caches have a number.
+	Count() int
+	// AddReserved returns the numbers of the caches with a reserve. It adds those that have none, if there is room.
+	AddReserved() []uint32
 }
 
 // NoCache is the number of no cache.

@@ -23,7 +23,7 @@ const (
 func (c *coder) cache(x *uint32) {
 	switch {
 	case !c.writes:
-		*x = c.readCache()
+		*x = c.readCache(true)
 	case *x == cache.AnyCache:
 		c.b = append(c.b, anyCache)
 	case c.named && c.number == *x:
@@ -34,7 +34,7 @@ func (c *coder) cache(x *uint32) {
 	}
 }
 
-func (c *coder) readCache() uint32 {
+func (c *coder) readCache(add bool) uint32 {
 	switch c.Byte() {
 	case anyCache:
 		return cache.AnyCache
@@ -42,7 +42,7 @@ func (c *coder) readCache() uint32 {
 		name := c.Bytes()
 		c.named = len(name) > 0 && len(name) <= MaxCacheName
 		if c.named {
-			c.number, c.keys = c.caches.Find(name, true)
+			c.number, c.keys = c.caches.Find(name, add)
 		}
 	case sameCache:
 	default:

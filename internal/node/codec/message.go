@@ -162,22 +162,6 @@ func (c *coder) floorsOfCaches(m *protocol.Message) {
 	}
 }
 
-// floors replaces what highestFloor has read.
-func (c *coder) floors(f *cache.Floors) {
-	if len(list(c, &f.Caches, 2, cache.MaxFloors)) == 0 {
-		return
-	}
-	c.version(&f.Rest)
-	for i := range f.Caches {
-		w := &f.Caches[i]
-		c.cache(&w.Cache)
-		c.version(&w.Version)
-		if !c.writes && w.Cache == cache.AnyCache { // this node has no room for the name
-			f.Rest = max(f.Rest, w.Version)
-		}
-	}
-}
-
 func (c *coder) ancestor(a *protocol.Ancestor) {
 	c.term(&a.Term)
 	number(c, &a.Holder) // most are 0

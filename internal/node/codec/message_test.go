@@ -22,6 +22,10 @@ func testCaches() *names { return &names{list: []string{"a", "sessions"}, room: 
 
 func (n *names) Name(number uint32) string { return n.list[number] }
 
+func (n *names) Count() int { return len(n.list) }
+
+func (n *names) AddReserved() []uint32 { return nil }
+
 func (n *names) Find(name []byte, add bool) (uint32, ring.Hasher) {
 	at := slices.Index(n.list, string(name))
 	if at < 0 && add && len(n.list) < n.room {

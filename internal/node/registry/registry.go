@@ -106,6 +106,9 @@ func (r *Registry) Numbered(number uint32) *Namespace { return r.All()[number] }
 // Name implements codec.Caches.
 func (r *Registry) Name(number uint32) string { return r.Numbered(number).Name }
 
+// Count implements codec.Caches.
+func (r *Registry) Count() int { return len(r.All()) }
+
 // Find implements codec.Caches.
 func (r *Registry) Find(name []byte, add bool) (number uint32, keys ring.Hasher) {
 	s := r.Get(codec.Text(name))

@@ -2,6 +2,8 @@ package registry
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/peercache/peercache/cache"
 )
@@ -140,6 +142,19 @@ func (r *Registry) OwnReserves() map[string]float64 {
 		}
 	}
 	return parts
+}
+
+// AddReserved implements codec.Caches.
+func (r *Registry) AddReserved() (numbers []uint32) {
+	r.mu.Lock()
+	names := slices.Sorted(maps.Keys(r.reserves))
+	r.mu.Unlock()
+	for _, name := range names {
+		if s, err := r.Add([]byte(name)); err == nil {
+			numbers = append(numbers, s.Number)
+		}
+	}
+	return numbers
 }
 
 // NoteKeepDeleted notes that the cache has KeepDeleted, here or on a node that writes to it.
