@@ -6,71 +6,111 @@ import (
 	"errors"
 	"math"
 	"reflect"
-
-	msgpack "github.com/hashicorp/go-msgpack/v2/codec"
+	"strings"
 )
 
 var errOtherType = errors.New("was stored as another type")
 
+// ErrNotLearned is explained at AppendLoaded.
+var ErrNotLearned = errors.New("has a type in an interface that this replica has not loaded yet")
+
 // Decode fills *p, which is zero. It skips stored fields that the type lacks. If the type has fields
-// that are not stored, they stay zero, and missing names one.
+// that are not stored, they stay zero, and missing names one. It may also name a field that has become a pointer: see fillNewPointer.
 func (c *Coder) Decode(b []byte, p any) (missing string, err error) {
-	var tree any
 	encoded, hasHeader := bytes.CutPrefix(b, []byte(header))
-	if !hasHeader || msgpack.NewDecoderBytes(encoded, &c.handle).Decode(&tree) != nil {
+	names, isComplete := readNames(encoded)
+	if !hasHeader || !isComplete {
 		return "", errors.New("was stored with another codec")
 	}
-	d := decoder{coder: c}
-	err = d.fill(reflect.ValueOf(p).Elem(), tree)
+	d := decoder{reader: reader{b: encoded}, coder: c, names: names, field: "(the value)"}
+	err = d.fill(reflect.ValueOf(p).Elem(), 0)
 	return d.missing, err
 }
 
 type decoder struct {
+	reader
 	coder   *Coder
+	names   []enumName
+	field   string // the one that is being filled
 	missing string
 }
 
-func (d *decoder) fill(v reflect.Value, tree any) error {
-	switch tree := tree.(type) {
-	case nil:
-		if canBeNil(v.Kind()) {
-			return nil
+// fill reads the next value into v, which is zero.
+func (d *decoder) fill(v reflect.Value, depth int) error {
+	if depth > maxDepth {
+		return errOtherType
+	}
+	start := d.at
+	it := d.next()
+	tag := int64(-1)
+	if it.kind == itemList && it.n > 0 {
+		if first := d.next(); first.kind == itemInt {
+			tag = int64(first.n)
 		}
-	case map[string]any:
-		return d.fillStruct(v, tree)
-	case []any:
-		if len(tree) > 0 {
-			return d.fillTagged(v, tree[0], tree[1:])
+	}
+	switch kind, parts := v.Kind(), int(it.n)-1; {
+	case it.kind == itemNil && (canBeNil(kind) || depth > 0): // a part that is no pointer any more stays zero
+		return nil
+	case tag == tagPointer && parts == 1:
+		if kind == reflect.Pointer {
+			v.Set(reflect.New(v.Type().Elem()))
+			v = v.Elem()
 		}
-	case []byte:
-		if isBytes(v.Type()) && setLength(v, len(tree)) {
-			copy(v.Bytes(), tree)
-			return nil
-		}
-	default:
-		if stored := reflect.ValueOf(tree); fits(v, stored) {
-			v.Set(stored.Convert(v.Type()))
+		return d.fill(v, depth+1)
+	case kind == reflect.Pointer:
+		d.at = start
+		return d.fillNewPointer(v, depth)
+	case it.kind == itemMap && kind == reflect.Struct:
+		return d.fillStruct(v, int(it.n), depth)
+	case tag == tagList && setLength(v, parts):
+		return d.fillList(v, depth)
+	case tag == tagMap && kind == reflect.Map && parts%2 == 0:
+		return d.fillMap(v, parts/2, depth)
+	case tag == tagInterface && kind == reflect.Interface && parts == 2:
+		return d.fillInterface(v, depth)
+	case tag == tagOpaque && kind == reflect.Struct && parts == 2:
+		return d.fillOpaque(v)
+	}
+	return d.fillPlain(v, it)
+}
+
+// fillNewPointer reads a value that was stored without a pointer. A zero counts as missing, because the database may have NULL.
+func (d *decoder) fillNewPointer(v reflect.Value, depth int) error {
+	field := d.field
+	v.Set(reflect.New(v.Type().Elem()))
+	err := d.fill(v.Elem(), depth+1)
+	if v.Elem().IsZero() {
+		d.missing = field
+	}
+	return err
+}
+
+// fillPlain takes a boolean, a number, a string or bytes, if v can hold them exactly.
+func (d *decoder) fillPlain(v reflect.Value, it item) error {
+	isUnsigned := it.kind == itemUint || it.kind == itemInt && int64(it.n) >= 0
+	switch {
+	case it.kind == itemString && v.Kind() == reflect.String:
+		v.SetString(string(d.content(it)))
+		return nil
+	case it.kind == itemBool && v.Kind() == reflect.Bool:
+		v.SetBool(it.n != 0)
+		return nil
+	case it.kind == itemInt && v.CanInt() && !v.OverflowInt(int64(it.n)):
+		v.SetInt(int64(it.n))
+		return d.applyName(v, d.at)
+	case isUnsigned && v.CanUint() && !v.OverflowUint(it.n):
+		v.SetUint(it.n)
+		return d.applyName(v, d.at)
+	case it.kind == itemBytes && isBytes(v.Type()) && setLength(v, int(it.n)):
+		return d.fillBytes(v, d.content(it))
+	case it.kind == itemFloat && v.CanFloat():
+		stored := math.Float64frombits(it.n)
+		v.SetFloat(stored)
+		if cmp.Compare(v.Float(), stored) == 0 { // also for NaN
 			return nil
 		}
 	}
 	return errOtherType
-}
-
-// fits reports whether v can take a stored boolean, string or number exactly.
-func fits(v, stored reflect.Value) bool {
-	switch {
-	case stored.CanInt() && v.CanInt():
-		return !v.OverflowInt(stored.Int())
-	case stored.CanInt() && v.CanUint(): // in MessagePack, small numbers are all signed
-		return stored.Int() >= 0 && !v.OverflowUint(uint64(stored.Int()))
-	case stored.CanUint() && v.CanInt():
-		return stored.Uint() <= math.MaxInt64 && !v.OverflowInt(int64(stored.Uint()))
-	case stored.CanUint() && v.CanUint():
-		return !v.OverflowUint(stored.Uint())
-	case stored.CanFloat() && v.Kind() == reflect.Float32:
-		return cmp.Compare(float64(float32(stored.Float())), stored.Float()) == 0 // also for NaN
-	}
-	return stored.Kind() == v.Kind() && stored.CanConvert(v.Type())
 }
 
 // setLength makes a slice of a length. It reports whether v is now a slice or an array of that length.
@@ -82,91 +122,137 @@ func setLength(v reflect.Value, length int) bool {
 	return v.Kind() == reflect.Array && v.Len() == length
 }
 
-func (d *decoder) fillStruct(v reflect.Value, fields map[string]any) error {
-	if v.Kind() != reflect.Struct || d.coder.layoutOf(v.Type()).marshaler != nil {
-		return errOtherType
-	}
-	for _, field := range d.coder.layoutOf(v.Type()).exported {
-		tree, isStored := fields[field.Name]
-		if !isStored {
-			d.missing = field.Name
-		} else if err := d.fill(v.FieldByIndex(field.Index), tree); err != nil {
-			return inField(field.Name, err)
+func (d *decoder) fillBytes(v reflect.Value, stored []byte) (err error) {
+	copy(v.Bytes(), stored)
+	if isEnum(v.Type().Elem()) {
+		start := d.at - len(stored)
+		for i := 0; err == nil && i < len(stored); i++ {
+			err = d.applyName(v.Index(i), start+i+1)
 		}
+	}
+	return err
+}
+
+func (d *decoder) fillList(v reflect.Value, depth int) (err error) {
+	for i := 0; err == nil && i < v.Len(); i++ {
+		err = d.fill(v.Index(i), depth+1)
+	}
+	return err
+}
+
+func (d *decoder) fillMap(v reflect.Value, length, depth int) error {
+	t := v.Type()
+	v.Set(reflect.MakeMapWithSize(t, length))
+	key, value := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
+	for range length {
+		key.SetZero()
+		value.SetZero()
+		if err := d.fill(key, depth+1); err != nil || !key.Comparable() {
+			return cmp.Or(err, errOtherType)
+		}
+		if err := d.fill(value, depth+1); err != nil {
+			return err
+		}
+		v.SetMapIndex(key, value)
 	}
 	return nil
 }
 
-func (d *decoder) fillTagged(v reflect.Value, tag any, parts []any) (err error) {
-	switch t := v.Type(); {
-	case tag == tagPointer && t.Kind() == reflect.Pointer && len(parts) == 1:
-		v.Set(reflect.New(t.Elem()))
-		return d.fill(v.Elem(), parts[0])
-	case tag == tagList && setLength(v, len(parts)):
-		for i := 0; err == nil && i < len(parts); i++ {
-			err = d.fill(v.Index(i), parts[i])
+func (d *decoder) fillInterface(v reflect.Value, depth int) error {
+	var t reflect.Type
+	switch it := d.next(); {
+	case it.kind == itemInt && it.n < uint64(len(heldTypes)):
+		t = reflect.TypeOf(heldTypes[it.n])
+	case it.kind == itemString:
+		learned, ok := d.coder.learned.Load(string(d.content(it)))
+		if !ok {
+			return ErrNotLearned
 		}
-		return err
-	case tag == tagMap && t.Kind() == reflect.Map && len(parts)%2 == 0:
-		v.Set(reflect.MakeMapWithSize(t, len(parts)/2))
-		for i := 0; i < len(parts); i += 2 {
-			key, value := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
-			err = cmp.Or(d.fill(key, parts[i]), d.fill(value, parts[i+1]))
-			if err != nil || !key.Comparable() {
-				return cmp.Or(err, errOtherType)
-			}
-			v.SetMapIndex(key, value)
-		}
+		t = learned.(reflect.Type)
+	}
+	if t == nil || !t.Implements(v.Type()) {
+		return errOtherType
+	}
+	held := reflect.New(t).Elem()
+	err := d.fill(held, depth+1)
+	v.Set(held)
+	return err
+}
+
+func (d *decoder) fillOpaque(v reflect.Value) error {
+	layout := d.coder.layoutOf(v.Type())
+	if layout.marshaler == nil || d.next() != (item{itemInt, uint64(layout.fingerprint)}) {
+		return errOtherType
+	}
+	it := d.next()
+	if it.kind == itemNil || it.kind == itemBytes && layout.unmarshal(v.Addr(), d.content(it)) {
 		return nil
-	case tag == tagInterface && t.Kind() == reflect.Interface && len(parts) == 2:
-		index, isNumber := parts[0].(int64)
-		if isNumber && uint64(index) < uint64(len(heldTypes)) && reflect.TypeOf(heldTypes[index]).Implements(t) {
-			held := reflect.New(reflect.TypeOf(heldTypes[index])).Elem()
-			err = d.fill(held, parts[1])
-			v.Set(held)
-			return err
-		}
-	case tag == tagOpaque && t.Kind() == reflect.Struct && len(parts) == 2:
-		layout := d.coder.layoutOf(t)
-		encoded, isSet := parts[1].([]byte)
-		if parts[0] == layout.fingerprint && layout.marshaler != nil && (!isSet || layout.unmarshal(v.Addr(), encoded)) {
-			return nil
-		}
 	}
 	return errOtherType
 }
 
-// Size returns about how much memory a decoded value points to. It does not look into what an unmarshaler
-// has made, which other goroutines may change. With such a part, measured is false.
-func (c *Coder) Size(v reflect.Value) (size int64, measured bool) {
-	var parts []reflect.Value
-	switch kind := v.Kind(); {
-	case kind <= reflect.Complex128 || v.IsZero():
-		return 0, true
-	case kind == reflect.String || isBytes(v.Type()):
-		return int64(v.Len()+15) &^ 15, true // the allocator rounds up
-	case kind == reflect.Struct:
-		layout := c.layoutOf(v.Type())
-		if layout.marshaler != nil {
-			return 0, layout.isTime()
+// unknownField is a stored field whose name the type lacks.
+type unknownField struct {
+	name []byte
+	at   int // where its value begins
+}
+
+func (d *decoder) fillStruct(v reflect.Value, stored, depth int) error {
+	layout := d.coder.layoutOf(v.Type())
+	if layout.marshaler != nil {
+		return errOtherType
+	}
+	isFilled := make([]bool, len(layout.exported))
+	var unknown []unknownField
+	for place := range stored {
+		name := d.next()
+		if name.kind != itemString {
+			return errOtherType
 		}
-		for _, field := range layout.exported {
-			parts = append(parts, v.FieldByIndex(field.Index))
+		index := layout.find(d.content(name), place)
+		if index < 0 {
+			unknown = append(unknown, unknownField{d.content(name), d.at})
+			d.skip()
+			continue
 		}
-	case kind == reflect.Map: // it has a header and at least 8 places, and may be half empty
-		_, parts, _ = split(v)
-		size = 64 + int64(max(8, 2*v.Len()))*int64(v.Type().Key().Size()+v.Type().Elem().Size())
-	default:
-		_, parts, _ = split(v)
-		if kind != reflect.Array && len(parts) > 0 {
-			size = int64(len(parts)) * int64(parts[0].Type().Size())
+		isFilled[index] = true
+		if err := d.fillField(v, &layout.exported[index], depth); err != nil {
+			return err
 		}
 	}
-	measured = true
-	for _, part := range parts {
-		partSize, partMeasured := c.Size(part)
-		size += partSize
-		measured = measured && partMeasured
+	end := d.at
+	for index := range layout.exported {
+		if isFilled[index] {
+			continue
+		}
+		if err := d.fillRespelled(v, &layout.exported[index], unknown, depth); err != nil {
+			return err
+		}
 	}
-	return size, measured
+	d.at = end
+	return nil
+}
+
+// fillRespelled fills a field from the only unknown one whose name differs just in case. Otherwise the field is missing.
+func (d *decoder) fillRespelled(v reflect.Value, field *reflect.StructField, unknown []unknownField, depth int) error {
+	matches := 0
+	for _, u := range unknown {
+		if strings.EqualFold(string(u.name), field.Name) {
+			matches++
+			d.at = u.at
+		}
+	}
+	if matches != 1 {
+		d.missing = field.Name
+		return nil
+	}
+	return d.fillField(v, field, depth)
+}
+
+func (d *decoder) fillField(v reflect.Value, field *reflect.StructField, depth int) error {
+	d.field = field.Name
+	if err := d.fill(v.FieldByIndex(field.Index), depth+1); err != nil {
+		return inField(field.Name, err)
+	}
+	return nil
 }

@@ -1,9 +1,9 @@
-// Package allfields is the encoding of cluster.AllFields. It turns a value into a tree of plain values, which
-// go-msgpack writes. Given the value itself, that library would obey tags and marshalers, write a type that is
-// defined from time.Time as empty, and not report a missing field.
+// Package allfields is the encoding of cluster.AllFields. It writes a value as a tree in MessagePack. A library
+// for that format would obey tags and marshalers, write a type that is defined from time.Time as empty, and not
+// report a missing field.
 //
-// The bytes are the header and the tree. A struct is a map from the Go names of its fields. Nil, booleans, numbers,
-// strings and bytes are themselves. Anything else is a list that begins with its tag.
+// The bytes are the header, the tree, and the names of its enums (enum.go). A struct is a map from the Go names of its
+// fields. Nil, booleans, numbers, strings and bytes are themselves. Anything else is a list that begins with its tag.
 //
 // Errors name types and fields. They have no value and no key of a map.
 package allfields
@@ -12,13 +12,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	msgpack "github.com/hashicorp/go-msgpack/v2/codec"
 )
 
 // header is a byte that begins neither JSON nor MessagePack, and the version of the format.
@@ -29,11 +28,11 @@ const (
 	tagPointer   int64 = iota // its target follows
 	tagList                   // the elements follow
 	tagMap                    // keys and values follow in turn
-	tagInterface              // an index of heldTypes and the value follow
+	tagInterface              // an index of heldTypes or the name of a learned type follows, and the value
 	tagOpaque                 // the type's fingerprint follows, and its marshaled bytes or nil for zero
 )
 
-// heldTypes are what an interface may hold: the results of encoding/json and of SQL drivers. Add only at the end.
+// heldTypes are what an interface may always hold: the results of encoding/json and of SQL drivers. Add only at the end.
 var heldTypes = []any{
 	false, "",
 	[]byte{},
@@ -48,114 +47,190 @@ var heldTypes = []any{
 
 const maxDepth = 256
 
-var errTooDeep = fmt.Errorf("contains itself, or is nested more than %d levels deep", maxDepth)
+// orLocal ends the advice for a value that cannot be kept.
+const orLocal = ", or use package local, which encodes nothing"
+
+var errTooDeep = fmt.Errorf("contains itself, or is nested more than %d levels deep. Set the back reference to nil%s", maxDepth, orLocal)
 
 // Coder encodes and decodes values. Any goroutine may use it.
 type Coder struct {
-	handle  msgpack.MsgpackHandle
-	layouts sync.Map // reflect.Type of a struct to *layout
+	layouts  sync.Map // reflect.Type of a struct to *layout
+	learned  sync.Map // name to reflect.Type, see AppendLoaded
+	encoders sync.Pool
 }
 
 // New returns a Coder.
 func New() *Coder {
 	c := new(Coder)
-	c.handle.WriteExt = true // tells strings from bytes
-	c.handle.MapType = reflect.TypeFor[map[string]any]()
+	c.encoders.New = func() any { return &encoder{coder: c} }
 	return c
 }
 
 // Append appends the encoding of *p to dst.
-func (c *Coder) Append(dst []byte, p any) ([]byte, error) {
-	tree, err := c.toTree(reflect.ValueOf(p).Elem(), 0)
-	if err != nil {
+func (c *Coder) Append(dst []byte, p any) ([]byte, error) { return c.encode(dst, p, false) }
+
+// AppendLoaded is Append for the result of a loader. Its interfaces may also hold named types with methods, such as pgx's
+// numeric. Go cannot make a type from its name, so another Coder returns ErrNotLearned until it has encoded that type itself.
+func (c *Coder) AppendLoaded(dst []byte, p any) ([]byte, error) { return c.encode(dst, p, true) }
+
+func (c *Coder) encode(dst []byte, p any, learns bool) ([]byte, error) {
+	e := c.encoders.Get().(*encoder)
+	defer c.encoders.Put(e)
+	*e = encoder{coder: c, tree: e.tree[:0], names: e.names[:0], learns: learns}
+	if err := e.write(reflect.ValueOf(p).Elem(), 0); err != nil {
 		return dst, err
 	}
-	var encoded []byte
-	if msgpack.NewEncoderBytes(&encoded, &c.handle).Encode(tree) != nil {
-		return dst, errors.New("cannot be written as MessagePack")
-	}
-	return append(append(dst, header...), encoded...), nil
+	dst = slices.Grow(dst, len(header)+len(e.tree)+len(e.names))
+	dst = append(dst, header...)
+	dst = append(dst, e.tree...)
+	return append(dst, e.names...), nil
 }
 
-func (c *Coder) toTree(v reflect.Value, depth int) (any, error) {
+type encoder struct {
+	coder       *Coder
+	tree, names writer
+	learns      bool
+}
+
+func (e *encoder) write(v reflect.Value, depth int) error {
 	switch kind := v.Kind(); {
 	case depth > maxDepth:
-		return nil, errTooDeep
+		return errTooDeep
 	case canBeNil(kind) && v.IsNil():
-		return nil, nil
+		e.tree.putCode(codeNil)
+	case kind == reflect.Bool && v.Bool():
+		e.tree.putCode(codeTrue)
 	case kind == reflect.Bool:
-		return v.Bool(), nil
+		e.tree.putCode(codeFalse)
 	case kind == reflect.String:
-		return v.String(), nil
+		e.tree.putString(v.String())
 	case v.CanInt():
-		return v.Int(), nil
+		e.tree.putInt(v.Int())
+		e.writeName(v, len(e.tree))
 	case v.CanUint():
-		return v.Uint(), nil
+		e.tree.putUint(v.Uint())
+		e.writeName(v, len(e.tree))
 	case v.CanFloat():
-		return v.Float(), nil
-	case isBytes(v.Type()):
-		return pointerToCopy(v).Elem().Bytes(), nil
+		e.tree.put(codeFloat64, 8, math.Float64bits(v.Float()))
 	case kind == reflect.Struct:
-		return c.structToTree(v, depth)
+		return e.writeStruct(v, depth)
+	case kind == reflect.Pointer:
+		e.tree.beginTagged(tagPointer, 1)
+		return e.write(v.Elem(), depth+1)
+	case isBytes(v.Type()):
+		e.writeBytes(addressable(v))
+	case kind == reflect.Slice || kind == reflect.Array:
+		return e.writeList(v, depth)
+	case kind == reflect.Map:
+		return e.writeMap(v, depth)
+	case kind == reflect.Interface:
+		return e.writeHeld(v.Elem(), depth)
+	default:
+		return fmt.Errorf("is a %v, which has no encoding. Remove it from the type%s", v.Type(), orLocal)
 	}
-	list, parts, err := split(v)
-	for i := 0; err == nil && i < len(parts); i++ {
-		var tree any
-		tree, err = c.toTree(parts[i], depth+1)
-		list = append(list, tree)
-	}
-	return list, err
+	return nil
 }
 
-// split returns the beginning of a container's list, and the values that follow.
-func split(v reflect.Value) (list []any, parts []reflect.Value, err error) {
-	switch v.Kind() {
-	case reflect.Pointer:
-		return []any{tagPointer}, []reflect.Value{v.Elem()}, nil
-	case reflect.Slice, reflect.Array:
+func (e *encoder) writeBytes(v reflect.Value) {
+	e.tree.putBytes(v.Bytes())
+	if isEnum(v.Type().Elem()) {
+		start := len(e.tree) - v.Len()
 		for i := range v.Len() {
-			parts = append(parts, v.Index(i))
+			e.writeName(v.Index(i), start+i+1)
 		}
-		return []any{tagList}, parts, nil
-	case reflect.Map:
-		for key, value := range v.Seq2() {
-			parts = append(parts, key, value)
-		}
-		return []any{tagMap}, parts, nil
-	case reflect.Interface:
-		index := slices.IndexFunc(heldTypes, func(held any) bool { return reflect.TypeOf(held) == v.Elem().Type() })
-		if index < 0 {
-			return nil, nil, fmt.Errorf("is an interface with a %v, which a reader could not make", v.Elem().Type())
-		}
-		return []any{tagInterface, index}, []reflect.Value{v.Elem()}, nil
 	}
-	return nil, nil, fmt.Errorf("is a %v, which has no encoding", v.Type())
 }
 
-func (c *Coder) structToTree(v reflect.Value, depth int) (any, error) {
-	layout := c.layoutOf(v.Type())
-	if layout.marshaler != nil {
-		encoded, err := layout.marshal(v)
-		return []any{tagOpaque, layout.fingerprint, encoded}, err
+func (e *encoder) writeList(v reflect.Value, depth int) error {
+	e.tree.beginTagged(tagList, v.Len())
+	for i := range v.Len() {
+		if err := e.write(v.Index(i), depth+1); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+func (e *encoder) writeMap(v reflect.Value, depth int) error {
+	e.tree.beginTagged(tagMap, 2*v.Len())
+	for entry := v.MapRange(); entry.Next(); {
+		if err := e.write(entry.Key(), depth+1); err != nil {
+			return err
+		}
+		if err := e.write(entry.Value(), depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeHeld writes the content of an interface.
+func (e *encoder) writeHeld(v reflect.Value, depth int) error {
+	e.tree.beginTagged(tagInterface, 2)
+	t := v.Type()
+	index := slices.IndexFunc(heldTypes, func(held any) bool { return reflect.TypeOf(held) == t })
+	if index >= 0 {
+		e.tree.putInt(int64(index))
+		return e.write(v, depth+1)
+	}
+	if e.learns && t.Name() != "" && t.NumMethod() > 0 { // types that are declared in functions may share a name
+		name := t.PkgPath() + "." + t.Name()
+		if known, _ := e.coder.learned.LoadOrStore(name, t); known == t {
+			e.tree.putString(name)
+			return e.write(v, depth+1)
+		}
+	}
+	return fmt.Errorf("is an interface with a %v, which a reader could not make. Declare it with that type%s", t, orLocal)
+}
+
+func (e *encoder) writeStruct(v reflect.Value, depth int) error {
+	layout := e.coder.layoutOf(v.Type())
+	if layout.marshaler != nil {
+		return e.writeOpaque(v, layout)
+	}
+	err := e.writeFields(v, layout, depth)
+	if err != nil {
+		if _, isMessage := layout.receiver.MethodByName("ProtoReflect"); isMessage { // nobody can change its fields
+			return fmt.Errorf("is the protobuf message %v. Use a Codec that calls proto.Marshal (docs/guide.md#protobuf)%s", v.Type(), orLocal)
+		}
+	}
+	return err
+}
+
+func (e *encoder) writeOpaque(v reflect.Value, layout *layout) error {
+	e.tree.beginTagged(tagOpaque, 2)
+	e.tree.putInt(layout.fingerprint)
+	if v.IsZero() {
+		e.tree.putCode(codeNil)
+		return nil
+	}
+	encoded, err := e.coder.marshal(layout, v)
+	e.tree.putBytes(encoded)
+	return err
+}
+
+func (e *encoder) writeFields(v reflect.Value, layout *layout, depth int) error {
 	for _, field := range layout.unexported {
 		if !v.FieldByIndex(field.Index).IsZero() {
-			return nil, inField(field.Name, errors.New("is set, but is not exported"))
+			return inField(field.Name, errors.New("is set, but is not exported. Export it"+orLocal))
 		}
 	}
-	fields := make(map[string]any, len(layout.exported))
-	for _, field := range layout.exported {
-		tree, err := c.toTree(v.FieldByIndex(field.Index), depth+1)
-		if err != nil {
-			return nil, inField(field.Name, err)
+	e.tree.begin(codeShortMap, codeMap16, len(layout.exported))
+	for i := range layout.exported {
+		field := &layout.exported[i]
+		e.tree.putString(field.Name)
+		if err := e.write(v.FieldByIndex(field.Index), depth+1); err != nil {
+			return inField(field.Name, err)
 		}
-		fields[field.Name] = tree
 	}
-	return fields, nil
+	return nil
 }
 
 // inField adds a field's name to the front of an error's path. For a cycle, only the outermost name stays.
 func inField(name string, err error) error {
+	if errors.Is(err, ErrNotLearned) {
+		return err
+	}
 	if errors.Is(err, errTooDeep) {
 		err = errTooDeep
 	}
@@ -175,4 +250,11 @@ func pointerToCopy(v reflect.Value) reflect.Value {
 	pointer := reflect.New(v.Type())
 	pointer.Elem().Set(v)
 	return pointer
+}
+
+func addressable(v reflect.Value) reflect.Value {
+	if v.CanAddr() {
+		return v
+	}
+	return pointerToCopy(v).Elem()
 }

@@ -13,9 +13,10 @@ import (
 )
 
 // layout says how a struct is stored. An opaque struct, which has only unexported fields as a decimal does, is stored
-// by its marshaler. No other marshaler is used, because it may leave fields out, or be that of an embedded type.
+// by its marshaler. Other structs do not use theirs, because it may leave fields out, or be that of an embedded type.
 type layout struct {
 	exported, unexported []reflect.StructField
+	indexes              map[string]int // of exported, by name
 
 	marshaler   *marshaler   // nil unless the struct is opaque
 	receiver    reflect.Type // the pointer type that has the marshaler's methods
@@ -52,11 +53,12 @@ func (c *Coder) layoutOf(t reflect.Type) *layout {
 	if known, ok := c.layouts.Load(t); ok {
 		return known.(*layout)
 	}
-	l := &layout{receiver: reflect.PointerTo(t)}
+	l := &layout{receiver: reflect.PointerTo(t), indexes: make(map[string]int)}
 	for i := range t.NumField() {
 		field := t.Field(i)
 		promotesFields := field.Anonymous && field.Type.Kind() == reflect.Struct && c.layoutOf(field.Type).exported != nil
 		if field.IsExported() || promotesFields {
+			l.indexes[field.Name] = len(l.exported)
 			l.exported = append(l.exported, field)
 		} else {
 			l.unexported = append(l.unexported, field)
@@ -97,37 +99,37 @@ func exportedNames(t reflect.Type, seen map[reflect.Type]bool) (names []string) 
 
 func (l *layout) isTime() bool { return l.receiver == reflect.TypeFor[*time.Time]() }
 
-// marshal returns the bytes of an opaque struct, or nil if it is zero. It reads them back, because a marshaler
+// marshal returns the bytes of an opaque struct. It reads them back, because a marshaler
 // may mask a secret or round a number.
-func (l *layout) marshal(v reflect.Value) (any, error) {
-	if v.IsZero() {
-		return nil, nil
+func (c *Coder) marshal(l *layout, v reflect.Value) ([]byte, error) {
+	if l.isTime() {
+		return marshalTime(timeAt(addressable(v).Addr()))
 	}
-	original, back := pointerToCopy(v).Convert(l.receiver), reflect.New(l.receiver.Elem())
+	original, back := pointerToCopy(v), reflect.New(v.Type())
 	encoded, err := l.marshaler.marshal(original.Interface())
-	if err != nil || !l.unmarshal(back, encoded) || !areEqual(original, back) {
-		return nil, fmt.Errorf("is a %v, whose marshaler does not bring it back as it is", v.Type())
+	if err == nil && l.unmarshal(back, encoded) {
+		if reflect.DeepEqual(original.Interface(), back.Interface()) || c.areEqual(original, back, 0) {
+			return encoded, nil
+		}
 	}
-	return append([]byte{}, encoded...), nil
+	return nil, fmt.Errorf("is a %v, whose marshaler does not bring it back as it is. Use a type with exported fields%s", v.Type(), orLocal)
 }
 
 func (l *layout) unmarshal(pointer reflect.Value, encoded []byte) (ok bool) {
+	if l.isTime() {
+		return unmarshalTime(timeAt(pointer), encoded) == nil
+	}
 	defer func() { _ = recover() }() // the method may be that of an embedded pointer, which is nil
-	return l.marshaler.unmarshal(pointer.Convert(l.receiver).Interface(), encoded) == nil
+	return l.marshaler.unmarshal(pointer.Interface(), slices.Clone(encoded)) == nil
 }
 
-// areEqual compares the targets of two pointers. Times and big numbers have several forms of one value, and a method for that.
-func areEqual(a, b reflect.Value) bool {
-	if reflect.DeepEqual(a.Interface(), b.Interface()) {
-		return true
+// find returns the index of an exported field, or -1. Most fields are stored in the place that they have now.
+func (l *layout) find(name []byte, place int) int {
+	if place < len(l.exported) && l.exported[place].Name == string(name) {
+		return place
 	}
-	for _, method := range []reflect.Value{a.MethodByName("Equal"), a.MethodByName("Cmp")} {
-		for _, other := range []reflect.Value{b, b.Elem()} {
-			if method.IsValid() && method.Type().NumIn() == 1 && method.Type().NumOut() == 1 && method.Type().In(0) == other.Type() {
-				result := method.Call([]reflect.Value{other})[0].Interface()
-				return result == true || result == 0
-			}
-		}
+	if index, ok := l.indexes[string(name)]; ok {
+		return index
 	}
-	return false
+	return -1
 }

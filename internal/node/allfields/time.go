@@ -3,15 +3,13 @@ package allfields
 import (
 	"encoding/binary"
 	"math"
+	"reflect"
 	"time"
 )
 
-// storedTime is written big-endian. The marshalers of time.Time refuse or change negative offsets that have seconds,
-// as the zero time does in London or New York.
-type storedTime struct {
-	Seconds       int64 // since 1970
-	Nanos, Offset int32 // the offset is in seconds, or is inUTC
-}
+// A time is stored big-endian: 8 bytes of seconds since 1970, 4 of nanoseconds, and 4 of its offset in seconds, or inUTC. The
+// marshalers of time.Time refuse or change negative offsets that have seconds, as the zero time does in London or New York.
+const timeSize = 16
 
 const inUTC = math.MinInt32
 
@@ -20,19 +18,27 @@ func marshalTime(t *time.Time) ([]byte, error) {
 	if t.Location() == time.UTC {
 		offset = inUTC
 	}
-	return binary.Append(nil, binary.BigEndian, storedTime{t.Unix(), int32(t.Nanosecond()), int32(offset)})
+	b := make([]byte, timeSize)
+	binary.BigEndian.PutUint64(b, uint64(t.Unix()))
+	binary.BigEndian.PutUint32(b[8:], uint32(t.Nanosecond()))
+	binary.BigEndian.PutUint32(b[12:], uint32(offset))
+	return b, nil
 }
 
 // unmarshalTime uses the local zone if that has the offset, as package time does.
 func unmarshalTime(t *time.Time, b []byte) error {
-	var stored storedTime
-	_, err := binary.Decode(b, binary.BigEndian, &stored)
-	*t = time.Unix(stored.Seconds, int64(stored.Nanos))
-	_, localOffset := t.Zone()
-	if stored.Offset == inUTC {
-		*t = t.UTC()
-	} else if int(stored.Offset) != localOffset {
-		*t = t.In(time.FixedZone("", int(stored.Offset)))
+	if len(b) != timeSize {
+		return errOtherType
 	}
-	return err
+	*t = time.Unix(int64(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint32(b[8:])))
+	offset := int(int32(binary.BigEndian.Uint32(b[12:])))
+	if offset == inUTC {
+		*t = t.UTC()
+	} else if _, localOffset := t.Zone(); offset != localOffset {
+		*t = t.In(time.FixedZone("", offset))
+	}
+	return nil
 }
+
+// timeAt converts a pointer to a type that is defined from time.Time.
+func timeAt(pointer reflect.Value) *time.Time { return (*time.Time)(pointer.UnsafePointer()) }
