@@ -64,7 +64,7 @@ func TestCheckLetsMembersThrough(t *testing.T) {
 				Meta: make([]byte, MaxMeta), LocalState: func(bool) []byte { return make([]byte, 100_000) },
 			}))
 		}
-		meet(t, all...)
+		meetAtSeed(t, all...)
 		for i := range 4 {
 			if err := all[i].SetMeta(make([]byte, 100*i)); err != nil {
 				t.Fatal(err)

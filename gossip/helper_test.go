@@ -82,7 +82,7 @@ func starts(t *testing.T, n int) []*peer {
 	for i := 1; i < n; i++ {
 		all = append(all, start(t, Config{ID: fmt.Sprint("n", i), Join: []string{all[0].Addr()}}))
 	}
-	meet(t, all...)
+	meetAtSeed(t, all...)
 	return all
 }
 
@@ -98,8 +98,21 @@ func simulate(t *testing.T, n int) (*network, []*host, []*peer) {
 			ID: fmt.Sprint("n", i), Transport: hosts[i].open, Join: []string{hosts[0].addr.String()},
 		}))
 	}
-	meet(t, all...)
+	meetAtSeed(t, all...)
 	return net, hosts, all
+}
+
+// meetAtSeed is meet for nodes that have joined the first one at the same time. Gossip may miss one of them, above all if
+// large metadata fills the packets, and the exchanges that repair this choose their partners at random. So each asks the seed again.
+func meetAtSeed(t *testing.T, all ...*peer) {
+	t.Helper()
+	until(t, "all have joined the seed", func() bool { return len(all[0].Members()) == len(all)-1 })
+	for _, p := range all[1:] {
+		if _, err := p.list.Load().Join([]string{all[0].Addr()}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	meet(t, all...)
 }
 
 // meet waits until all know each other.

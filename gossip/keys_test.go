@@ -24,7 +24,7 @@ func TestKeysAreChanged(t *testing.T) {
 		for i := range nodes {
 			all = append(all, start(t, Config{ID: fmt.Sprint("n", i), Transport: net.host(i).open, Keys: before, Join: []string{"10.0.0.1"}}))
 		}
-		meet(t, all...)
+		meetAtSeed(t, all...)
 		for step, keys := range [][][]byte{both, after} {
 			for i, p := range all {
 				if err := p.SetKeys(keys); err != nil {

@@ -101,6 +101,7 @@ func TestLockThatFailsCountsOnce(t *testing.T) {
 		s.Change = func(c *cluster.Config) { c.Patience = time.Minute }
 		s.start("a", "b", "c")
 		s.BackedUp(1)
+		s.expect(health.Green) // a paused member cannot take back its report that entries are moving
 		a := s.nodes["a"].Node
 		locks, err := lock.New(a, lock.Options{TTL: 5 * time.Second, Logger: s.log.Logger()})
 		s.must(err)
