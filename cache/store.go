@@ -86,6 +86,7 @@ type Store struct {
 	keepDeletions atomic.Bool
 	keepExpired   atomic.Bool                      // see KeepExpired
 	droppedUpTo   atomic.Uint64                    // see DropUpTo
+	keptNear      atomic.Uint64                    // see KeepNearCopy
 	index         [kindCount]atomic.Pointer[index] // a slot's part is guarded by its shard's lock
 
 	reserving sync.Mutex // guards reserves; taken before a shard's lock

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -27,12 +28,14 @@ import (
 // the marks are gone, and a SetIf that depends on such a read returns ErrChanged. A key that the source lacks counts
 // as marked while any tag of its cache is.
 //
+// The targets may also be those of package local. Their values end on all replicas at once, after those of shared caches.
+//
 // The promise does not cover a Set, nor a loader that reads a lagging replica of the database. docs/guarantees.md has
 // all exceptions.
 func (n *Node) Change(ctx context.Context, commit func(context.Context) error, targets ...Target) error {
 	list := make([]typedcache.Target, len(targets))
 	for i, t := range targets {
-		list[i] = t.target
+		list[i] = *node.Of(&t)
 	}
 	return typedcache.Change(ctx, n.node.Typed, commit, list...)
 }
@@ -50,16 +53,24 @@ func ChangedLately(ctx context.Context) bool { return requestctx.ChangedLately(c
 
 // Target names values of one cache that a [Node.Change] makes outdated. It comes from ForKeys, ForTags or ForAll,
 // and may be used again, from any goroutine.
-type Target struct{ target typedcache.Target }
+type Target struct{ targetBox }
+
+// targetBox lets package local make a Target. Its name keeps it out of the API.
+type targetBox = node.Box[typedcache.Target]
+
+func newTarget(inner typedcache.Target) (t Target) {
+	*node.Of(&t) = inner
+	return t
+}
 
 // ForKeys returns a target for some keys, which Change removes as Delete does. Without keys it names nothing.
 // Change skips a key that is too long, because the cache cannot hold it.
-func (c *Cache[V]) ForKeys(keys ...string) Target { return Target{c.cache.ForKeys(keys...)} }
+func (c *Cache[V]) ForKeys(keys ...string) Target { return newTarget(c.cache.ForKeys(keys...)) }
 
 // ForTags returns a target for the values that have one of the tags before the commit, see Options.Tags. A loader's
 // ErrNotFound counts as having every tag. Change removes the values as InvalidateTags does, so it waits for every member.
 // Without tags it names nothing.
-func (c *Cache[V]) ForTags(tags ...string) Target { return Target{c.cache.ForTags(tags...)} }
+func (c *Cache[V]) ForTags(tags ...string) Target { return newTarget(c.cache.ForTags(tags...)) }
 
 // ForAll returns a target for all keys of the cache. Change removes them as Clear does, so it waits for every member.
-func (c *Cache[V]) ForAll() Target { return Target{c.cache.ForAll()} }
+func (c *Cache[V]) ForAll() Target { return newTarget(c.cache.ForAll()) }

@@ -96,6 +96,8 @@ type CacheStats struct {
 	Protected bool `json:"protected"`
 	// HasLoader says that the cache was opened with a loader on this node, or that one has run here.
 	HasLoader bool `json:"has_loader"`
+	// Local says that this is a cache of package local. Its hits count as HitsOwned, and its Bytes are what its Weigher says.
+	Local bool `json:"local,omitempty"`
 	// LostField names the exported fields of the values that the default codec leaves out, as for the tag
 	// json:"-". It lists up to 8, with commas. AllFields keeps them.
 	LostField string `json:"lost_field,omitempty"`
@@ -130,6 +132,10 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 	if ns.Number != registry.Unlisted {
 		s.Usage, s.Generation = parts.Store.Usage(ns.Number), parts.Caches.Of(ns.Number).Count
 		s.CopiesMissing = ns.CopiesMissing(s.Evictions)
+	}
+	if opened := ns.Opened.Load(); opened != nil && opened.Local {
+		s.Local = true
+		s.Usage = cache.Usage{Entries: int(c.Local.Entries.Load()), Bytes: c.Local.Bytes.Load(), Evictions: c.Local.Evictions.Load()}
 	}
 	if parts.Members.View().Ring.Backups() == 0 {
 		s.CopiesMissing = 0

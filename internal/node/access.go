@@ -17,6 +17,11 @@ func RefTo[T any](t *T) Ref[T] { return Ref[T]{t} }
 
 func (r Ref[T]) behind() *T { return r.to }
 
+// Box makes a struct that embeds it a Facade of a T that it holds itself. So another package can fill in such a struct.
+type Box[T any] struct{ held T }
+
+func (b *Box[T]) behind() *T { return &b.held }
+
 // Attached returns the T that another package keeps with a node. At first it is zero.
 func Attached[T any](n *Node) *T {
 	value, _ := n.attached.LoadOrStore(reflect.TypeFor[T](), new(T))

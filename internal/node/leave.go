@@ -33,7 +33,7 @@ func (n *Node) Leave(ctx context.Context) error {
 			warn() // the process may end before leave gets to it
 		}
 	}
-	unfinished := n.remover.UnfinishedRemovals()
+	unfinished := n.unfinishedRemovals()
 	switch err := n.handoverErr.Load(); {
 	case err == nil:
 		return fmt.Errorf("cluster: leaving is not over: %w", ctx.Err())
@@ -60,6 +60,11 @@ func (n *Node) finishErrands(ctx context.Context) {
 	})
 	n.errands.Finish(ctx)
 	n.remover.AwaitRemovals(ctx)
+	n.Typed.Journal().AwaitFinished(ctx)
+}
+
+func (n *Node) unfinishedRemovals() error {
+	return errors.Join(n.remover.UnfinishedRemovals(), n.Typed.Journal().Unfinished())
 }
 
 // awaitClosed waits for Close, but not for long: a loader that ignores its context holds that up.
@@ -147,7 +152,7 @@ func (n *Node) Close() error {
 	late := time.AfterFunc(freeAfter, n.free)
 	n.tasks.Wait()
 	late.Stop()
-	if err := n.remover.UnfinishedRemovals(); err != nil {
+	if err := n.unfinishedRemovals(); err != nil {
 		n.log.Warn("cluster: closed with work left", "err", err)
 	}
 	n.free()

@@ -97,6 +97,8 @@ type Config struct {
 
 // Members is one node's membership. Any goroutine may call its methods and those of its parts, except Tick and StartGossip.
 type Members struct {
+	merges, splits atomic.Uint64 // see merges.go
+
 	cfg    Config
 	gossip atomic.Pointer[gossip.Gossip] // nil before StartGossip, and on a client
 	view   atomic.Pointer[View]

@@ -32,9 +32,16 @@ type counters struct {
 	MissesEvicted atomic.Uint64 // as the owner
 
 	WritesServed, LoadsServed atomic.Uint64 // for other nodes, as the owner
+	Local                     LocalUsage
 	mix                       callMix
 	HasLoader                 atomic.Bool // the application here has opened it with one
 	keepsDeleted              atomic.Bool // see Namespace.NoteKeepDeleted
+}
+
+// LocalUsage is what a local cache holds now, and what it has evicted.
+type LocalUsage struct {
+	Entries, Bytes atomic.Int64
+	Evictions      atomic.Uint64
 }
 
 // NoteMiss counts a miss at the key's owner, if the key was evicted lately.

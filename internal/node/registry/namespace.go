@@ -55,6 +55,7 @@ func (s *Namespace) Ref(key string) cache.Ref {
 type Opened struct {
 	TTL   time.Duration
 	Codec string
+	Local bool // it is a cache of package local
 }
 
 // audit is the result of a comparison of a cache with its other copies.

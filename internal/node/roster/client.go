@@ -53,6 +53,9 @@ func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
 			if was := old[rec.ID]; was == nil || !was.InTable() {
 				r.out.Joined = append(r.out.Joined, rec)
 			}
+			if old[rec.ID] == nil { // a client cannot tell a merge from a join whose beginning it has missed
+				r.next.merge = MissedWrites
+			}
 		}
 	}
 	for _, rec := range candidates {

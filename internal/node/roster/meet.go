@@ -82,6 +82,11 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 		r.admit(o)
 		r.changed()
 	}
+	if wentOnAlone := droppedUs || apart && o.merge != mergeDue; wentOnAlone && behind {
+		r.next.merge = max(r.next.merge, MissedWrites)
+	} else if wentOnAlone {
+		r.next.merge = WroteApart
+	}
 	if o.merge == mergeDue || droppedUs || apart {
 		o.on(retook)
 		o.byThem = theirs.Drops

@@ -34,6 +34,8 @@ type Table struct {
 	// Anew: all slots have to be taken again, since members have served them apart or
 	// have dropped their copies.
 	Anew bool
+	// Merge says whether the table has members that went on without this node.
+	Merge Merge
 	// HasNewcomers: a member has come or come back, so it has yet to answer a ping.
 	HasNewcomers bool
 	// Resume is for the slots before they get the table.
@@ -44,10 +46,22 @@ type Table struct {
 	near time.Duration // the longest NearTTL of its members
 }
 
+// Merge says what a node may have missed when it meets members again. A higher one includes the lower ones.
+type Merge uint8
+
+const (
+	NoMerge Merge = iota
+	// MissedWrites: members may have written without this node, which was paused, or is a client.
+	MissedWrites
+	// WroteApart: this node may also have written without them.
+	WroteApart
+)
+
 // nextTable says what is known of the next table.
 type nextTable struct {
 	wanted bool
 	anew   bool              // see Table.Anew
+	merge  Merge             // see Table.Merge
 	moved  bool              // see Move
 	ended  []protocol.Member // see Table.Ended
 }
@@ -56,6 +70,7 @@ type nextTable struct {
 func (r *Roster) switchTable() *Table {
 	t, last := r.newTable(), r.Members.table
 	t.Anew, t.Ended = r.next.anew, r.next.ended
+	t.Merge = r.next.merge
 	t.HasNewcomers = t.Anew || slices.ContainsFunc(t.Members, func(id protocol.Member) bool { return !slices.Contains(last.Members, id) })
 	var others []*other
 	for _, id := range t.Members {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -34,6 +35,9 @@ func Change(ctx context.Context, all *Caches, commit func(context.Context) error
 	if err := x.addTargets(ctx, commit, targets); err != nil {
 		return x.notRun(err)
 	}
+	if err := x.joinLocal(ctx, all.Journal(), targets); err != nil {
+		return x.notRun(err)
+	}
 	if err := x.checkInTouch(); err != nil {
 		return x.notRun(err)
 	}
@@ -47,6 +51,7 @@ func Change(ctx context.Context, all *Caches, commit func(context.Context) error
 	all.warnIfCutOff()
 	mayStillCommit := true // also after a panic
 	defer func() { x.release(ctx, mayStillCommit) }()
+	defer func() { x.endLocal(ctx, mayStillCommit) }()
 	err = x.commitAndRemove(ctx, deadline, commit)
 	mayStillCommit = err != nil && !provesRollback(err)
 	return err
@@ -61,17 +66,23 @@ func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) erro
 type change struct {
 	parts   *Config
 	caches  []*cacheChange
-	timeout time.Duration // the shortest ChangeTimeout of the caches
+	local   *journal.Change // nil without a target in a local cache
+	name    string          // of one of the caches, for the log
+	timeout time.Duration   // the shortest ChangeTimeout of the caches
 }
 
 // addTargets checks the arguments, and joins the targets of each cache.
 func (x *change) addTargets(ctx context.Context, commit func(context.Context) error, targets []Target) error {
 	for _, t := range targets {
+		if t.local != nil {
+			continue
+		}
 		if t.cache == nil {
 			return errors.New("cluster: a Target must come from ForKeys, ForTags or ForAll")
 		}
 		i := slices.IndexFunc(x.caches, func(other *cacheChange) bool { return other.cache == t.cache })
 		if i < 0 {
+			x.name = t.cache.Name()
 			i = len(x.caches)
 			x.caches = append(x.caches, &cacheChange{Target: Target{cache: t.cache}})
 		}
@@ -95,6 +106,9 @@ func (x *change) notRun(cause error) error {
 	for _, of := range x.caches {
 		of.cache.CountFailed(cause)
 	}
+	if x.local != nil {
+		x.local.Withdraw(cause)
+	}
 	return fmt.Errorf("%w: %w", failure.ErrCommitNotRun, cause)
 }
 
@@ -103,7 +117,7 @@ func (x *change) prepare(ctx context.Context) (deadline time.Time, err error) {
 	timeout := x.timeout
 	for round := 1; ; round++ {
 		begun := time.Now()
-		err := together(ctx, x.caches, x.markAndRemove)
+		err := x.markAll(ctx)
 		now := time.Now()
 		took := now.Sub(begun)
 		switch {
@@ -136,7 +150,7 @@ func (x *change) commitAndRemove(ctx context.Context, deadline time.Time, commit
 	defer cancel()
 	err := commit(committing)
 	if err == nil && time.Now().After(deadline) { // tx.Commit and the like do not look at the context
-		x.parts.Log.Warn("cluster: a commit took longer than ChangeTimeout, so reads may have been behind the source", "cache", x.caches[0].cache.Name(), "limit", x.timeout)
+		x.parts.Log.Warn("cluster: a commit took longer than ChangeTimeout, so reads may have been behind the source", "cache", x.name, "limit", x.timeout)
 	}
 	return err
 }
@@ -155,6 +169,9 @@ func (x *change) removeAgain(ctx context.Context) {
 // release removes the marks. If they must stay, it merges them with those of other failed commits. If that is slow
 // it goes on in the background, and if it fails the marks end by themselves.
 func (x *change) release(ctx context.Context, stay bool) {
+	if len(x.caches) == 0 {
+		return
+	}
 	p := x.parts
 	done := make(chan struct{})
 	started := p.Tasks.Go(func(ctx context.Context) { // ends with its edits

@@ -14,7 +14,8 @@ import (
 
 // Target is documented at cluster.Target.
 type Target struct {
-	cache changeable
+	cache changeable // nil for a local cache
+	local *localTarget
 	keys  []string
 	tags  []uint64 // their hashes, or everything
 	err   error    // why Change must refuse it

@@ -50,6 +50,9 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 	if err := gate.CheckName(len(name)); err != nil {
 		return nil, err
 	}
+	if err := all.checkNotLocal(name); err != nil {
+		return nil, err
+	}
 	name = strings.Clone(name)
 	o.adaptToAllFields()
 	if o.Codec == nil {

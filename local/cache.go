@@ -1,0 +1,176 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/typedcache"
+)
+
+// Cache is one replica's cache of a source. Its methods may be called from any goroutine.
+type Cache[K comparable, V any] struct {
+	name    string
+	o       Options[K, V]
+	node    *cluster.Node
+	parts   *typedcache.Local
+	counts  registry.Counts
+	keys    *keyFormat[K]
+	records *lru[K, V]
+
+	running      chan struct{} // has a place for each query
+	warnedOfTags atomic.Bool
+
+	mu      sync.Mutex // guards flights; taken before the locks of records and of the journal
+	flights map[K]*flight[K, V]
+}
+
+// New opens a local cache on a node. Changes reach the caches of that name on all replicas, and no shared cache may have it.
+// Each call makes a new, empty cache, so keep the result.
+func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*Cache[K, V], error) {
+	if n == nil {
+		return nil, errors.New("local: New needs a node")
+	}
+	o, err := o.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	keys, err := newKeyFormat[K]()
+	if err != nil {
+		return nil, err
+	}
+	name = strings.Clone(name)
+	parts, err := node.Of(n).Typed.OpenLocal(name)
+	if err != nil {
+		return nil, err
+	}
+	o.warnOfUnits(parts.Log, name)
+	counts := parts.Namespace.Counts
+	return &Cache[K, V]{
+		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys,
+		records: newLRU[K, V](int64(o.Size), o.Weigher != nil, &counts.Local),
+		running: make(chan struct{}, callback.MaxLoaders),
+		flights: make(map[K]*flight[K, V]),
+	}, nil
+}
+
+// Name returns the cache's name.
+func (c *Cache[K, V]) Name() string { return c.name }
+
+// Stats returns this replica's counters for the cache.
+func (c *Cache[K, V]) Stats() cluster.CacheStats {
+	all := c.node.Stats()
+	if s, ok := all.Caches[c.name]; ok {
+		return s
+	}
+	return all.Unwritten[c.name]
+}
+
+// Get returns the value of a key, and queries it if this replica has no current one. It returns cluster.ErrNotFound
+// if the source has none. The callers of one replica share a query, and those that have not started it get its error
+// in a *cluster.LoadError. While the cluster is out of reach, each read is served by a query.
+func (c *Cache[K, V]) Get(ctx context.Context, key K) (V, error) {
+	view := c.parts.Journal.Sync(ctx)
+	r := c.current(key, view)
+	if r == nil {
+		return c.loadOne(ctx, key, view)
+	}
+	c.countHit(r)
+	return c.valueOf(r)
+}
+
+func (c *Cache[K, V]) loadOne(ctx context.Context, key K, view journal.View) (v V, err error) {
+	read := c.load(ctx, []K{key}, view)[0]
+	if read.err != nil {
+		return v, read.err
+	}
+	return c.valueOf(read.record)
+}
+
+// GetMany returns the values of those keys that the source has. It queries all that this replica lacks with LoadMany, if
+// there is one. If some keys fail, it returns the other values and a *cluster.KeysError, which has the keys as text.
+func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
+	view := c.parts.Journal.Sync(ctx)
+	values := make(map[K]V, len(keys))
+	add := func(key K, r *record[V]) {
+		if v, err := c.valueOf(r); err == nil {
+			values[key] = v
+		}
+	}
+	var lacking []K
+	for _, key := range keys {
+		if r := c.current(key, view); r != nil {
+			c.countHit(r)
+			add(key, r)
+		} else {
+			lacking = append(lacking, key)
+		}
+	}
+	var failed []string
+	var errs []error
+	for batch := range slices.Chunk(lacking, maxBatch) {
+		for _, read := range c.load(ctx, batch, view) {
+			if read.err == nil {
+				add(read.key, read.record)
+				continue
+			}
+			text, _ := c.keys.text(read.key)
+			failed, errs = append(failed, text), append(errs, read.err)
+		}
+	}
+	return values, c.parts.Errors.KeysError(failed, errs)
+}
+
+// current returns the record of a key, or nil if there is none that a read with this view may return.
+func (c *Cache[K, V]) current(key K, view journal.View) *record[V] {
+	r := c.records.get(key)
+	if r == nil || view.Now >= r.expires || !c.isCurrent(r, view) {
+		return nil
+	}
+	return r
+}
+
+// isCurrent reports whether no change that a read with this view must see names the record.
+func (c *Cache[K, V]) isCurrent(r *record[V], view journal.View) bool {
+	if view.Tick == 0 || r.names == nil {
+		return false
+	}
+	confirmed := journal.Tick(r.confirmed.Load())
+	return confirmed >= view.Tick || c.confirm(r, confirmed)
+}
+
+// confirm asks the journal whether a record that was current at a tick still is, and notes the answer.
+func (c *Cache[K, V]) confirm(r *record[V], since journal.Tick) bool {
+	tick := c.parts.Journal.Confirm(since, r.names)
+	if tick != 0 {
+		r.confirmed.Store(uint64(tick))
+	}
+	return tick != 0
+}
+
+func (c *Cache[K, V]) countHit(r *record[V]) {
+	if r.missing {
+		c.counts.Misses.Add(1)
+	} else {
+		c.counts.Hits.Add(cache.Owned)
+	}
+}
+
+func (c *Cache[K, V]) valueOf(r *record[V]) (V, error) {
+	switch {
+	case r.missing:
+		return r.value, cluster.ErrNotFound
+	case c.o.Clone != nil:
+		return c.o.Clone(r.value), nil
+	}
+	return r.value, nil
+}

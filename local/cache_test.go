@@ -1,0 +1,446 @@
+package local_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/local"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+type (
+	options = local.Options[int, int]
+	cache   = local.Cache[int, int]
+)
+
+// table is a source whose rows all have one version. It lacks the negative keys.
+type table struct {
+	version, queries atomic.Int64
+	takes            time.Duration // after it has read the row
+}
+
+func (db *table) load(_ context.Context, key int) (int, error) {
+	db.queries.Add(1)
+	version := db.version.Load()
+	time.Sleep(db.takes)
+	if key < 0 {
+		return 0, fmt.Errorf("no product: %w", sql.ErrNoRows)
+	}
+	return int(version), nil
+}
+
+func (db *table) commit(context.Context) error {
+	db.version.Add(1)
+	return nil
+}
+
+// reloaded reads the keys, and returns those that needed a query.
+func (db *table) reloaded(t *testing.T, c *cache, keys ...int) (queried []int) {
+	t.Helper()
+	for _, key := range keys {
+		before := db.queries.Load()
+		if _, err := c.Get(t.Context(), key); err != nil && err != cluster.ErrNotFound {
+			t.Fatal(err)
+		}
+		if db.queries.Load() > before {
+			queried = append(queried, key)
+		}
+	}
+	return queried
+}
+
+func open[K comparable, V any](t *testing.T, n *cluster.Node, o local.Options[K, V]) *local.Cache[K, V] {
+	t.Helper()
+	c, err := local.New(n, "products", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// onNode runs a test in virtual time.
+func onNode(t *testing.T, f func(t *testing.T, n *cluster.Node, db *table)) {
+	synctest.Test(t, func(t *testing.T) { f(t, clustertest.Start(t, 1)[0], new(table)) })
+}
+
+func numbers(count int) (list []int) {
+	for i := range count {
+		list = append(list, i)
+	}
+	return list
+}
+
+func TestChangeReloadsOnlyWhatItNames(t *testing.T) {
+	parity := func(key int) []string { return []string{fmt.Sprint("parity", key&1)} }
+	all := []int{-2, -1, 1, 2, 1000}
+	for name, c := range map[string]struct {
+		options options
+		target  func(*cache) cluster.Target
+		remove  func(context.Context, *cache) error
+		want    []int
+	}{
+		"keys": {
+			target: func(c *cache) cluster.Target { return c.ForKeys(-1, 2) },
+			remove: func(ctx context.Context, c *cache) error { return c.Delete(ctx, -1, 2) },
+			want:   []int{-1, 2},
+		},
+		"no keys": {
+			target: func(c *cache) cluster.Target { return c.ForKeys() },
+			remove: func(ctx context.Context, c *cache) error { return c.Delete(ctx) },
+		},
+		"most keys": {
+			target: func(c *cache) cluster.Target { return c.ForKeys(numbers(500)...) },
+			remove: func(ctx context.Context, c *cache) error { return c.Delete(ctx, numbers(500)...) },
+			want:   []int{1, 2},
+		},
+		"too many keys": {
+			target: func(c *cache) cluster.Target { return c.ForKeys(numbers(501)...) },
+			remove: func(ctx context.Context, c *cache) error { return c.Delete(ctx, numbers(501)...) },
+			want:   all,
+		},
+		"all": {
+			target: (*cache).ForAll,
+			remove: func(ctx context.Context, c *cache) error { return c.Clear(ctx) },
+			want:   all,
+		},
+		"KeyTags": {
+			options: options{KeyTags: parity},
+			target:  func(c *cache) cluster.Target { return c.ForTags("parity1") },
+			remove:  func(ctx context.Context, c *cache) error { return c.InvalidateTags(ctx, "parity1") },
+			want:    []int{-1, 1},
+		},
+		"Tags": {
+			options: options{Tags: func(key, _ int) []string { return parity(key) }},
+			target:  func(c *cache) cluster.Target { return c.ForTags("parity1") },
+			remove:  func(ctx context.Context, c *cache) error { return c.InvalidateTags(ctx, "parity1") },
+			want:    []int{-2, -1, 1},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes, db := clustertest.Start(t, 2), new(table)
+				c.options.Load = db.load
+				writer, reader := open(t, nodes[0], c.options), open(t, nodes[1], c.options)
+				other, _ := local.New(nodes[1], "other", c.options)
+				db.reloaded(t, reader, all...)
+				db.reloaded(t, other, all...)
+				check := func(call string, err error) {
+					if got := db.reloaded(t, reader, all...); err != nil || !slices.Equal(got, c.want) {
+						t.Errorf("%s returned %v and reloaded %v, want %v", call, err, got, c.want)
+					}
+					if got := db.reloaded(t, other, all...); got != nil {
+						t.Errorf("%s reloaded %v of another cache", call, got)
+					}
+				}
+				check("Change", nodes[0].Change(t.Context(), db.commit, c.target(writer)))
+				check("the removal", c.remove(t.Context(), writer))
+			})
+		})
+	}
+}
+
+func TestCallersShareAQuery(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		db.takes = time.Second
+		c := open(t, n, options{Load: db.load})
+		impatient, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if _, err := c.Get(impatient, 1); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("the first caller got %v", err)
+		}
+		var callers sync.WaitGroup
+		for range 50 {
+			callers.Go(func() {
+				if _, err := c.Get(t.Context(), 1); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		callers.Wait()
+		if s := c.Stats(); db.queries.Load() != 1 || s.LoadsShared != 50 || s.Loads != 1 || s.Entries != 1 || !s.Local {
+			t.Errorf("%d queries, and the counters are %+v", db.queries.Load(), s)
+		}
+	})
+}
+
+func TestGetManyQueriesWhatIsLacking(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		var batches []int
+		errDown := errors.New("down")
+		c := open(t, n, options{LoadMany: func(_ context.Context, keys []int) (map[int]int, error) {
+			batches = append(batches, len(keys))
+			rows := make(map[int]int)
+			for i, key := range keys {
+				if key == -9 {
+					return nil, errDown
+				} else if key >= 0 {
+					rows[key] = 2 * key
+				}
+				keys[i] = 0 // as a loader may sort its keys
+			}
+			return rows, nil
+		}})
+		got, err := c.GetMany(t.Context(), []int{1, 1, -1, 2})
+		if fmt.Sprint(got, err) != "map[1:2 2:4] <nil>" {
+			t.Errorf("got %v, %v", got, err)
+		}
+		got, err = c.GetMany(t.Context(), append(numbers(1502), -1))
+		if len(got) != 1502 || err != nil || !slices.Equal(batches, []int{3, 1000, 500}) {
+			t.Errorf("got %d values and %v, in batches of %v", len(got), err, batches)
+		}
+		got, err = c.GetMany(t.Context(), []int{1, -9})
+		var failed *cluster.KeysError
+		if len(got) != 1 || !errors.As(err, &failed) || failed.ByKey()["-9"] != errDown {
+			t.Errorf("with a failing query, got %v, %v", got, err)
+		}
+	})
+}
+
+func TestValuesEnd(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		c := open(t, n, options{Load: db.load, TTL: 10 * time.Second, NegativeTTL: time.Second})
+		db.reloaded(t, c, -1, 1)
+		for _, step := range []struct {
+			sleep time.Duration
+			want  []int
+		}{{999 * time.Millisecond, nil}, {7 * time.Second, []int{-1}}, {2001 * time.Millisecond, []int{-1, 1}}} {
+			time.Sleep(step.sleep)
+			if got := db.reloaded(t, c, -1, 1); !slices.Equal(got, step.want) {
+				t.Errorf("after another %v, reloaded %v, want %v", step.sleep, got, step.want)
+			}
+		}
+		c = open(t, n, options{Load: db.load, NegativeTTL: -1})
+		if got := db.reloaded(t, c, -1, -1); len(got) != 2 {
+			t.Errorf("a miss was remembered")
+		}
+	})
+}
+
+func TestSizeIsKept(t *testing.T) {
+	for name, c := range map[string]struct {
+		options options
+		want    int
+	}{
+		"small":         {options{Size: 10}, 10},
+		"sharded":       {options{Size: 1500}, 1500},
+		"weighed":       {options{Size: 100_000, Weigher: func(int) int64 { return 1000 }}, 100},
+		"empty values":  {options{Size: 1000, Weigher: func(int) int64 { return -5 }}, 1000},
+		"too large":     {options{Weigher: func(int) int64 { return 1 << 62 }}, 0},
+		"default bytes": {options{Weigher: func(int) int64 { return 1 << 18 }}, 256},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+				c.options.Load = db.load
+				products, hotQueries := open(t, n, c.options), 0
+				for key := range 2000 {
+					db.reloaded(t, products, key+1)
+					hotQueries += len(db.reloaded(t, products, 0))
+				}
+				s := products.Stats()
+				if s.Entries != c.want || s.Evictions+s.NotStored != s.Loads-uint64(c.want) {
+					t.Errorf("want %d entries, and the counters are %+v", c.want, s)
+				}
+				if c.want > 0 && hotQueries > 50 {
+					t.Errorf("the hot key was loaded %d times", hotQueries)
+				}
+			})
+		})
+	}
+}
+
+func TestCloneCopiesForEachCaller(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		c := open(t, n, local.Options[string, []int]{
+			Load:  func(context.Context, string) ([]int, error) { return []int{1}, nil },
+			Clone: slices.Clone[[]int],
+		})
+		for range 2 {
+			one, _ := c.Get(t.Context(), "a")
+			many, _ := c.GetMany(t.Context(), []string{"a"})
+			if one[0] != 1 || many["a"][0] != 1 {
+				t.Fatalf("got %v and %v", one, many)
+			}
+			one[0], many["a"][0] = 2, 2
+		}
+	})
+}
+
+func TestLoaderSeesOnlyWhatLoadContextCopies(t *testing.T) {
+	type key string
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		request := context.WithValue(context.WithValue(t.Context(), key("tenant"), "acme"), key("tx"), "open")
+		o := local.Options[int, string]{Load: func(ctx context.Context, _ int) (string, error) {
+			return fmt.Sprintf("%v %v", ctx.Value(key("tenant")), ctx.Value(key("tx"))), nil
+		}}
+		if got, _ := open(t, n, o).Get(request, 1); got != "<nil> <nil>" {
+			t.Errorf("by default the loader saw %q", got)
+		}
+		o.LoadContext = func(ctx context.Context) context.Context {
+			return context.WithValue(context.Background(), key("tenant"), ctx.Value(key("tenant")))
+		}
+		if got, _ := open(t, n, o).Get(request, 1); got != "acme <nil>" {
+			t.Errorf("with LoadContext it saw %q", got)
+		}
+	})
+}
+
+func TestFaultyLoaderFailsOnlyItsCallers(t *testing.T) {
+	for name, fault := range map[string]func(){
+		"panicked with a string": func() { panic("secret") },
+		"ended its goroutine":    runtime.Goexit,
+		"within LoadTimeout":     func() { time.Sleep(time.Minute) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+				var runs atomic.Int64
+				c := open(t, n, options{Load: func(context.Context, int) (int, error) {
+					run := runs.Add(1)
+					time.Sleep(time.Second)
+					if run == 1 {
+						fault()
+					}
+					return int(run), nil
+				}})
+				errs := make(chan error, 2)
+				for range 2 {
+					go func() {
+						_, err := c.Get(t.Context(), 1)
+						errs <- err
+					}()
+					time.Sleep(time.Millisecond)
+				}
+				both := errors.Join(<-errs, <-errs)
+				var shared *cluster.LoadError
+				if text := both.Error(); strings.Count(text, name) != 2 || strings.Contains(text, "secret") || !errors.As(both, &shared) {
+					t.Errorf("the callers got %v", both)
+				}
+				for range 2 { // the second time, an abandoned loader has returned
+					if got, err := c.Get(t.Context(), 1); got != 2 || err != nil {
+						t.Errorf("the next caller got %v, %v", got, err)
+					}
+					time.Sleep(time.Minute)
+				}
+				if s := c.Stats(); s.LoadFailures != 1 || s.FailedReads != 2 {
+					t.Errorf("the counters are %+v", s)
+				}
+			})
+		})
+	}
+}
+
+func TestSourceLag(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		c := open(t, n, local.Options[string, bool]{
+			Load:      func(ctx context.Context, _ string) (bool, error) { return cluster.ChangedLately(ctx), nil },
+			KeyTags:   func(key string) []string { return []string{key[:1]} },
+			SourceLag: time.Second,
+		})
+		want := func(key string, lately bool) {
+			t.Helper()
+			if got, err := c.Get(t.Context(), key); got != lately || err != nil {
+				t.Errorf("ChangedLately for %s is %v, %v", key, got, err)
+			}
+		}
+		want("at the start", true)
+		time.Sleep(2 * time.Second)
+		if err := n.Change(t.Context(), db.commit, c.ForKeys("a1", "a2"), c.ForTags("b")); err != nil {
+			t.Fatal(err)
+		}
+		want("a1", true)
+		want("b1", true)
+		want("a3", false)
+		time.Sleep(1001 * time.Millisecond)
+		want("a2", false)
+		want("b2", false)
+	})
+}
+
+func TestBadInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log harness.NodeLog
+		nodes, db := clustertest.Start(t, 2, func(c *cluster.Config) { c.Logger = log.Logger() }), new(table)
+		n, ctx := nodes[0], t.Context()
+		c := open(t, n, options{Load: db.load})
+		newLocal := func(n *cluster.Node, name string, o options) error {
+			_, err := local.New(n, name, o)
+			return err
+		}
+		_, _ = cluster.NewCache(n, "shared", cluster.Options[[]byte]{})
+		_, errShared := cluster.NewCache(n, "products", cluster.Options[[]byte]{})
+		for want, err := range map[string]error{
+			"needs a node":                newLocal(nil, "a", options{Load: db.load}),
+			"Load or LoadMany":            newLocal(n, "a", options{}),
+			"name of a cache is empty":    newLocal(n, "", options{Load: db.load}),
+			"Size is -1":                  newLocal(n, "a", options{Load: db.load, Size: -1}),
+			"TTL is -1s":                  newLocal(n, "a", options{Load: db.load, TTL: -time.Second}),
+			"the limit is 10m":            newLocal(n, "a", options{Load: db.load, ChangeTimeout: time.Hour}),
+			`both have the name "shared"`: newLocal(n, "shared", options{Load: db.load}),
+			`both have the name "product`: errShared,
+			"a tag is empty":              n.Change(ctx, db.commit, c.ForTags("")),
+			"another Node":                nodes[1].Change(ctx, db.commit, c.ForAll()),
+		} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want an error with %q", err, want)
+			}
+		}
+		if db.version.Load() != 0 {
+			t.Error("a refused Change has run its commit")
+		}
+		_ = c.InvalidateTags(ctx, "a")
+		if log.Count("neither KeyTags nor Tags") != 1 {
+			t.Errorf("the log has:\n%s", &log)
+		}
+
+		words := open(t, n, local.Options[string, int]{Load: func(ctx context.Context, _ string) (int, error) { return db.load(ctx, 1) }})
+		long := strings.Repeat("x", 5000)
+		got, err := words.GetMany(ctx, []string{"", long})
+		if s := words.Stats(); len(got) != 2 || err != nil || s.Entries != 0 || s.NotStored != 2 {
+			t.Errorf("keys without a text: %d values, %v, %+v", len(got), err, s)
+		}
+
+		db.reloaded(t, c, 1)
+		_ = n.Close()
+		if _, err := c.Get(ctx, 1); !errors.Is(err, cluster.ErrClosed) {
+			t.Errorf("after Close, got %v", err)
+		}
+	})
+}
+
+func TestHitAllocatesNothing(t *testing.T) {
+	type key struct {
+		tenant string
+		id     int
+	}
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		c := open(t, n, local.Options[key, string]{Load: func(context.Context, key) (string, error) { return "tea", nil }})
+		ctx := t.Context()
+		if allocations := testing.AllocsPerRun(100, func() { _, _ = c.Get(ctx, key{"acme", 7}) }); allocations != 0 {
+			t.Errorf("a hit makes %v allocations", allocations)
+		}
+	})
+}
+
+func BenchmarkHit(b *testing.B) {
+	c, err := local.New(clustertest.Start(b, 1)[0], "products", options{Load: new(table).load})
+	if err != nil {
+		b.Fatal(err)
+	}
+	ctx := b.Context()
+	b.RunParallel(func(pb *testing.PB) {
+		for i := 0; pb.Next(); i++ {
+			_, _ = c.Get(ctx, i&1023)
+		}
+	})
+}

@@ -1,0 +1,103 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/internal/node/typedcache"
+)
+
+var errEmptyTag = errors.New("local: a tag is empty")
+
+// ForKeys returns a target for cluster.Node.Change that names some keys. Name the key of an inserted row too, because the
+// cache remembers missing rows. A call with over 500 keys and tags of one cache ends all its values.
+func (c *Cache[K, V]) ForKeys(keys ...K) cluster.Target {
+	return c.target(c.removal(c.textsOf(keys), nil, false), nil)
+}
+
+// ForTags returns a target for the values that have one of the tags before the commit, see Options.KeyTags and Tags.
+func (c *Cache[K, V]) ForTags(tags ...string) cluster.Target {
+	return c.target(c.removal(nil, tags, false), checkTags(tags))
+}
+
+// ForAll returns a target for all values of the cache.
+func (c *Cache[K, V]) ForAll() cluster.Target { return c.target(c.removal(nil, nil, true), nil) }
+
+// Delete ends the values of some keys on all replicas, and the queries that are running for them. It is for a source that has
+// already changed, so reads may be behind until it returns. After an error, the node goes on trying.
+func (c *Cache[K, V]) Delete(ctx context.Context, keys ...K) error {
+	return c.ByText().Delete(ctx, c.textsOf(keys)...)
+}
+
+// InvalidateTags is Delete for the values that have one of the tags.
+func (c *Cache[K, V]) InvalidateTags(ctx context.Context, tags ...string) error {
+	return c.ByText().InvalidateTags(ctx, tags...)
+}
+
+// Clear is Delete for all values.
+func (c *Cache[K, V]) Clear(ctx context.Context) error { return c.ByText().Clear(ctx) }
+
+// ByText returns the cache for a caller that has the keys as text, such as outbox.Follow.
+func (c *Cache[K, V]) ByText() *TextCache { return &TextCache{c.name, c.removal} }
+
+// TextCache removes the values of a local cache by the text of their keys. It implements outbox.Cache.
+type TextCache struct {
+	name    string
+	removal func(keys, tags []string, all bool) journal.Removal
+}
+
+// Name returns the cache's name.
+func (t *TextCache) Name() string { return t.name }
+
+// Delete is Cache.Delete for keys in the format of the package comment.
+func (t *TextCache) Delete(ctx context.Context, keys ...string) error {
+	return journal.Remove(ctx, t.removal(keys, nil, false))
+}
+
+// InvalidateTags is Cache.InvalidateTags.
+func (t *TextCache) InvalidateTags(ctx context.Context, tags ...string) error {
+	return errors.Join(checkTags(tags), journal.Remove(ctx, t.removal(nil, tags, false)))
+}
+
+// Clear is Cache.Clear.
+func (t *TextCache) Clear(ctx context.Context) error {
+	return journal.Remove(ctx, t.removal(nil, nil, true))
+}
+
+// Removal lets package outbox remove from several caches with one write. Other packages cannot use its result.
+func (t *TextCache) Removal(keys, tags []string, all bool) journal.Removal {
+	return t.removal(keys, tags, all)
+}
+
+// textsOf leaves out the keys that have no text, because their values are never kept.
+func (c *Cache[K, V]) textsOf(keys []K) (texts []string) {
+	for _, key := range keys {
+		if text, err := c.keys.text(key); err == nil {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+func checkTags(tags []string) error {
+	if slices.Contains(tags, "") {
+		return errEmptyTag
+	}
+	return nil
+}
+
+func (c *Cache[K, V]) removal(keys, tags []string, all bool) journal.Removal {
+	if len(tags) > 0 && c.o.Tags == nil && c.o.KeyTags == nil && !c.warnedOfTags.Swap(true) {
+		c.parts.Log.Warn("cluster: a change names tags of a local cache that has neither KeyTags nor Tags, so it ends no value", "cache", c.name)
+	}
+	return c.parts.Journal.Removal(c.name, c.counts, keys, tags, all)
+}
+
+func (c *Cache[K, V]) target(r journal.Removal, err error) (t cluster.Target) {
+	*node.Of(&t) = typedcache.LocalTarget(r, c.o.ChangeTimeout, err)
+	return t
+}

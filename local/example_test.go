@@ -1,0 +1,80 @@
+package local_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
+)
+
+func Example() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+
+	prices := map[int64]int{7: 12} // the database
+	products, err := local.New(node, "products", local.Options[int64, int]{
+		Load: func(_ context.Context, id int64) (int, error) {
+			price, ok := prices[id]
+			if !ok {
+				return 0, cluster.ErrNotFound
+			}
+			return price, nil
+		},
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+	fmt.Println(products.Get(ctx, 7))
+
+	commit := func(context.Context) error {
+		prices[7] = 9
+		return nil
+	}
+	fmt.Println(node.Change(ctx, commit, products.ForKeys(7)))
+	fmt.Println(products.GetMany(ctx, []int64{7, 8}))
+	// Output:
+	// 12 <nil>
+	// <nil>
+	// map[7:9] <nil>
+}
+
+// A writer cannot know which pages of a list are cached, so it names their tag.
+func ExampleCache_ForTags() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+
+	type page struct {
+		Category string
+		Number   int
+	}
+	teas := []string{"Assam"} // the database
+	lists, err := local.New(node, "lists", local.Options[page, []string]{
+		Load:    func(context.Context, page) ([]string, error) { return teas, nil },
+		KeyTags: func(p page) []string { return []string{"category:" + p.Category} },
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+	fmt.Println(lists.Get(ctx, page{"tea", 1}))
+
+	commit := func(context.Context) error {
+		teas = []string{"Assam", "Sencha"}
+		return nil
+	}
+	fmt.Println(node.Change(ctx, commit, lists.ForTags("category:tea")))
+	fmt.Println(lists.Get(ctx, page{"tea", 1}))
+	// Output:
+	// [Assam] <nil>
+	// <nil>
+	// [Assam Sencha] <nil>
+}

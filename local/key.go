@@ -1,0 +1,148 @@
+package local
+
+import (
+	"cmp"
+	"encoding"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unsafe"
+
+	"github.com/peercache/peercache/internal/node/gate"
+)
+
+// keyFormat makes the text of keys, as the package comment describes it, and copies them. It works with offsets,
+// because the fields of a key are often unexported.
+type keyFormat[K comparable] struct {
+	fields  []keyField // in the order of the text
+	strings []uintptr  // the offsets of all strings in a key
+}
+
+// keyField is a part of a key that has a text of its own.
+type keyField struct {
+	name   string // in lower case, without underscores
+	offset uintptr
+	typ    reflect.Type
+}
+
+var errMarshalText = errors.New("local: MarshalText of a key has failed") // its own error may have the key
+
+func newKeyFormat[K comparable]() (*keyFormat[K], error) {
+	f, t := new(keyFormat[K]), reflect.TypeFor[K]()
+	err := cmp.Or(f.addStrings(t, 0), f.addFields(keyField{typ: t}))
+	if err == nil && len(f.fields) == 0 {
+		err = errors.New("it has no field")
+	}
+	slices.SortFunc(f.fields, func(a, b keyField) int { return cmp.Compare(a.name, b.name) })
+	for i := 1; i < len(f.fields); i++ {
+		if name := f.fields[i].name; name == f.fields[i-1].name {
+			err = fmt.Errorf("two fields have the name %q, apart from case and underscores", name)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("local: %v cannot be a key, because %w: use a string, an integer, a text marshaler, or a struct of these", t, err)
+	}
+	return f, nil
+}
+
+// addStrings notes the strings in a part of the key. It refuses a type whose equal values may be different keys, or may change.
+func (f *keyFormat[K]) addStrings(t reflect.Type, offset uintptr) (err error) {
+	switch {
+	case t.ConvertibleTo(reflect.TypeFor[time.Time]()):
+		return errors.New("one time has many forms")
+	case t.Kind() == reflect.String:
+		f.strings = append(f.strings, offset)
+	case t.Kind() == reflect.Bool, isInteger(t), t.PkgPath() == "unique": // netip.Addr has a unique.Handle
+	case t.Kind() == reflect.Array:
+		for i := range t.Len() {
+			err = cmp.Or(err, f.addStrings(t.Elem(), offset+uintptr(i)*t.Elem().Size()))
+		}
+	case t.Kind() == reflect.Struct:
+		for i := range t.NumField() {
+			err = cmp.Or(err, f.addStrings(t.Field(i).Type, offset+t.Field(i).Offset))
+		}
+	default:
+		return fmt.Errorf("it has a value of the kind %v", t.Kind())
+	}
+	return err
+}
+
+// addFields notes a part of the key, or its fields.
+func (f *keyFormat[K]) addFields(part keyField) (err error) {
+	t := part.typ
+	if t.Kind() == reflect.String || isInteger(t) || isMarshaler(t) && !embedsMarshaler(t) {
+		f.fields = append(f.fields, part)
+		return nil
+	}
+	if t.Kind() != reflect.Struct {
+		return fmt.Errorf("a %v has no text", t)
+	}
+	for i := range t.NumField() {
+		if field := t.Field(i); field.Name != "_" {
+			name := strings.ToLower(strings.ReplaceAll(field.Name, "_", ""))
+			err = cmp.Or(err, f.addFields(keyField{name, part.offset + field.Offset, field.Type}))
+		}
+	}
+	return err
+}
+
+func isInteger(t reflect.Type) bool { return t.Kind() >= reflect.Int && t.Kind() <= reflect.Uint64 }
+
+func isMarshaler(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// embedsMarshaler reports whether a struct may have its MarshalText from one of its fields, whose text would leave out the others.
+func embedsMarshaler(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous && isMarshaler(f.Type) })
+}
+
+// clone returns a key that shares no memory with its original. Some routers reuse the bytes of their strings.
+func (f *keyFormat[K]) clone(key K) K {
+	for _, offset := range f.strings {
+		s := (*string)(unsafe.Add(unsafe.Pointer(&key), offset))
+		*s = strings.Clone(*s)
+	}
+	return key
+}
+
+// text returns the text of a key, or an error if no change can name it.
+func (f *keyFormat[K]) text(key K) (string, error) {
+	parts := make([]string, len(f.fields))
+	for i, field := range f.fields {
+		part, err := textOf(reflect.NewAt(field.typ, unsafe.Add(unsafe.Pointer(&key), field.offset)))
+		if err != nil {
+			return "", err
+		}
+		if len(f.fields) > 1 {
+			part = strings.ReplaceAll(part, `\`, `\\`)
+			part = strings.ReplaceAll(part, ":", `\:`)
+		}
+		parts[i] = part
+	}
+	text := strings.Join(parts, ":")
+	return text, gate.CheckKey(text)
+}
+
+func textOf(pointer reflect.Value) (string, error) {
+	switch v := pointer.Elem(); {
+	case v.Kind() == reflect.String:
+		return v.String(), nil
+	case v.CanInt():
+		return strconv.FormatInt(v.Int(), 10), nil
+	case v.CanUint():
+		return strconv.FormatUint(v.Uint(), 10), nil
+	}
+	text, err := pointer.Interface().(encoding.TextMarshaler).MarshalText()
+	if err != nil {
+		return "", errMarshalText
+	}
+	return string(text), nil
+}

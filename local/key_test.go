@@ -1,0 +1,113 @@
+package local
+
+import (
+	"errors"
+	"math"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+	"unsafe"
+)
+
+type (
+	level uint8
+	code  [2]byte
+	slug  struct{ text string }
+)
+
+func (level) MarshalText() ([]byte, error)  { return []byte("admin"), nil }
+func (c code) MarshalText() ([]byte, error) { return c[:], nil }
+
+func (s *slug) MarshalText() ([]byte, error) {
+	if s.text == "secret" {
+		return nil, errors.New("secret")
+	}
+	return []byte(s.text), nil
+}
+
+func wantText[K comparable](t *testing.T, key K, want string) {
+	t.Helper()
+	f, err := newKeyFormat[K]()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := f.text(key); got != want || err != nil {
+		t.Errorf("%#v has the text %q, %v; want %q", key, got, err, want)
+	}
+}
+
+// Replicas of different versions and the triggers of the outbox rely on these texts.
+func TestKeyTexts(t *testing.T) {
+	wantText(t, `a:b\`, `a:b\`)
+	wantText(t, int64(math.MinInt64), "-9223372036854775808")
+	wantText(t, uint64(math.MaxUint64), "18446744073709551615")
+	wantText(t, level(3), "3")
+	wantText(t, code{'d', 'e'}, "de")
+	wantText(t, slug{"tea"}, "tea")
+	wantText(t, netip.MustParseAddr("::1"), "::1")
+	wantText(t, struct{ ID string }{"a:b"}, "a:b")
+
+	type byTenant struct {
+		TenantID int
+		ID       string
+	}
+	type byID struct {
+		id     string
+		tenant struct{ tenantID int8 }
+	}
+	wantText(t, byTenant{3, `a:b\`}, `a\:b\\:3`)
+	wantText(t, byID{`a:b\`, struct{ tenantID int8 }{3}}, `a\:b\\:3`)
+
+	type embedding struct {
+		code
+		Page int
+	}
+	wantText(t, embedding{code{'d', 'e'}, 2}, "de:2")
+}
+
+func wantRefused[K comparable](t *testing.T, why string) {
+	t.Helper()
+	if _, err := newKeyFormat[K](); err == nil || !strings.Contains(err.Error(), why) {
+		t.Errorf("%T: got %v, want a refusal with %q", *new(K), err, why)
+	}
+}
+
+func TestRefusedKeys(t *testing.T) {
+	wantRefused[time.Time](t, "time")
+	wantRefused[struct{ Day time.Time }](t, "time")
+	wantRefused[*int](t, "ptr")
+	wantRefused[*slug](t, "ptr")
+	wantRefused[struct{ Name *string }](t, "ptr")
+	wantRefused[any](t, "interface")
+	wantRefused[float64](t, "float64")
+	wantRefused[bool](t, "no text")
+	wantRefused[[16]byte](t, "no text")
+	wantRefused[struct{}](t, "no field")
+	wantRefused[struct{ ID, Id int }](t, "two fields")
+}
+
+func TestKeyWithoutText(t *testing.T) {
+	f, _ := newKeyFormat[slug]()
+	for _, text := range []string{"", strings.Repeat("x", 4097), "secret"} {
+		if _, err := f.text(slug{text}); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("a key of %d bytes: got %v", len(text), err)
+		}
+	}
+}
+
+func TestKeptKeyIsACopy(t *testing.T) {
+	type key struct {
+		page int
+		name string
+		slug slug
+	}
+	buffer := []byte("tea")
+	reused := unsafe.String(&buffer[0], len(buffer))
+	f, _ := newKeyFormat[key]()
+	kept := f.clone(key{1, reused, slug{reused}})
+	copy(buffer, "rum")
+	if kept != (key{1, "tea", slug{"tea"}}) {
+		t.Errorf("the kept key has become %v", kept)
+	}
+}

@@ -1,0 +1,144 @@
+package local
+
+import (
+	"context"
+	"errors"
+
+	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/journal"
+)
+
+// The callers of a replica share the query of a key. A caller that has joined a running query takes its result only if no
+// change names that. Otherwise it takes the result of the next query, which begins after its call. So each key has one
+// query at a time, and a caller waits for two at most.
+
+// maxBatch is how many keys one query gets at most.
+const maxBatch = 1000
+
+// flight is the part of a query that is for one key.
+type flight[K comparable, V any] struct {
+	key   K // a copy
+	query *query[K, V]
+
+	done   chan struct{} // closed when one of the next two is set
+	record *record[V]
+	err    error
+}
+
+// read is a caller's wait for one key. It is over when it has a record or an error.
+type read[K comparable, V any] struct {
+	key    K
+	flight *flight[K, V]
+	record *record[V]
+	err    error
+}
+
+func (r *read[K, V]) isOver() bool { return r.record != nil || r.err != nil }
+
+// load gets the results of keys that have no current record.
+func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View) []read[K, V] {
+	ctx, end := c.parts.Callbacks.Observe(ctx, callback.StepCall, "get", c.name)
+	reads := make([]read[K, V], len(keys))
+	for i, key := range keys {
+		reads[i].key = key
+	}
+	c.loadRound(ctx, reads, view, false)
+	c.loadRound(ctx, reads, view, true)
+	var failure error
+	for _, r := range reads {
+		if r.err == nil {
+			c.counts.Misses.Add(1)
+			continue
+		}
+		failure = r.err
+		if !errors.Is(r.err, context.Canceled) {
+			calls.CountFailedRead(c.parts.Namespace, r.err)
+		}
+	}
+	end.With(failure)
+	return reads
+}
+
+// loadRound lets each read that is not over wait for one query. afterCall says that every running query of their keys began
+// after the call.
+func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view journal.View, afterCall bool) {
+	var open []*read[K, V]
+	for i := range reads {
+		if !reads[i].isOver() {
+			open = append(open, &reads[i])
+		}
+	}
+	if len(open) == 0 {
+		return
+	}
+	if err := c.parts.Gate.Check(ctx); err != nil {
+		for _, r := range open {
+			r.err = err
+		}
+		return
+	}
+	own := c.joinFlights(open, view)
+	if len(own.flights) > 0 {
+		own.start(ctx)
+	}
+	for _, r := range open {
+		if !r.isOver() {
+			c.await(ctx, r, own, view, afterCall)
+		}
+	}
+}
+
+// joinFlights gives each read the flight of its key, and returns the query of the new ones.
+func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View) *query[K, V] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q := &query[K, V]{cache: c, since: c.parts.Journal.Tick(), began: c.parts.Clock.Uptime(), mayStore: view.Tick != 0}
+	for _, r := range reads {
+		r.flight = c.flights[r.key]
+		if r.flight != nil {
+			continue
+		}
+		r.record = c.current(r.key, view) // a flight may just have ended
+		if r.record != nil {
+			continue
+		}
+		r.flight = &flight[K, V]{key: c.keys.clone(r.key), query: q, done: make(chan struct{})}
+		c.flights[r.flight.key] = r.flight
+		q.flights = append(q.flights, r.flight)
+	}
+	return q
+}
+
+// await waits for the flight of a read, and ends the read if it may take the result.
+func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], own *query[K, V], view journal.View, afterCall bool) {
+	f := r.flight
+	if !awaitDone(ctx, f.done) {
+		r.err = c.parts.Gate.Ended(ctx)
+		return
+	}
+	switch {
+	case f.query == own:
+		r.record, r.err = f.record, f.err
+	case f.err != nil:
+		r.err = c.parts.Errors.WrapLoad(f.err)
+	case afterCall || c.isCurrent(f.record, view):
+		c.counts.LoadsShared.Add(1)
+		r.record = f.record
+	}
+}
+
+// awaitDone reports whether done is closed by the end of ctx.
+func awaitDone(ctx context.Context, done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,111 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// The defaults of Options.
+const (
+	DefaultSize          = 10_000   // entries
+	DefaultWeighedSize   = 64 << 20 // bytes
+	DefaultTTL           = time.Hour
+	DefaultNegativeTTL   = time.Minute
+	DefaultChangeTimeout = 5 * time.Second
+)
+
+// maxChangeTimeout bounds how long a crash keeps a key out of the cache.
+const maxChangeTimeout = 10 * time.Minute
+
+// Options are the settings of a cache. It needs Load or LoadMany, and all else has a default.
+// The functions are called from many goroutines at the same time.
+type Options[K comparable, V any] struct {
+	// Load queries one value. If the source has none, it returns cluster.ErrNotFound or sql.ErrNoRows.
+	Load func(ctx context.Context, key K) (V, error)
+	// LoadMany queries up to 1,000 values, and leaves out those that the source lacks. Without Load it also serves Get.
+	LoadMany func(ctx context.Context, keys []K) (map[K]V, error)
+	// LoadTimeout bounds one query. Default cluster.DefaultLoadTimeout. A loader that ignores its context is abandoned.
+	LoadTimeout time.Duration
+	// LoadContext makes the context of a loader, before the call returns. Without it, a loader sees none of its caller's
+	// values. Start from context.Background(), and add only copies. All callers of a key get the same value.
+	LoadContext func(ctx context.Context) context.Context
+
+	// KeyTags returns tags that follow from the key alone, for ForTags and InvalidateTags. A missing row has them too.
+	KeyTags func(key K) []string
+	// Tags returns further tags of a value. With it, a missing row counts as having every tag, so prefer KeyTags.
+	Tags func(key K, v V) []string
+
+	// Size is how many entries a replica keeps, DefaultSize by default. With Weigher it is their total weight, and
+	// DefaultWeighedSize by default. A full cache evicts the entries that were used least recently, roughly.
+	Size int
+	// Weigher returns about how many bytes a value takes.
+	Weigher func(V) int64
+	// TTL is how long a value is kept at most. Each gets up to a tenth less, so that they do not end together. Default DefaultTTL.
+	TTL time.Duration
+	// NegativeTTL is how long a missing row is remembered. Default DefaultNegativeTTL, or TTL if that is shorter; negative: not at all.
+	NegativeTTL time.Duration
+	// Clone copies a value for each caller. Without it, callers share the value, and must not change it.
+	Clone func(V) V
+
+	// ChangeTimeout is the time within which the commit of a Change must take effect. Default DefaultChangeTimeout, at most 10 minutes.
+	ChangeTimeout time.Duration
+	// SourceLag is how far a standby that the loader reads may be behind the primary. For that long after a change,
+	// cluster.ChangedLately tells the loader to read the primary.
+	SourceLag time.Duration
+}
+
+// withDefaults checks the options, and fills in the defaults.
+func (o Options[K, V]) withDefaults() (Options[K, V], error) {
+	switch {
+	case o.Load == nil && o.LoadMany == nil:
+		return o, errors.New("local: a cache needs Options.Load or LoadMany")
+	case o.Size < 0:
+		return o, fmt.Errorf("local: Size is %d: want 0 for the default, or more", o.Size)
+	case o.ChangeTimeout > maxChangeTimeout:
+		return o, fmt.Errorf("local: ChangeTimeout is %v: the limit is %v", o.ChangeTimeout, maxChangeTimeout)
+	}
+	for _, d := range o.durations() {
+		if d.value < 0 {
+			return o, fmt.Errorf("local: %s is %v: want 0 for the default, or more", d.name, d.value)
+		}
+	}
+	if o.Weigher != nil {
+		o.Size = cmp.Or(o.Size, DefaultWeighedSize)
+	}
+	o.Size = cmp.Or(o.Size, DefaultSize)
+	o.TTL = min(cmp.Or(o.TTL, DefaultTTL), gate.MaxTTL)
+	o.NegativeTTL = min(cmp.Or(o.NegativeTTL, min(DefaultNegativeTTL, o.TTL)), gate.MaxTTL)
+	o.LoadTimeout = cmp.Or(o.LoadTimeout, cluster.DefaultLoadTimeout)
+	o.ChangeTimeout = cmp.Or(o.ChangeTimeout, DefaultChangeTimeout)
+	return o, nil
+}
+
+type duration struct {
+	name  string
+	value time.Duration
+}
+
+func (o Options[K, V]) durations() []duration {
+	return []duration{
+		{"TTL", o.TTL},
+		{"NegativeTTL", max(o.NegativeTTL, 0)},
+		{"LoadTimeout", o.LoadTimeout},
+		{"ChangeTimeout", o.ChangeTimeout},
+		{"SourceLag", o.SourceLag},
+	}
+}
+
+// warnOfUnits logs the durations that seem to lack their unit.
+func (o Options[K, V]) warnOfUnits(log *slog.Logger, name string) {
+	for _, d := range o.durations() {
+		timing.WarnOfUnit(log, "local.Options."+d.name, d.value, "cache", name)
+	}
+}

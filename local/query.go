@@ -1,0 +1,239 @@
+package local
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/requestctx"
+)
+
+var errHung = fmt.Errorf("local: the loader has not returned within LoadTimeout: %w", context.DeadlineExceeded)
+
+// query is one run of the loader, for the keys of its flights. It goes on if its caller gives up, because others may wait.
+type query[K comparable, V any] struct {
+	cache    *Cache[K, V]
+	flights  []*flight[K, V]
+	since    journal.Tick  // from before the loader began
+	began    time.Duration // on the node's clock
+	mayStore bool          // the caller has read the journal
+
+	failed  sync.Once // guards failure until all flights have ended
+	failure error     // the first one
+}
+
+// start runs the query in the background. It reads the caller's context only until it returns.
+func (q *query[K, V]) start(ctx context.Context) {
+	c := q.cache
+	values, end, err := q.loaderContext(ctx)
+	if err == nil {
+		err = c.parts.Callbacks.SpawnOneOf(c.running, &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
+			q.watch(values, ending, r)
+			end.With(q.failure)
+		})
+	}
+	if err != nil {
+		q.failAll(err)
+		end.With(err)
+	}
+}
+
+// loaderContext returns a context with the values for the loader, and begins the step that the Observer sees.
+func (q *query[K, V]) loaderContext(ctx context.Context) (values context.Context, end callback.Ending, err error) {
+	c := q.cache
+	if c.o.LoadContext == nil {
+		traced, _ := requestctx.Keep(ctx)
+		_, end = c.parts.Callbacks.Observe(traced, callback.StepLoad, "load", c.name)
+		return context.Background(), end, nil
+	}
+	err = c.parts.Callbacks.Call("LoadContext", func() error {
+		values = c.o.LoadContext(ctx)
+		return nil
+	})
+	if values == nil {
+		values = context.Background()
+	}
+	values, _ = requestctx.Keep(values)
+	values, end = c.parts.Callbacks.Observe(values, callback.StepLoad, "load", c.name)
+	return values, end, err
+}
+
+// watch runs the loader, and ends the flights without it if it is overdue.
+func (q *query[K, V]) watch(values, ending context.Context, r *callback.Run) {
+	c := q.cache
+	c.counts.Loads.Add(uint64(len(q.flights)))
+	ctx, cancel := context.WithTimeout(values, c.o.LoadTimeout)
+	defer cancel()
+	defer context.AfterFunc(ending, cancel)()
+	r.Start(c.o.LoadTimeout, func() { q.run(ctx) })
+	select {
+	case <-r.Returned:
+	case <-r.Overdue.C:
+		c.parts.Log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", c.name, "LoadTimeout", c.o.LoadTimeout)
+		q.failAll(errHung)
+	}
+}
+
+// run ends all flights. It calls functions of the application, which may panic.
+func (q *query[K, V]) run(ctx context.Context) {
+	c := q.cache
+	if c.o.Load == nil || c.o.LoadMany != nil && len(q.flights) > 1 {
+		if err := c.parts.Callbacks.Call("LoadMany, or a function of its options", func() error { return q.loadMany(ctx) }); err != nil {
+			q.failAll(err)
+		}
+		return
+	}
+	tasks.EachKey(len(q.flights), func(i int) {
+		f := q.flights[i]
+		if err := c.parts.Callbacks.Call("Load, or a function of its options", func() error { return q.loadOne(ctx, f) }); err != nil {
+			q.fail(f, err)
+		}
+	})
+}
+
+func (q *query[K, V]) loadOne(ctx context.Context, f *flight[K, V]) error {
+	if err := ctx.Err(); err != nil { // it has waited too long for its turn
+		return err
+	}
+	names := q.cache.namesOf(f.key)
+	v, err := q.cache.o.Load(q.withLag(ctx, names), f.key)
+	missing := cluster.IsMiss(err) || errors.Is(err, sql.ErrNoRows)
+	if err != nil && !missing {
+		return err
+	}
+	q.succeed(f, q.newRecord(f.key, names, v, missing))
+	return nil
+}
+
+func (q *query[K, V]) loadMany(ctx context.Context) error {
+	keys, names := make([]K, len(q.flights)), make([][]journal.Name, len(q.flights))
+	for i, f := range q.flights {
+		keys[i], names[i] = f.key, q.cache.namesOf(f.key)
+	}
+	values, err := q.cache.o.LoadMany(q.withLag(ctx, names...), keys)
+	if err != nil && !cluster.IsMiss(err) {
+		return err
+	}
+	for i, f := range q.flights {
+		v, found := values[f.key]
+		q.succeed(f, q.newRecord(f.key, names[i], v, !found || err != nil))
+	}
+	return nil
+}
+
+// namesOf returns the names that each result of a key has, or nil if no change could name the key.
+func (c *Cache[K, V]) namesOf(key K) []journal.Name {
+	text, err := c.keys.text(key)
+	if err != nil {
+		c.counts.NotStored.Add(1)
+		c.parts.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", c.name, "err", err)
+		return nil
+	}
+	own := journal.Names(c.name)
+	names := []journal.Name{own.All(), own.Key(text)}
+	if c.o.KeyTags != nil {
+		for _, tag := range c.o.KeyTags(key) {
+			names = append(names, own.Tag(tag))
+		}
+	}
+	return names
+}
+
+// withLag tells the loader to read the primary if a standby may lack a change of what it returns for keys with these names.
+func (q *query[K, V]) withLag(ctx context.Context, keys ...[]journal.Name) context.Context {
+	c := q.cache
+	if c.o.SourceLag == 0 {
+		return ctx
+	}
+	var all []journal.Name
+	if c.o.Tags != nil { // the tags of the results are not known yet
+		all = append(all, journal.Names(c.name).AnyTag())
+	}
+	for _, names := range keys {
+		if names == nil {
+			return requestctx.WithChangedLately(ctx)
+		}
+		all = append(all, names...)
+	}
+	if c.parts.Journal.ChangedWithin(c.o.SourceLag, all) {
+		return requestctx.WithChangedLately(ctx)
+	}
+	return ctx
+}
+
+// newRecord returns the record of a result. names are those of its key.
+func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) *record[V] {
+	o, own := &q.cache.o, journal.Names(q.cache.name)
+	r := &record[V]{missing: missing, names: names, expires: q.began + o.NegativeTTL}
+	r.confirmed.Store(uint64(q.since))
+	if !missing {
+		r.value = v
+		r.expires = q.began + o.TTL - rand.N(o.TTL/10+1)
+	}
+	if !missing && o.Weigher != nil {
+		r.weight = o.Weigher(v)
+	}
+	switch {
+	case o.Tags == nil || names == nil:
+	case missing:
+		r.names = append(r.names, own.AnyTag())
+	default:
+		for _, tag := range o.Tags(key, v) {
+			r.names = append(r.names, own.Tag(tag))
+		}
+	}
+	return r
+}
+
+// succeed ends a flight with a result, and stores that if no change names it.
+func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
+	c := q.cache
+	q.end(f, func() {
+		f.record = r
+		switch {
+		case r.names == nil: // namesOf has counted it
+		case !q.mayStore || !c.confirm(r, q.since):
+			c.counts.LoadsMarked.Add(1)
+		case r.expires <= q.began:
+			c.records.remove(f.key)
+		case !c.records.add(f.key, r):
+			c.counts.NotStored.Add(1)
+		}
+	})
+}
+
+func (q *query[K, V]) fail(f *flight[K, V], err error) {
+	q.failed.Do(func() { q.failure = err })
+	q.end(f, func() {
+		f.err = err
+		q.cache.counts.LoadFailures.Add(1)
+	})
+}
+
+func (q *query[K, V]) failAll(err error) {
+	for _, f := range q.flights {
+		q.fail(f, err)
+	}
+}
+
+// end lets conclude give a flight its result, and wakes its callers. Only the first result counts.
+func (q *query[K, V]) end(f *flight[K, V], conclude func()) {
+	c := q.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.flights[f.key] != f {
+		return
+	}
+	c.counts.LoadTime.Add(int64(c.parts.Clock.Uptime() - q.began))
+	conclude()
+	delete(c.flights, f.key)
+	close(f.done)
+}
