@@ -23,6 +23,8 @@ const (
 	deletesUnconfirmed     name = "deletes_unconfirmed"
 	manyRefusalsInDoubt    name = "many_refusals_in_doubt"
 	callsFail              name = "calls_fail"
+	outboxBehind           name = "outbox_behind"
+	outboxIncomplete       name = "outbox_incomplete"
 	nodeRefused            name = "node_refused"
 	nodeMissing            name = "node_missing"
 	filesMissing           name = "files_missing"

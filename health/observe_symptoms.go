@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/symptoms"
@@ -12,13 +13,19 @@ import (
 // unreadReasons are the reasons for closing the connection of a client that did not read.
 var unreadReasons = []string{"unread_messages", "unread_replies", "fell_behind"}
 
-// observeSymptoms notes what the node's Redis listeners and its sampler have seen.
+// observeSymptoms notes what the node's Redis listeners, its outbox and its sampler have seen.
 func (o *observer) observeSymptoms(r *reading) {
 	s := &r.symptoms
 	if count := excess(s.StaleReads, o.staleReads); count > 0 {
 		o.note(finding{Name: staleReads, Count: count})
 	}
 	o.staleReads = s.StaleReads
+	if s.OutboxBehind != "" {
+		o.hold(finding{Name: outboxBehind, Detail: strings.ReplaceAll(s.OutboxBehind, "\n", "; ")})
+	}
+	for _, t := range s.OutboxTables {
+		o.hold(finding{Name: outboxIncomplete, Subject: t.Name, Detail: t.Detail})
+	}
 	if s.PatternsConflict {
 		o.hold(finding{Name: patternsDiffer, Detail: s.PatternsDiffer + "."})
 	} else if s.PatternsDiffer != "" {

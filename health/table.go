@@ -143,6 +143,18 @@ var table = []rule{
 		next:  "Read the errors in the application's log.",
 	},
 	{
+		name: outboxBehind, level: Red, after: 3 * time.Second,
+		title: "The outbox is behind or failing on {nodes}",
+		means: "Caches may be behind the database.",
+		next:  "Correct the cause that the status names. If followers are outside, the replicas do not form one cluster.",
+	},
+	{
+		name: outboxIncomplete, level: Amber,
+		title: "The outbox cannot fully follow {subjects}",
+		means: "A partition has no triggers, or triggers cannot name keys.",
+		next:  "Correct the rule if its column has changed, and run the outbox's migration.",
+	},
+	{
 		name: nodeRefused, level: Amber,
 		title: "A node at {subjects} is refused",
 		means: "A node at an address to join had another secret or cluster name in the last 6 minutes.",

@@ -422,10 +422,10 @@ groups:
           summary: "All nodes of {{ $labels.job }} are down"
           description: Prometheus reaches none of them, so no other alert can fire. Start them again.
 
-      # This one needs the collector of package outboxmetrics.
+      # These need the collector of package outboxmetrics, except to say that there is trouble.
 
       - alert: PeercacheOutboxBehind
-        expr: max by (job) (peercache_outbox_oldest_record_seconds > 30 or peercache_outbox_since_success_seconds > 30)
+        expr: max by (job) (peercache_outbox_oldest_record_seconds > 30 or peercache_outbox_since_success_seconds > 30 or peercache_condition{condition="outbox_behind"})
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -433,3 +433,13 @@ groups:
           description: >-
             Look for "outbox:" in the replicas' logs. An error there names the cause, such as an unreachable
             database or a missing trigger. If followers are outside, the replicas do not form one cluster.
+
+      - alert: PeercacheOutboxIncomplete
+        expr: max by (job, table, problem) (peercache_outbox_warning) or on (job) max by (job) (peercache_condition{condition="outbox_incomplete"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The outbox of {{ $labels.job }} cannot fully follow a table: {{ $labels.table }} {{ $labels.problem }}"
+          description: >-
+            With no_triggers, writes that name this partition are not recorded: run the outbox's migration.
+            With no_keys, each write clears the cache: correct the rule's column.

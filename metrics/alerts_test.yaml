@@ -74,6 +74,19 @@ tests:
         eval_time: 16m
         exp_samples: [{ labels: '{alertname="PeercacheMemberUnseen", job="shop"}', value: 1 }]
 
+  - name: PeercacheOutboxIncomplete names the partition
+    interval: 1m
+    input_series:
+      - { series: 'peercache_outbox_warning{job="shop", instance="a", table="orders_2", problem="no_triggers"}', values: "1 1 1" }
+      - { series: 'peercache_condition{job="shop", instance="a", condition="outbox_incomplete"}', values: "1 1 1" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: [{ labels: '{alertname="PeercacheOutboxIncomplete", job="shop"}', value: 1 }]
+      - expr: count by (table) (ALERTS)
+        eval_time: 2m
+        exp_samples: [{ labels: '{table="orders_2"}', value: 1 }]
+
   - name: PeercacheOutboxBehind, for old records and for failing polls, but not for one late commit
     interval: 1m
     input_series:

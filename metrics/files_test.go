@@ -47,7 +47,7 @@ func TestFilesNameRealMetrics(t *testing.T) {
 	for _, name := range []string{"collection_fill_ratio", "connections_closed_total", "pattern_unmatched", "deleted_rewritten_total"} {
 		known["peercache_redis_"+name] = true // of package redismetrics
 	}
-	for _, name := range []string{"oldest_record_seconds", "since_success_seconds"} {
+	for _, name := range []string{"oldest_record_seconds", "since_success_seconds", "warning"} {
 		known["peercache_outbox_"+name] = true // of package outboxmetrics
 	}
 	for _, file := range []string{"dashboard.json", "alerts.yaml", "alerts_test.yaml", "../docs/operations.md", "../docs/troubleshooting.md"} {

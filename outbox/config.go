@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -20,7 +21,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Rule says what a changed row removes from a cache. Set exactly one of Key, Tag and All.
+// Rule says what a changed row removes from a cache. Set exactly one of Key, KeyColumns, Tag and All.
 // Names are quoted, so their case matters, and a dot is a part of the name.
 type Rule struct {
 	Schema string // of the table; default: the connection's search path
@@ -30,6 +31,9 @@ type Rule struct {
 	Tag    string // the column whose text is a tag; NULL names none
 	Prefix string // stands before the column's text
 	All    bool   // any change clears the cache
+	// KeyColumns names the columns for a local cache's struct key, in any order, such as "tenant_id, id".
+	// They must have the names of its fields, apart from case and underscores. A NULL names no key.
+	KeyColumns string
 }
 
 const (
@@ -54,6 +58,9 @@ func (c Config) check() error {
 }
 
 func (r Rule) check() error {
+	if r.KeyColumns != "" {
+		return r.checkKeyColumns()
+	}
 	if r.All && r.Key+r.Tag+r.Prefix != "" {
 		return errors.New("a rule with All takes no Key, Tag or Prefix")
 	}
@@ -69,6 +76,41 @@ func (r Rule) check() error {
 		checkText("Prefix", r.Prefix, 0, maxPrefix),
 	)
 }
+
+func (r Rule) checkKeyColumns() error {
+	if r.All || r.Key+r.Tag != "" {
+		return errors.New("a rule with KeyColumns takes no Key, Tag or All")
+	}
+	columns := r.columns()
+	for i, column := range columns {
+		if err := checkText("each of KeyColumns", column, 1, maxIdentifier); err != nil {
+			return err
+		}
+		if i > 0 && fieldName(column) == fieldName(columns[i-1]) {
+			return fmt.Errorf("KeyColumns has %q and %q, which name the same field", columns[i-1], column)
+		}
+	}
+	r.Key, r.KeyColumns = columns[0], ""
+	return r.check()
+}
+
+// columns returns those that make a key or a tag, in the order in which package local writes the fields of a struct.
+func (r Rule) columns() []string {
+	if r.All {
+		return nil
+	}
+	if r.KeyColumns == "" {
+		return []string{r.Key + r.Tag}
+	}
+	columns := strings.Split(r.KeyColumns, ",")
+	for i, column := range columns {
+		columns[i] = strings.TrimSpace(column)
+	}
+	slices.SortFunc(columns, func(a, b string) int { return cmp.Compare(fieldName(a), fieldName(b)) })
+	return columns
+}
+
+func fieldName(column string) string { return strings.ToLower(strings.ReplaceAll(column, "_", "")) }
 
 func checkText(field, text string, least, most int) error {
 	if len(text) < least || len(text) > most || !utf8.ValidString(text) || strings.Contains(text, "\x00") {
@@ -90,6 +132,9 @@ func (r Rule) quotedTable() string {
 // two releases stand side by side. Users' databases have these names, so they must not change.
 func (c Config) functionName(r Rule) string {
 	parts := []string{c.quotedSchema(), r.quotedTable(), r.Cache, r.Key, r.Tag, r.Prefix}
+	if r.KeyColumns != "" {
+		parts = append(parts, r.columns()...)
+	}
 	hash := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return fmt.Sprintf("peercache_v1_%x", hash[:8])
 }

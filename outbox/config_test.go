@@ -12,14 +12,17 @@ import (
 
 func TestBadRules(t *testing.T) {
 	for want, rules := range map[string][]Rule{
-		"Rules is empty":          nil,
-		"exactly one":             {{Table: "t", Cache: "c"}},
-		"one of Key, Tag and All": {{Table: "t", Cache: "c", Key: "a", Tag: "b"}},
-		"All takes no":            {{Table: "t", Cache: "c", All: true, Prefix: "p"}},
-		"Table must be 1 to 63":   {{Table: strings.Repeat("t", 64), Cache: "c", All: true}},
-		"Cache must be 1 to 255":  {{Table: "t", All: true}},
-		"without NUL":             {{Table: "t", Cache: "c", Key: "a\x00"}},
-		"UTF-8":                   {{Table: "t", Cache: "c", Key: "a", Prefix: "\xff"}},
+		"Rules is empty":           nil,
+		"exactly one":              {{Table: "t", Cache: "c"}},
+		"one of Key, Tag and All":  {{Table: "t", Cache: "c", Key: "a", Tag: "b"}},
+		"All takes no":             {{Table: "t", Cache: "c", All: true, Prefix: "p"}},
+		"Table must be 1 to 63":    {{Table: strings.Repeat("t", 64), Cache: "c", All: true}},
+		"Cache must be 1 to 255":   {{Table: "t", All: true}},
+		"without NUL":              {{Table: "t", Cache: "c", Key: "a\x00"}},
+		"takes no Key, Tag or All": {{Table: "t", Cache: "c", Key: "a", KeyColumns: "a, b"}},
+		"each of KeyColumns":       {{Table: "t", Cache: "c", KeyColumns: "a,, b"}},
+		"the same field":           {{Table: "t", Cache: "c", KeyColumns: "a_b, id, AB"}},
+		"UTF-8":                    {{Table: "t", Cache: "c", Key: "a", Prefix: "\xff"}},
 	} {
 		if _, err := (Config{Rules: rules}).SQL(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)

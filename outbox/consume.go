@@ -20,7 +20,10 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 	f.loop.views, f.loop.applied = views, make(map[identity]bool)
 	deletable := make(map[string][]int64)
 	for name, list := range records {
-		pending := slices.DeleteFunc(slices.Clone(list), func(r record) bool { return earlier[r.identity] })
+		pending := list
+		if len(list) <= maxBacklog { // otherwise there are more, which only a Clear covers
+			pending = slices.DeleteFunc(slices.Clone(list), func(r record) bool { return earlier[r.identity] })
+		}
 		err = errors.Join(err, f.apply(ctx, name, pending))
 		for _, r := range list {
 			if earlier[r.identity] || f.loop.applied[r.identity] {
@@ -42,6 +45,9 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 			err = errors.Join(err, f.store.evict(ctx, other.ID))
 		default:
 			f.loop.stats.Outside++
+			for _, name := range other.Caches {
+				delete(deletable, name) // the statement would do nothing
+			}
 		}
 	}
 	for name, ids := range deletable {
@@ -80,7 +86,7 @@ func needsClear(records []record) bool {
 			return true
 		}
 	}
-	return len(tags) > maxTags
+	return len(tags) > maxTags || len(records) > maxBacklog
 }
 
 func removeNamed(ctx context.Context, cache Cache, records []record) (err error) {

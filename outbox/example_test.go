@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/peercache/peercache/cluster"
@@ -57,9 +58,8 @@ func ExampleConfig_SQL() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	firstLine, _, _ := strings.Cut(migration, "\n")
-	fmt.Println(firstLine)
-	// Output: CREATE SCHEMA IF NOT EXISTS "peercache_outbox";
+	fmt.Println(strings.Contains(migration, `CREATE SCHEMA IF NOT EXISTS "peercache_outbox"`))
+	// Output: true
 }
 
 func ExampleConfig_DropSQL() {
@@ -67,6 +67,13 @@ func ExampleConfig_DropSQL() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Print(migration)
-	// Output: DROP FUNCTION IF EXISTS "peercache_outbox".peercache_v1_f82b494cae308043() CASCADE;
+	fmt.Println(regexp.MustCompile(`peercache_v1_\w+`).FindString(migration)) // the function that it drops
+	// Output: peercache_v1_f82b494cae308043
+}
+
+func ExampleFollower_Warnings() {
+	var follower *outbox.Follower // from Follow
+	for _, warning := range follower.Warnings() {
+		log.Printf("the table %s has the problem %s", warning.Table, warning.Problem)
+	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/requestctx"
+	"github.com/peercache/peercache/internal/symptoms"
 )
 
 const (
@@ -25,13 +26,21 @@ const (
 	warnEvery     = 10 * time.Second
 	takeoverAfter = 3 * time.Second
 	expireAfter   = 15 * time.Second
-	lateAfter     = 30 * time.Second // an older record is logged
+	lateAfter     = 30 * time.Second // an older record is logged, and shows in the status
 	witnessWait   = 5 * time.Second  // for a witness to answer, before a Clear
 	askTimeout    = time.Second
 	stepTimeout   = 5 * time.Second // for a statement, or the removals in one cache
 	maxWait       = 30 * time.Second
 
-	maxBacklog    = 10_000  // records of one cache; more become a Clear
+	freeOverhead = 4 * time.Millisecond  // of a read; after more, the follower rests
+	recordCost   = 20 * time.Microsecond // what a read may take for each new record
+	restFactor   = 25                    // so the follower at work takes 4 % of a core, and the others together as much
+	maxRest      = 10 * time.Second
+
+	maxBacklog    = 50_000 // records of one cache; more become a Clear. They pile up for expireAfter when a replica crashes.
+	maxUnfollowed = 10_000 // the same for a cache that no replica follows
+	maxReread     = 1000   // records that the server sends again with each read
+	maxWarnings   = 16
 	maxCompaction = 100_000 // records in one statement
 	maxRemoval    = 500     // keys or tags in one call
 	maxTags       = 1000    // different ones in a round; more become a Clear, because each costs a message to every member
@@ -65,6 +74,7 @@ type Follower struct {
 	failure   error      // of the last round
 	succeeded time.Time  // when a round last had no failure
 	stats     Stats
+	found     inspection
 }
 
 // Stats are what a Follower has counted and last seen. Package metrics/outboxmetrics gives them to Prometheus.
@@ -83,7 +93,8 @@ type Stats struct {
 // Follow starts a follower for the caches that the rules name. Call it on every replica, before the replica reads
 // these caches. db must lead to the primary server, and the node must not be a client. A missing table or trigger is an error.
 //
-// Follow waits as Wait does, and ctx limits only that. The follower ends with the node, or with Close.
+// Follow waits as Wait does, and ctx limits only that. But it also starts with triggers that may miss some writes.
+// The follower ends with the node, or with Close.
 func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, caches ...Cache) (*Follower, error) {
 	if node == nil || db == nil || slices.ContainsFunc(caches, isNil) {
 		return nil, errors.New("outbox: Follow got nil for the node, the database or a cache")
@@ -108,7 +119,7 @@ func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, 
 		}
 	}
 	id := rand.Text()
-	database := postgres{
+	database := &postgres{
 		db: db, config: config, follower: id, node: node.Name(),
 		caches: slices.Sorted(maps.Keys(byName)), running: make(chan struct{}, maxHanging),
 	}
@@ -121,12 +132,12 @@ func isNil(cache Cache) bool {
 }
 
 func start(ctx context.Context, node *cluster.Node, database store, id string, caches map[string]Cache, log *slog.Logger) (*Follower, error) {
-	missing, err := database.checkTriggers(ctx)
-	if err != nil || len(missing) > 0 {
-		return nil, cmp.Or(err, errors.Join(missing...))
+	if _, _, err := database.records(ctx); err != nil { // a missing table fails at once
+		return nil, errors.Join(err, errors.New("outbox: has Config.SQL run?"))
 	}
-	if _, err := database.records(ctx); err != nil { // a missing table fails at once
-		return nil, err
+	found, err := database.inspect(ctx)
+	if err != nil || found.missing != nil {
+		return nil, cmp.Or(err, found.missing)
 	}
 	if err := database.register(ctx, expireAfter); err != nil {
 		return nil, err
@@ -136,7 +147,8 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 		store: database, caches: caches, log: log,
 		peers: &peers{node: node, follower: id, changedAt: make(map[string]uint64)},
 		wake:  make(chan struct{}, 1), stop: stop, done: make(chan struct{}),
-		loop: loopState{restored: node.Stats().Restored > 0}, succeeded: time.Now(),
+		loop:      loopState{restored: node.Stats().Restored > 0, postponed: make(map[string]Cache)},
+		succeeded: time.Now(),
 	}
 	events, closeEvents := node.Events()
 	view := f.peers.view // the node never drops a handler, so that must not keep the follower
@@ -144,6 +156,7 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 		return []byte(view()), running.Err()
 	})
 	removeHook := node.OnLeave(func(ctx context.Context) { _ = f.Close(ctx) }) // at worst the registration expires
+	removeSymptoms := symptoms.Of(node).Add(f.addSymptoms)
 	// Both goroutines end with Close or with the node.
 	go func() {
 		f.peers.watch(events)
@@ -153,9 +166,10 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 		f.run(running)
 		closeEvents()
 		removeHook()
+		removeSymptoms()
 		close(f.done)
 	}()
-	if err := f.Wait(ctx); err != nil {
+	if _, err := f.awaitRound(ctx); err != nil {
 		stop()
 		return nil, err
 	}
@@ -164,7 +178,18 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 
 // Wait returns nil once all that was committed before the call has reached this replica's caches. It polls at once,
 // and concurrent calls share a poll. It outlasts failures until ctx ends, for 30 s at most, and then names the last one.
+//
+// It fails at once if the triggers may miss some writes, such as those of logical replication.
 func (f *Follower) Wait(ctx context.Context) error {
+	round, err := f.awaitRound(ctx)
+	if err != nil {
+		return err
+	}
+	return round.unsound
+}
+
+// awaitRound returns the first round that begins after the call, and succeeds.
+func (f *Follower) awaitRound(ctx context.Context) (*outcome, error) {
 	ctx, cancel := requestctx.WithTimeout(ctx, maxWait)
 	defer cancel()
 	for {
@@ -181,14 +206,14 @@ func (f *Follower) Wait(ctx context.Context) error {
 		select {
 		case <-round.done:
 			if round.err == nil {
-				return nil
+				return round, nil
 			}
 		case <-f.done:
-			return ErrClosed
+			return nil, ErrClosed
 		case <-ctx.Done():
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			return errors.Join(fmt.Errorf("outbox: the caches may be behind the database: %w", ctx.Err()), f.failure)
+			return nil, errors.Join(fmt.Errorf("outbox: the caches may be behind the database: %w", ctx.Err()), f.failure)
 		}
 	}
 }

@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -235,6 +238,101 @@ var stories = map[string]func(*world){
 		b.db.down.Store(false)
 		w.expectCurrentAfterWait(b, a)
 		w.expect("clears", w.clears()-before, 2)
+	},
+	"an empty replica starts alone, and joins": func(w *world) {
+		a, _, _ := w.three()
+		d := w.follow(w.alone("d"))
+		loads := w.loads()
+		w.Net.Heal()
+		w.Settled()
+		w.expectCurrentAfterWait(d, a)
+		w.expect("clears", w.clears(), 0)
+		w.expect("loads", w.loads(), loads)
+	},
+	"an empty replica joins one that has lapsed": func(w *world) {
+		lapsed, other := w.join(), w.follow(w.alone("other"))
+		w.expectCurrent(lapsed)
+		lapsed.db.down.Store(true)
+		w.raiseAll()
+		time.Sleep(pastExpiry)
+		empty := w.follow(w.alone("empty"))
+		other.db.down.Store(true)
+		w.Kill(other.SimNode)
+		w.Net.Heal()
+		w.Settled()
+		w.expectCurrentAfterWait(empty)
+	},
+	"a lone replica loads while it begins to follow": func(w *world) {
+		a, b := w.join(), w.alone("b")
+		queried, followed := make(chan struct{}), make(chan struct{})
+		b.db.hooks.Store("Load", func() {
+			close(queried)
+			<-followed
+		})
+		var loading sync.WaitGroup
+		loading.Go(func() { _, _ = b.caches[0].Get(w.T.Context(), "0") })
+		<-queried
+		w.raiseAll()
+		w.expectCurrentAfterWait(a)
+		w.follow(b)
+		close(followed)
+		loading.Wait()
+		w.expectCurrent(b)
+	},
+	"a standby is promoted": func(w *world) {
+		_, b, _ := w.three()
+		w.db.locked(func() {
+			w.db.rows["0"]++
+			w.db.hadGap = true
+			w.db.timeline++
+		})
+		w.expectCurrentAfterWait(b)
+	},
+	"a backlog beyond one round": func(w *world) {
+		a, b := w.join(), w.follow(w.alone("b"))
+		w.expectCurrent(a, b)
+		b.db.down.Store(true)
+		w.db.locked(func() {
+			for range 2 * maxCompaction {
+				w.db.add("rows", kindKey, "")
+			}
+		})
+		w.raiseAll()
+		w.expectCurrentAfterWait(a)
+	},
+	"costly reads": func(w *world) {
+		a, b, _ := w.three()
+		const overhead, period = 40 * time.Millisecond, 30 * time.Second
+		w.db.locked(func() { w.db.overhead, w.db.reads = overhead, 0 })
+		time.Sleep(period)
+		w.db.locked(func() {
+			w.expect("reads take under a tenth of the time", time.Duration(w.db.reads)*overhead < period/10, true)
+		})
+		w.raiseAll()
+		time.Sleep(restFactor*overhead + promisedDelay)
+		w.expectCurrent(b)
+		w.raiseAll()
+		w.expectCurrentAfterWait(b)
+		w.expect("at work", []bool{a.follower.Stats().Working, b.follower.Stats().Working}, []bool{true, false})
+	},
+	"the status": func(w *world) {
+		a := w.join()
+		monitor := health.Watch(a.Node)
+		expect := func(after time.Duration, name, evidence string) {
+			time.Sleep(after + 6*time.Second)
+			conditions := monitor.Verdict(w.T.Context()).Conditions
+			conditions = slices.DeleteFunc(conditions, func(c health.Condition) bool { return !strings.HasPrefix(c.Name, "outbox") })
+			if text := fmt.Sprint(conditions); !strings.Contains(text, name) || !strings.Contains(text, evidence) {
+				w.Errorf("got %s, want %s with %q", text, name, evidence)
+			}
+		}
+		a.db.down.Store(true)
+		expect(lateAfter, "outbox_behind", errDown.Error())
+		a.db.down.Store(false)
+		w.db.locked(func() { w.db.warnings = []Warning{{"orders_2", noTriggers}} })
+		expect(inspectEvery, "outbox_incomplete", "orders_2")
+		w.db.locked(func() { w.db.warnings = nil })
+		expect(inspectEvery, "[]", "")
 	},
 	"a restart with data folders": func(w *world) {
 		replicas := restartWithFolders(w, func() { w.db.raise("0") })

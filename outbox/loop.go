@@ -3,15 +3,22 @@ package outbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
+	"slices"
 	"time"
 )
 
 // loopState belongs to the goroutine of run.
 type loopState struct {
-	restored bool  // the entries are from a data folder, and no registration was confirmed since
-	missing  error // names the triggers that were missing at the last inspection
-	stats    Stats
+	restored  bool       // the entries are from a data folder, and no registration was confirmed since
+	found     inspection // the last one
+	unapplied error      // why the records of the last read were not all applied and deleted
+	pace      pace
+	stats     Stats
+
+	// postponed has the caches whose Clear waits until this node meets another.
+	postponed map[string]Cache
 
 	// applied has the records that are still in the table, and were applied while the followers had these views.
 	applied map[identity]bool
@@ -23,8 +30,34 @@ type loopState struct {
 
 // outcome tells the calls of Wait how a round has ended.
 type outcome struct {
-	done chan struct{}
-	err  error // set before done is closed
+	done         chan struct{}
+	err, unsound error // set before done is closed
+}
+
+// pace spaces the reads of records when they are costly for the server. Beside an old snapshot,
+// each read must skip all records that were deleted since.
+type pace struct {
+	read      time.Time
+	overheads [2]time.Duration // of the last two reads, because a single one may be slow by chance
+	followers int
+}
+
+func (p *pace) noteRead(overhead time.Duration) {
+	p.read = time.Now()
+	p.overheads = [2]time.Duration{overhead, p.overheads[0]}
+}
+
+// allowsRead reports whether the rest is over. The followers that only stand by share one allowance.
+func (p *pace) allowsRead(standsBy bool) bool {
+	overhead := min(p.overheads[0], p.overheads[1])
+	if overhead <= freeOverhead {
+		return true
+	}
+	rest := min(restFactor*overhead, maxRest)
+	if standsBy {
+		rest *= time.Duration(p.followers)
+	}
+	return time.Since(p.read) >= rest
 }
 
 // run runs rounds until ctx ends.
@@ -49,23 +82,28 @@ func (f *Follower) run(ctx context.Context) {
 }
 
 func (f *Follower) runRoundIfDue(ctx context.Context) error {
-	f.mu.Lock()
-	awaited := f.next
-	f.next = nil
-	f.mu.Unlock()
+	var awaited *outcome
+	rested := f.loop.pace.allowsRead(false)
+	if rested {
+		f.mu.Lock()
+		awaited = f.next
+		f.next = nil
+		f.mu.Unlock()
+	}
+	polls := rested && f.loop.stats.Working
 	epoch := f.peers.currentEpoch()
 	renew := time.Since(f.loop.renewed) >= renewEvery
-	if awaited == nil && !renew && !f.loop.stats.Working && epoch == f.loop.epoch {
+	if awaited == nil && !renew && !polls && epoch == f.loop.epoch {
 		return nil
 	}
 	f.loop.epoch = epoch
 	err := f.inspect(ctx) // first, because it may add a record
 	err = errors.Join(err, f.runRound(ctx, renew, awaited != nil))
 	if ctx.Err() == nil {
-		f.report(err)
+		f.report(errors.Join(err, f.loop.found.unsound))
 	}
 	if awaited != nil {
-		awaited.err = err
+		awaited.err, awaited.unsound = err, f.loop.found.unsound
 		close(awaited.done)
 	}
 	return err
@@ -74,24 +112,29 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 // inspect now and then looks for missing or changed triggers, and for records that nobody follows.
 func (f *Follower) inspect(ctx context.Context) error {
 	if time.Since(f.loop.inspected) < inspectEvery {
-		return f.loop.missing
+		return f.loop.found.missing
 	}
-	missing, err := f.store.checkTriggers(ctx)
+	found, err := f.store.inspect(ctx)
 	if err != nil {
 		return err
 	}
-	f.loop.missing = errors.Join(missing...)
+	for _, w := range found.warnings {
+		if !slices.Contains(f.loop.found.warnings, w) {
+			f.log.Warn("outbox: "+fmt.Sprintf(problemTexts[w.Problem], w.Table), "table", w.Table, "problem", w.Problem)
+		}
+	}
+	f.loop.found = found
 	f.loop.inspected = time.Now()
 	counts, err := f.store.unfollowed(ctx)
 	maps.DeleteFunc(counts, func(name string, _ int) bool { return f.caches[name] != nil }) // its registration may have expired
 	f.loop.stats.Unfollowed = 0
 	for name, count := range counts {
 		f.loop.stats.Unfollowed += count
-		if count > maxBacklog {
+		if count > maxUnfollowed {
 			err = errors.Join(err, f.store.compact(ctx, name))
 		}
 	}
-	return errors.Join(err, f.loop.missing)
+	return errors.Join(err, f.loop.found.missing)
 }
 
 // report gives the result of a round to the log and to Stats.
@@ -107,7 +150,7 @@ func (f *Follower) report(err error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.stats, f.failure = *stats, err
+	f.stats, f.failure, f.found = *stats, err, f.loop.found
 	if err == nil {
 		f.succeeded = time.Now()
 	}

@@ -9,6 +9,59 @@ import (
 // maxStatement is how many keys or tags one statement records for a rule. With more, it records the whole cache.
 const maxStatement = 5000
 
+// scriptSQL is the frame of both migrations. Its steps list the tables to lock, and the statements that need these locks.
+//
+// Writers queue behind a lock that is only requested. So all requests of an attempt share one short deadline, which
+// comes before PostgreSQL looks for a deadlock and aborts a writer. A failed attempt gives its locks back, and the next
+// begins with the table that was busy. The weaker lock before them holds up no writer, and waits until autovacuum yields.
+const scriptSQL = `DO {script quote}
+DECLARE
+  own_timeout text := current_setting('lock_timeout');
+  deadlock_ms int := extract(epoch FROM current_setting('deadlock_timeout')::interval) * 1000;
+  begun timestamptz := clock_timestamp();
+  deadline timestamptz;
+  busy regclass[] := '{}';
+  tables regclass[];
+  statements text[];
+  fits text[];
+  target regclass;
+  event text;
+  transition text;
+  statement text;
+BEGIN
+LOOP
+BEGIN
+tables := '{}';
+statements := '{}';
+PERFORM set_config('lock_timeout', (2 * deadlock_ms)::text, true);
+PERFORM pg_advisory_xact_lock(1885693298, 1);
+{steps}
+tables := ARRAY(SELECT t FROM unnest(tables) WITH ORDINALITY u (t, n) GROUP BY t ORDER BY array_position(busy, t), min(n));
+FOREACH target IN ARRAY tables LOOP
+  EXECUTE format('LOCK ONLY %s IN SHARE UPDATE EXCLUSIVE MODE', target);
+END LOOP;
+deadline := clock_timestamp() + least(200, deadlock_ms / 2) * interval '1 ms';
+FOREACH target IN ARRAY tables LOOP
+  PERFORM set_config('lock_timeout', greatest(1, extract(epoch FROM deadline - clock_timestamp()) * 1000)::int::text, true);
+  EXECUTE format('LOCK ONLY %s IN {lock} MODE', target);
+END LOOP;
+FOREACH statement IN ARRAY statements LOOP
+  EXECUTE statement;
+END LOOP;
+PERFORM set_config('lock_timeout', own_timeout, true);
+RETURN;
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  IF clock_timestamp() > begun + interval '1 minute' THEN
+    RAISE lock_not_available USING MESSAGE = format('outbox: %s was busy for a minute: try again, with the rules of one table at a time',
+      coalesce(target::text, 'another migration'));
+  END IF;
+  busy := target || busy;
+  PERFORM pg_sleep(0.2 + random() * 0.4);
+END;
+END LOOP;
+END {script quote};
+`
+
 const tablesSQL = `CREATE SCHEMA IF NOT EXISTS {schema};
 CREATE TABLE IF NOT EXISTS {schema}.records (
   cache text,
@@ -29,103 +82,164 @@ CREATE TABLE IF NOT EXISTS {schema}.followers (
 CREATE TABLE IF NOT EXISTS {schema}.rules (rule text PRIMARY KEY, version text NOT NULL);
 `
 
-// The function runs with its owner's rights, so that writers need none. A column's text must be the same for all
-// writers and drivers. Its type's output function tells that, also for a domain. The last
-// statement removes the entries from before the triggers.
-const ruleSQL = `
-CREATE OR REPLACE FUNCTION {function}() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS {quote}
+// functionSQL runs with its owner's rights, so that writers need none.
+//
+// A connection keeps the plans of its first statement. So they must not grow with the number of rows, as they do with JIT
+// or a plain UNION. The condition on the columns fails if one is gone, even if an aggregate has its name.
+const functionSQL = `CREATE OR REPLACE FUNCTION {function}() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS {quote}
 DECLARE
   names text[];
 BEGIN
-  IF TG_OP = 'INSERT' THEN
-    names := ARRAY(SELECT DISTINCT {name} FROM new_rows r LIMIT {most} + 1);
-  ELSIF TG_OP = 'DELETE' THEN
-    names := ARRAY(SELECT DISTINCT {name} FROM old_rows r LIMIT {most} + 1);
-  ELSIF TG_OP = 'UPDATE' THEN
-    names := ARRAY(SELECT {name} FROM old_rows r UNION SELECT {name} FROM new_rows r LIMIT {most} + 1);
-  END IF;
-  IF TG_OP = 'TRUNCATE' OR cardinality(names) > {most} THEN
+  BEGIN
+    IF TG_OP = 'INSERT' THEN
+      names := ARRAY(SELECT DISTINCT {name} FROM new_rows r WHERE {named} LIMIT {most} + 1);
+    ELSIF TG_OP = 'DELETE' THEN
+      names := ARRAY(SELECT DISTINCT {name} FROM old_rows r WHERE {named} LIMIT {most} + 1);
+    ELSIF TG_OP = 'UPDATE' THEN
+      names := ARRAY(SELECT DISTINCT n FROM (SELECT {name} FROM old_rows r WHERE {named}
+        UNION ALL SELECT {name} FROM new_rows r WHERE {named}) u (n) LIMIT {most} + 1);
+    END IF;
+  EXCEPTION WHEN OTHERS THEN
+    names := NULL;
+  END;
+  IF names IS NULL OR cardinality(names) > {most} THEN
     INSERT INTO {schema}.records (cache) VALUES ({cache});
   ELSE
-    INSERT INTO {schema}.records (cache, kind, name)
-    SELECT {cache}, {kind}, {prefix} || n FROM unnest(names) n WHERE n IS NOT NULL;
+    INSERT INTO {schema}.records (cache, kind, name) SELECT {cache}, {kind}, {prefix} || n FROM unnest(names) n;
   END IF;
   RETURN NULL;
-END {quote};
+END {quote};`
+
+// exactText makes a column's text. Other collations may take two keys for one. Followers look for it
+// in a function's source, also in that of v0.7.0, to tell whether the function names keys.
+const exactText = `::text COLLATE "C"`
+
+// fitsSQL says for each of some columns whether its text can be a key.
+//
+//   - exact: the text is the same for all writers and drivers. The type's output function tells that, also for a domain.
+//   - loose: several texts find the same row, as with citext, and a trigger knows only one.
+//   - gone: a trigger cannot read the column.
+//   - unfit: it has another type.
+const fitsSQL = `ARRAY(SELECT CASE
+    WHEN attname IS NULL OR attgenerated = 'v' THEN 'gone'
+    WHEN prosrc !~ '^(text|varchar|int[248]|bool|numeric_|uuid_|enum_)out$' THEN 'unfit'
+    WHEN proname = 'citextout' OR NOT collisdeterministic THEN 'loose' ELSE 'exact' END
+  FROM unnest(wanted_columns) wanted LEFT JOIN pg_attribute ON attrelid = root AND attname = wanted AND attnum > 0
+  LEFT JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_proc p ON p.oid = typoutput LEFT JOIN pg_collation c ON c.oid = attcollation)`
+
+// ruleSQL refuses only a new rule, because replicas may migrate at each start.
+// Its last statement removes the entries from before the triggers.
+const ruleSQL = `
+SELECT ` + fitsSQL + `
+INTO fits FROM (VALUES ({table text}::regclass, {columns})) rule (root, wanted_columns);
+IF fits <@ '{exact}' THEN
+{function for names}
+ELSIF fits <@ '{exact,loose}' OR to_regprocedure({function text} || '()') IS NOT NULL THEN
+{function for all}
+ELSE
+  RAISE 'outbox: the table % has no stored column % of text, varchar, integer, numeric, boolean, uuid or an enum',
+    {table text}, ({columns})[coalesce(array_position(fits, 'gone'), array_position(fits, 'unfit'))];
+END IF;
 REVOKE ALL ON FUNCTION {function}() FROM PUBLIC;
-DO {quote}
-DECLARE
-  target regclass;
-  event text;
-  transition text;
-BEGIN
-  IF {column} <> '' AND NOT EXISTS (
-    SELECT FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_proc p ON p.oid = typoutput
-    WHERE attrelid = {table text}::regclass AND attname = {column} AND prosrc ~ '^(text|varchar|int[248]|bool|numeric_|uuid_|enum_)out$')
-  THEN
-    RAISE 'outbox: the table % has no column % of text, varchar, integer, numeric, boolean, uuid or an enum', {table text}, {column};
-  END IF;
-  FOR target, event, transition IN
-    WITH RECURSIVE family (member) AS (
-      SELECT {table text}::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = member)
-    SELECT * FROM family, (VALUES
-      ('insert', 'REFERENCING NEW TABLE new_rows'),
-      ('update', 'REFERENCING OLD TABLE old_rows NEW TABLE new_rows'),
-      ('delete', 'REFERENCING OLD TABLE old_rows'),
-      ('truncate', '')) events
-  LOOP
-    EXECUTE format('CREATE OR REPLACE TRIGGER {trigger}_%s AFTER %s ON %s %s EXECUTE FUNCTION %s()',
-      event, event, target, transition, {function text});
-    EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER {trigger}_%s', target, event);
-  END LOOP;
-END {quote};
+FOR target, event, transition IN
+  WITH RECURSIVE family (member) AS (
+    SELECT {table text}::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = member)
+  SELECT * FROM family, (VALUES
+    ('insert', 'REFERENCING NEW TABLE new_rows'),
+    ('update', 'REFERENCING OLD TABLE old_rows NEW TABLE new_rows'),
+    ('delete', 'REFERENCING OLD TABLE old_rows'),
+    ('truncate', '')) events (verb)
+  WHERE NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = member AND tgname = ('{trigger}_' || verb)::name
+    AND tgenabled = 'A' AND tgfoid = to_regprocedure({function text} || '()'))
+LOOP
+  tables := tables || target;
+  statements := statements || ARRAY[
+    format('CREATE OR REPLACE TRIGGER {trigger}_%s AFTER %s ON %s %s EXECUTE FUNCTION %s()', event, event, target, transition, {function text}),
+    format('ALTER TABLE %s ENABLE ALWAYS TRIGGER {trigger}_%s', target, event)];
+END LOOP;
 INSERT INTO {schema}.records (cache) VALUES ({cache});
 `
 
+const dropSQL = `tables := tables || ARRAY(SELECT tgrelid::regclass FROM pg_trigger WHERE tgfoid = to_regprocedure({function text} || '()') ORDER BY 1);
+statements := statements || format('DROP FUNCTION IF EXISTS %s() CASCADE', {function text});
+`
+
 // SQL returns the migration that creates the package's tables and the triggers of the rules, for PostgreSQL 14 or
-// newer. It leaves the triggers of other rules alone. It may run again, and clears the rules' caches each time.
+// newer. It leaves correct triggers and those of other rules alone. It may run again, and clears the rules' caches each time.
+//
+// It is one statement, which yields to other transactions and tries again, for a minute at most.
 func (c Config) SQL() (string, error) {
-	rules, err := c.expandRules(ruleSQL)
-	if err != nil {
-		return "", err
-	}
-	return strings.ReplaceAll(tablesSQL, "{schema}", c.quotedSchema()) + rules, nil
+	return c.script("SHARE ROW EXCLUSIVE", tablesSQL, ruleSQL)
 }
 
 // DropSQL returns the migration that removes the triggers of the rules. Run it when no replica has these rules any more.
+// It yields as that of SQL does.
 func (c Config) DropSQL() (string, error) {
-	return c.expandRules("DROP FUNCTION IF EXISTS {function}() CASCADE;\n")
+	return c.script("ACCESS EXCLUSIVE", "", dropSQL)
 }
 
-// expandRules fills in a template once for each rule.
-func (c Config) expandRules(template string) (string, error) {
+func (c Config) script(lock, once, forEachRule string) (string, error) {
 	if err := c.check(); err != nil {
 		return "", err
 	}
-	var script strings.Builder
-	for _, rule := range c.Rules {
-		kind := kindKey
-		name := "r." + quoteName(rule.Key+rule.Tag) + `::text COLLATE "C"` // other collations may take two keys for one
-		if rule.Tag != "" {
-			kind = kindTag
-		} else if rule.All {
-			kind, name = kindAll, "''::text"
-		}
-		quote := "$body"
-		for strings.Contains(fmt.Sprint(c.Schema, rule), quote) {
-			quote += "_"
-		}
-		function := c.quotedSchema() + "." + c.functionName(rule)
-		script.WriteString(strings.NewReplacer(
-			"{schema}", c.quotedSchema(), "{trigger}", c.functionName(rule),
-			"{function}", function, "{function text}", quoteText(function),
-			"{table}", rule.quotedTable(), "{table text}", quoteText(rule.quotedTable()),
-			"{cache}", quoteText(rule.Cache), "{kind}", quoteText(kind), "{prefix}", quoteText(rule.Prefix),
-			"{column}", quoteText(rule.Key+rule.Tag), "{name}", name, "{most}", strconv.Itoa(maxStatement), "{quote}", quote+"$",
-		).Replace(template))
+	quote := "$body"
+	for strings.Contains(fmt.Sprint(c.Schema, c.Rules), quote) {
+		quote += "_"
 	}
-	return script.String(), nil
+	steps := fill(once, "{schema}", c.quotedSchema())
+	for _, rule := range c.Rules {
+		function := c.quotedSchema() + "." + c.functionName(rule)
+		columns := rule.columns()
+		for i, column := range columns {
+			columns[i] = quoteText(column)
+		}
+		common := []string{
+			"{schema}", c.quotedSchema(), "{trigger}", c.functionName(rule), "{quote}", quote + "$",
+			"{function}", function, "{function text}", quoteText(function), "{most}", strconv.Itoa(maxStatement),
+			"{table text}", quoteText(rule.quotedTable()), "{cache}", quoteText(rule.Cache),
+			"{columns}", "ARRAY[" + strings.Join(columns, ", ") + "]::text[]",
+		}
+		forNames := fill(functionSQL, append(common, rule.naming()...)...)
+		forAll := fill(functionSQL, append(common, Rule{All: true}.naming()...)...)
+		steps += fill(forEachRule, append(common, "{function for names}", forNames, "{function for all}", forAll)...)
+	}
+	return strings.TrimSuffix(fill(scriptSQL, "{script quote}", quote+"s$", "{lock}", lock, "{steps}", steps), "--\n") + "\n", nil
+}
+
+// fill replaces the placeholders of a template. It also puts an empty comment after each semicolon that ends a line,
+// because goose and other tools would split the script there.
+func fill(template string, pairs ...string) string {
+	return strings.NewReplacer(pairs...).Replace(lineEnds.Replace(template))
+}
+
+var lineEnds = strings.NewReplacer(";\n", ";--\n", "END {quote};", "END {quote};--")
+
+// naming returns the placeholders with which functionSQL names the key or tag of a row r.
+// Several columns give the text of a local cache's struct key.
+func (r Rule) naming() []string {
+	if r.All {
+		return []string{"{kind}", quoteText(kindAll), "{prefix}", "''", "{name}", "''::text", "{named}", "true"}
+	}
+	kind := kindKey
+	if r.Tag != "" {
+		kind = kindTag
+	}
+	columns := r.columns()
+	var texts, present []string
+	for _, column := range columns {
+		value := "r." + quoteName(column)
+		text := value + exactText
+		if len(columns) > 1 {
+			text = `replace(replace(` + text + `, E'\\', E'\\\\'), ':', E'\\:')`
+		}
+		texts = append(texts, text)
+		present = append(present, value+" IS NOT NULL")
+	}
+	return []string{
+		"{kind}", quoteText(kind), "{prefix}", quoteText(r.Prefix),
+		"{name}", strings.Join(texts, " || ':' || "), "{named}", strings.Join(present, " AND "),
+	}
 }
 
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -27,6 +27,10 @@ func TestSimNeedsRulesOfTheOutbox(t *testing.T) {
 		{"trusts-namesake", "a namesake alone", staleRow},
 		{"trusts-newcomer", "a lapsed replica merges", "clears: got"},
 		{"ignores-eviction", "a lapse just before a read", staleRow},
+		{"forgets-postponed", "an empty replica joins one that has lapsed", staleRow},
+		{"postpones-when-used", "a lone replica loads while it begins to follow", staleRow},
+		{"ignores-promotion", "a standby is promoted", staleRow},
+		{"ignores-overflow", "a backlog beyond one round", staleRow},
 		{"inspects-last", "a trigger is disabled", staleRow},
 	} {
 		mistakes.Make("outbox/" + c.mistake)

@@ -23,6 +23,7 @@ type peers struct {
 
 	mu        sync.Mutex        // guards the fields below
 	epoch     uint64            // counts the members that have come or gone
+	hasMet    bool              // another member has come or gone
 	changedAt map[string]uint64 // by member: the epoch in which it last came or went
 }
 
@@ -34,6 +35,7 @@ func (p *peers) watch(events <-chan cluster.Event) {
 		}
 		p.mu.Lock()
 		p.epoch++
+		p.hasMet = p.hasMet || event.Name != p.node.Name()
 		p.changedAt[event.Name] = p.epoch
 		p.mu.Unlock()
 	}
@@ -58,6 +60,24 @@ func (p *peers) hasStayed(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return isMember && name != p.node.Name() && p.changedAt[name] == 0
+}
+
+// isAlone reports whether the node has known no other member since the follower's start.
+func (p *peers) isAlone() bool {
+	members := p.node.Members()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(members) == 1 && !p.hasMet
+}
+
+// hasNeverUsed reports whether a shared cache has no entry on this node, and no load can be on its way.
+func (p *peers) hasNeverUsed(name string) bool {
+	node := p.node.Stats()
+	cache, isOpen := node.Unwritten[name]
+	if !isOpen {
+		cache, isOpen = node.Caches[name]
+	}
+	return isOpen && node.Clients == 0 && cache.Entries == 0 && cache.Misses+cache.Loads+cache.Writes == 0
 }
 
 // view returns a hash of the serving members, a space, and the epoch. The epoch reveals a member that went and came back.

@@ -34,7 +34,7 @@ func TestStatementsEndAlthoughTheDriverHangs(t *testing.T) {
 		for range 2 {
 			for range maxHanging + 1 {
 				begun := time.Now()
-				_, err := database.records(t.Context())
+				_, _, err := database.records(t.Context())
 				if !errors.Is(err, context.DeadlineExceeded) || time.Since(begun) > stepTimeout {
 					t.Fatalf("got %v after %v", err, time.Since(begun))
 				}

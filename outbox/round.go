@@ -8,7 +8,10 @@ import (
 	"time"
 )
 
-var errEvicted = errors.New("outbox: this follower's registration has lapsed")
+var (
+	errEvicted  = errors.New("outbox: this follower's registration has lapsed")
+	errPromoted = errors.New("outbox: another server has become the primary")
+)
 
 // runRound reads the records, and applies them if this follower is at work or a call waits.
 // The package comment explains the order of its steps.
@@ -19,9 +22,14 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 		}
 		f.loop.renewed = time.Now()
 	}
-	records, err := f.readRecords(ctx)
-	if err != nil {
-		return err
+	var records map[string][]record
+	reads := awaited || f.loop.pace.allowsRead(!f.loop.stats.Working)
+	if reads {
+		var err error
+		records, err = f.readRecords(ctx)
+		if err != nil {
+			return err
+		}
 	}
 	followers, err := f.store.registrations(ctx)
 	if err != nil {
@@ -32,35 +40,47 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 		return errEvicted // the next renewal registers it again
 	}
 	self := followers[rank]
+	if self.Timeline != f.loop.found.timeline {
+		f.loop.inspected = time.Time{}
+		return errPromoted // the next round inspects
+	}
 	if !self.Confirmed {
 		if err := f.catchUp(ctx, self); err != nil {
 			return err
 		}
 	}
+	if len(f.loop.postponed) > 0 && !f.peers.isAlone() {
+		if err := f.catchUpAfterMeeting(ctx, self); err != nil {
+			return err
+		}
+	}
+	f.loop.pace.followers = len(followers)
 	f.loop.restored = false
 	f.peers.forgetChanges(f.loop.epoch)
 	f.loop.stats.Working = !f.othersWork(ctx, followers[:rank])
-	f.loop.stats.Outside = 0
-	if len(records) == 0 {
-		f.loop.applied = nil
-	} else if f.loop.stats.Working || awaited {
-		err = f.consume(ctx, records, followers)
+	if reads {
+		f.loop.stats.Outside, f.loop.unapplied = 0, nil
+		if len(records) == 0 {
+			f.loop.applied = nil
+		} else if f.loop.stats.Working || awaited {
+			f.loop.unapplied = f.consume(ctx, records, followers)
+		}
 	}
-	if err != nil || !renew {
-		return err
+	if f.loop.unapplied != nil || !renew {
+		return f.loop.unapplied
 	}
 	return f.store.confirm(ctx, self.ID)
 }
 
-// readRecords returns all records of the follower's caches, by cache. It compacts them until they fit into one read.
+// readRecords returns the records of the follower's caches, by cache. It compacts a part of a backlog that does not
+// fit into one read. If there is still too much, the list has more than maxBacklog records, and stands for all.
 func (f *Follower) readRecords(ctx context.Context) (map[string][]record, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
-	defer cancel()
-	for {
-		records, err := f.store.records(ctx)
+	for compacted := false; ; compacted = true {
+		records, overhead, err := f.store.records(ctx)
 		if err != nil {
 			return nil, err
 		}
+		f.loop.pace.noteRead(overhead)
 		byCache := make(map[string][]record)
 		overflowing := ""
 		f.loop.stats.OldestRecord = 0
@@ -71,44 +91,13 @@ func (f *Follower) readRecords(ctx context.Context) (map[string][]record, error)
 				overflowing = r.Cache
 			}
 		}
-		if overflowing == "" {
+		if overflowing == "" || compacted {
 			return byCache, nil
 		}
 		if err := f.store.compact(ctx, overflowing); err != nil {
 			return nil, err
 		}
 	}
-}
-
-// catchUp clears the caches that have no witness, and confirms a new registration. A member that could be a witness
-// gets some time to answer, because views differ for a moment after a join or a pause.
-func (f *Follower) catchUp(ctx context.Context, self registration) error {
-	doubtful := maps.Clone(f.caches)
-	for begun := time.Now(); time.Since(begun) < witnessWait; time.Sleep(pollEvery) {
-		followers, err := f.store.registrations(ctx)
-		if err != nil {
-			return err
-		}
-		followers = slices.DeleteFunc(followers, func(r registration) bool { return !r.Confirmed })
-		views := f.peers.survey(ctx, followers...)
-		for _, other := range followers {
-			isPredecessor := f.loop.restored && other.Node == self.Node
-			if isPredecessor || views[other.ID] != "" && f.peers.hasStayed(other.Node) {
-				other.strikeFrom(doubtful)
-			}
-		}
-		mayAnswer := func(r registration) bool { return r.followsAny(doubtful) && f.peers.hasStayed(r.Node) }
-		if !slices.ContainsFunc(followers, mayAnswer) {
-			break
-		}
-	}
-	for name := range doubtful {
-		f.log.Info("outbox: clearing a cache, because this cluster may have missed changes", "cache", name)
-		if err := f.clearCache(ctx, name); err != nil {
-			return err
-		}
-	}
-	return f.store.confirm(ctx, self.ID)
 }
 
 // othersWork reports whether each cache has an older, healthy follower in this cluster.

@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -21,7 +23,7 @@ type record struct {
 // identity tells records apart. A database that comes back with older data uses IDs again.
 type identity struct {
 	ID      int64
-	Created string
+	Created time.Time
 }
 
 // registration is a follower's row. After an eviction, the follower gets one with a new ID.
@@ -30,15 +32,16 @@ type registration struct {
 	Follower, Node string
 	Caches         []string
 	Expired        bool
-	Confirmed      bool // the package's invariant holds for the follower
-	Healthy        bool // it has finished a round within takeoverAfter
+	Confirmed      bool   // the package's invariant holds for the follower
+	Healthy        bool   // it has finished a round within takeoverAfter
+	Timeline       string // of the server that has answered
 }
 
 // store is the database as one follower sees it. Each change is one statement, so no lock waits for a follower.
 type store interface {
-	// checkTriggers returns an error for each rule that lacks triggers. If a rule's triggers or its table's
-	// columns have changed since any follower's last check, it adds a record for the whole cache.
-	checkTriggers(ctx context.Context) (missing []error, err error)
+	// inspect reads the catalog. If a rule's rows may have changed without a record since any
+	// follower's last inspection, it adds a record for the whole cache.
+	inspect(ctx context.Context) (inspection, error)
 	// register makes or renews the follower's registration.
 	register(ctx context.Context, lifetime time.Duration) error
 	confirm(ctx context.Context, registration int64) error
@@ -47,12 +50,13 @@ type store interface {
 	// evict deletes a registration if it has expired.
 	evict(ctx context.Context, registration int64) error
 	// records returns up to maxBacklog+1 records for each of the follower's caches.
-	records(ctx context.Context) ([]record, error)
+	// The overhead is the server's time beyond that for sending new records, as for skipping dead rows.
+	records(ctx context.Context) (list []record, overhead time.Duration, err error)
 	// deleteRecords does nothing if the cache has a registration beside the reached ones.
 	deleteRecords(ctx context.Context, cache string, records, reached []int64) error
 	// compact replaces many records of a cache with one for the whole cache.
 	compact(ctx context.Context, cache string) error
-	// unfollowed counts the records of the caches that have no registration.
+	// unfollowed counts the records of the caches that have no registration, among the first maxCompaction.
 	unfollowed(ctx context.Context) (map[string]int, error)
 }
 
@@ -63,96 +67,106 @@ type postgres struct {
 	follower, node string
 	caches         []string
 	running        chan struct{} // has an element for each statement that the driver has not finished
+	lastRead       []record      // belongs to the goroutine that calls records
 }
 
-func (p postgres) checkTriggers(ctx context.Context) (missing []error, err error) {
-	for _, rule := range p.config.Rules {
-		// A statement fires only the triggers of the table that it names, so parents and partitions need them too.
-		// Each change of a row in the catalog gives it a new xmin, even if a later change undoes the first.
-		var found struct{ Lacking, Version string }
-		err := p.query(ctx, "checking the triggers", &found, `
-			WITH RECURSIVE family (member) AS (
-				SELECT to_regclass($1::text)::oid
-				UNION SELECT unnest(ARRAY[inhrelid, inhparent]) FROM pg_inherits JOIN family ON member IN (inhrelid, inhparent))
-			SELECT json_build_object(
-				'lacking', min(coalesce(member::regclass::text, $1)) FILTER (WHERE count < 4),
-				'version', concat(array_agg(versions ORDER BY member), ARRAY(
-					SELECT xmin FROM pg_attribute WHERE attrelid = to_regclass($1) ORDER BY attnum)))
-			FROM family, LATERAL (
-				SELECT count(*), array_agg(xmin ORDER BY tgname)::text AS versions FROM pg_trigger
-				WHERE tgrelid = member AND starts_with(tgname, $2) AND tgenabled IN ('A', 'O')) triggers`,
-			rule.quotedTable(), p.config.functionName(rule))
-		if err != nil {
-			return nil, err
-		}
-		if found.Lacking != "" {
-			missing = append(missing, fmt.Errorf("outbox: the table %s lacks enabled triggers for the cache %q: "+
-				"run Config.SQL, and with partitions or inheritance let the rule name the topmost table", found.Lacking, rule.Cache))
-			continue
-		}
-		// ON CONFLICT alone would lock an unchanged row too.
-		err = p.query(ctx, "noting the triggers' version", nil, `
-			WITH changed AS (
-				INSERT INTO {schema}.rules AS known SELECT $1::text, $2::text
-				WHERE NOT EXISTS (SELECT FROM {schema}.rules WHERE rule = $1 AND version = $2)
-				ON CONFLICT (rule) DO UPDATE SET version = $2 WHERE known.version <> $2 RETURNING 1)
-			INSERT INTO {schema}.records (cache) SELECT $3::text FROM changed`,
-			p.config.functionName(rule), found.Version, rule.Cache)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return missing, nil
-}
-
-func (p postgres) register(ctx context.Context, lifetime time.Duration) error {
-	return p.query(ctx, "registering", nil, `
+func (p *postgres) register(ctx context.Context, lifetime time.Duration) error {
+	return p.write(ctx, "registering", `
 		INSERT INTO {schema}.followers (follower, node, caches, expires)
-		VALUES ($1, $2, $3::text::jsonb, now() + make_interval(secs => $4))
+		VALUES ($1, $2, $3, now() + make_interval(secs => $4))
 		ON CONFLICT (follower) DO UPDATE SET expires = excluded.expires`,
-		p.follower, p.node, jsonList(p.caches), lifetime.Seconds())
+		p.follower, p.node, jsonText(p.caches), lifetime.Seconds())
 }
 
-func (p postgres) confirm(ctx context.Context, registration int64) error {
-	return p.query(ctx, "confirming the registration", nil, `UPDATE {schema}.followers SET confirmed = now() WHERE id = $1`, registration)
+func (p *postgres) confirm(ctx context.Context, registration int64) error {
+	return p.write(ctx, "confirming the registration", `UPDATE {schema}.followers SET confirmed = now() WHERE id = $1`, registration)
 }
 
-func (p postgres) registrations(ctx context.Context) (list []registration, err error) {
-	err = p.query(ctx, "reading the registrations", &list, `
+func (p *postgres) registrations(ctx context.Context) (list []registration, err error) {
+	err = p.read(ctx, "reading the registrations", &list, `
 		SELECT json_agg(f ORDER BY id) FROM (
 			SELECT id, follower, node, caches, expires <= now() AS expired, confirmed IS NOT NULL AS confirmed,
-				confirmed > now() - make_interval(secs => $2) AS healthy
+				confirmed > now() - make_interval(secs => $2) AS healthy, `+timelineSQL+` AS timeline
 			FROM {schema}.followers WHERE caches @> ANY (SELECT jsonb_array_elements($1::text::jsonb))) f`,
-		jsonList(p.caches), takeoverAfter.Seconds())
+		jsonText(p.caches), takeoverAfter.Seconds())
 	return list, err
 }
 
-func (p postgres) evict(ctx context.Context, registration int64) error {
-	return p.query(ctx, "evicting a follower", nil, `DELETE FROM {schema}.followers WHERE id = $1 AND expires <= now()`, registration)
+func (p *postgres) evict(ctx context.Context, registration int64) error {
+	return p.write(ctx, "evicting a follower", `DELETE FROM {schema}.followers WHERE id = $1 AND expires <= now()`, registration)
 }
 
-func (p postgres) records(ctx context.Context) (list []record, err error) {
-	err = p.query(ctx, "reading the records", &list, `
-		SELECT json_agg(r) FROM unnest(ARRAY(SELECT json_array_elements_text($1::text::json))) followed, LATERAL (
-			SELECT id, created, cache, kind, name, (extract(epoch FROM now() - created) * 1e9)::bigint AS age
+// Records that are held back would be sent with each poll. So the server only counts those of the last read, if that was
+// long. If one of them is gone, or its ID belongs to a later record, they are all read again.
+func (p *postgres) records(ctx context.Context) (list []record, overhead time.Duration, err error) {
+	known := p.lastRead
+	p.lastRead = nil
+	var newest time.Time
+	for _, r := range known {
+		if r.Created.After(newest) {
+			newest = r.Created
+		}
+	}
+	var answer struct {
+		Known      int
+		New        []record
+		Begun, Now time.Time
+	}
+	err = p.read(ctx, "reading the records", &answer, `
+		SELECT json_build_object('known', count(*) FILTER (WHERE known), 'new', json_agg(r) FILTER (WHERE NOT known),
+			'begun', statement_timestamp(), 'now', clock_timestamp())
+		FROM json_array_elements_text($1::text::json) followed, LATERAL (
+			SELECT id, created, cache, kind, name, id <@ (SELECT $3::text::int8multirange) AND created <= $4::timestamptz AS known
 			FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`,
-		jsonList(p.caches), maxBacklog+1)
-	return list, err
+		jsonText(p.caches), maxBacklog+1, idRanges(known), newest)
+	if err != nil {
+		return nil, 0, err
+	}
+	if answer.Known != len(known) {
+		return p.records(ctx)
+	}
+	list = append(known, answer.New...)
+	for i := range list {
+		list[i].Created = list[i].Created.UTC() // so that == compares it
+		list[i].Age = answer.Now.Sub(list[i].Created)
+	}
+	if len(list) > maxReread {
+		p.lastRead = list
+	}
+	return list, answer.Now.Sub(answer.Begun) - time.Duration(len(answer.New))*recordCost, nil
+}
+
+// idRanges returns the IDs of records as a multirange.
+func idRanges(records []record) string {
+	ids := make([]int64, len(records))
+	for i, r := range records {
+		ids[i] = r.ID
+	}
+	slices.Sort(ids)
+	var ranges []string
+	first := 0
+	for i, id := range ids {
+		if i+1 == len(ids) || ids[i+1] != id+1 {
+			ranges = append(ranges, fmt.Sprintf("[%d,%d]", ids[first], id))
+			first = i + 1
+		}
+	}
+	return "{" + strings.Join(ranges, ",") + "}"
 }
 
 // With SKIP LOCKED, the statements of two followers cannot deadlock.
-func (p postgres) deleteRecords(ctx context.Context, cache string, records, reached []int64) error {
-	return p.query(ctx, "deleting records", nil, `
+func (p *postgres) deleteRecords(ctx context.Context, cache string, records, reached []int64) error {
+	return p.write(ctx, "deleting records", `
 		DELETE FROM {schema}.records WHERE ctid = ANY (ARRAY(
-			SELECT ctid FROM {schema}.records
-			WHERE cache = $1 AND id = ANY (translate($2, '[]', '{}')::bigint[]) FOR UPDATE SKIP LOCKED))
+			SELECT ctid FROM json_array_elements_text($2) listed, LATERAL (
+				SELECT ctid FROM {schema}.records WHERE cache = $1 AND id = listed::bigint FOR UPDATE SKIP LOCKED) r))
 		AND NOT EXISTS (
-			SELECT FROM {schema}.followers f WHERE caches @> to_jsonb($1::text) AND NOT $3::text::jsonb @> to_jsonb(f.id))`,
-		cache, jsonList(records), jsonList(reached))
+			SELECT FROM {schema}.followers f WHERE caches @> to_jsonb($1::text) AND NOT $3::jsonb @> to_jsonb(f.id))`,
+		cache, jsonText(records), jsonText(reached))
 }
 
-func (p postgres) compact(ctx context.Context, cache string) error {
-	return p.query(ctx, "compacting a backlog", nil, `
+func (p *postgres) compact(ctx context.Context, cache string) error {
+	return p.write(ctx, "compacting a backlog", `
 		WITH gone AS (
 			DELETE FROM {schema}.records WHERE ctid = ANY (ARRAY(
 				SELECT ctid FROM {schema}.records WHERE cache = $1 LIMIT $2 FOR UPDATE SKIP LOCKED))
@@ -161,25 +175,38 @@ func (p postgres) compact(ctx context.Context, cache string) error {
 		cache, maxCompaction)
 }
 
-func (p postgres) unfollowed(ctx context.Context) (counts map[string]int, err error) {
-	err = p.query(ctx, "counting the records", &counts, `
-		SELECT json_object_agg(cache, count) FROM (SELECT cache, count(*) FROM {schema}.records GROUP BY cache) r
-		WHERE NOT EXISTS (SELECT FROM {schema}.followers WHERE caches @> to_jsonb(cache) AND expires > now())`)
+func (p *postgres) unfollowed(ctx context.Context) (counts map[string]int, err error) {
+	err = p.read(ctx, "counting the records", &counts, `
+		SELECT json_object_agg(cache, count) FROM (
+			SELECT cache, count(*) FROM (SELECT cache FROM {schema}.records LIMIT $1) first GROUP BY cache) r
+		WHERE NOT EXISTS (SELECT FROM {schema}.followers WHERE caches @> to_jsonb(cache) AND expires > now())`,
+		maxCompaction)
 	return counts, err
 }
 
-// query runs a statement. If result is not nil, the statement returns its JSON, or NULL.
-func (p postgres) query(ctx context.Context, what string, result any, statement string, args ...any) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	statement = strings.ReplaceAll(statement, "{schema}", p.config.quotedSchema())
+// settingsSQL holds for one transaction. The table of records is empty at one moment and huge at the next, so its
+// statistics mislead the planner. The server ends what the follower has given up, also while the follower is paused.
+const settingsSQL = `SET LOCAL jit = off; SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;
+	SET LOCAL statement_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = '5s';`
+
+// read runs a query that returns the JSON of result, or NULL. Like write, it sets its own isolation level:
+// a serializable transaction would make the server abort those of the application.
+func (p *postgres) read(ctx context.Context, what string, result any, query string, args ...any) error {
+	query = strings.ReplaceAll(query, "{schema}", p.config.quotedSchema())
 	var answer []byte
-	err := p.awaitDriver(ctx, func() error {
-		if result != nil {
-			return p.db.QueryRowContext(ctx, statement, args...).Scan(&answer)
+	err := p.awaitDriver(ctx, func(ctx context.Context) error {
+		tx, err := p.db.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+		if err != nil {
+			return err
 		}
-		_, err := p.db.ExecContext(ctx, statement, args...)
-		return err
+		defer tx.Rollback()
+		if _, err := tx.ExecContext(ctx, settingsSQL); err != nil {
+			return err
+		}
+		if err := tx.QueryRowContext(ctx, query, args...).Scan(&answer); err != nil {
+			return err
+		}
+		return tx.Commit()
 	})
 	if err == nil && answer != nil {
 		err = json.Unmarshal(answer, result)
@@ -190,9 +217,29 @@ func (p postgres) query(ctx context.Context, what string, result any, statement 
 	return nil
 }
 
-// awaitDriver returns when ctx ends, even if the call does not. After a failover, lib/pq waits for the
+// write sends a whole transaction in one message, so that no lock waits for the follower.
+// Such a message can have no parameters, so the arguments become quoted literals.
+func (p *postgres) write(ctx context.Context, what, statement string, args ...any) error {
+	pairs := []string{"{schema}", p.config.quotedSchema()}
+	for i, arg := range args {
+		pairs = append(pairs, "$"+strconv.Itoa(i+1), quoteText(fmt.Sprint(arg)))
+	}
+	script := "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; " + settingsSQL + strings.NewReplacer(pairs...).Replace(statement)
+	err := p.awaitDriver(ctx, func(ctx context.Context) error {
+		_, err := p.db.ExecContext(ctx, script)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("outbox: %s: %w", what, err)
+	}
+	return nil
+}
+
+// awaitDriver returns when ctx ends or after stepTimeout, even if the call does not. After a failover, lib/pq waits for the
 // old host until TCP gives up, and the next statement must not wait for that.
-func (p postgres) awaitDriver(ctx context.Context, call func() error) error {
+func (p *postgres) awaitDriver(ctx context.Context, call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
 	select {
 	case p.running <- struct{}{}:
 	case <-ctx.Done():
@@ -200,7 +247,7 @@ func (p postgres) awaitDriver(ctx context.Context, call func() error) error {
 	}
 	done := make(chan error, 1)
 	go func() { // ends with the call
-		done <- call()
+		done <- call(ctx)
 		<-p.running
 	}()
 	select {
@@ -209,9 +256,4 @@ func (p postgres) awaitDriver(ctx context.Context, call func() error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-func jsonList[T string | int64](list []T) string {
-	text, _ := json.Marshal(list) // these types cannot fail
-	return string(text)
 }

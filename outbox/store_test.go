@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,10 @@ type memoryDatabase struct {
 	lastID    int64
 	noTrigger bool
 	hadGap    bool // a row has changed without a trigger, and no check has recorded that
+	timeline  int
+	overhead  time.Duration // of each read of records
+	reads     int
+	warnings  []Warning
 }
 
 type memoryRegistration struct {
@@ -87,17 +92,18 @@ func (c *connection) statement(ctx context.Context, step string, f func()) error
 	return ctx.Err()
 }
 
-func (c *connection) checkTriggers(ctx context.Context) (missing []error, err error) {
-	err = c.statement(ctx, "checkTriggers", func() {
+func (c *connection) inspect(ctx context.Context) (found inspection, err error) {
+	err = c.statement(ctx, "inspect", func() {
+		found.timeline, found.warnings = fmt.Sprint(c.timeline), c.warnings
 		if c.noTrigger {
-			missing = []error{errors.New("no trigger")}
+			found.missing = errors.New("no trigger")
 		} else if c.hadGap {
 			c.hadGap = false
 			c.add("rows", kindAll, "")
 			c.add("lists", kindAll, "")
 		}
 	})
-	return missing, err
+	return found, err
 }
 
 func (c *connection) register(ctx context.Context, lifetime time.Duration) error {
@@ -128,6 +134,7 @@ func (c *connection) registrations(ctx context.Context) (list []registration, er
 	err = c.statement(ctx, "registrations", func() {
 		for _, r := range c.followers {
 			r.Expired, r.Healthy = time.Since(r.expires) >= 0, time.Since(r.confirmed) < takeoverAfter
+			r.Timeline = fmt.Sprint(c.timeline)
 			list = append(list, r.registration)
 		}
 	})
@@ -140,8 +147,10 @@ func (c *connection) evict(ctx context.Context, id int64) error {
 	})
 }
 
-func (c *connection) records(ctx context.Context) (list []record, err error) {
+func (c *connection) records(ctx context.Context) (list []record, overhead time.Duration, err error) {
 	err = c.statement(ctx, "records", func() {
+		c.reads++
+		overhead = c.overhead
 		counts := make(map[string]int)
 		for _, r := range c.log {
 			if counts[r.Cache] <= maxBacklog {
@@ -150,20 +159,31 @@ func (c *connection) records(ctx context.Context) (list []record, err error) {
 			}
 		}
 	})
-	return list, err
+	return list, overhead, err
 }
 
 func (c *connection) deleteRecords(ctx context.Context, cache string, ids, reached []int64) error {
 	return c.statement(ctx, "deleteRecords", func() {
 		if !slices.ContainsFunc(c.followers, func(r *memoryRegistration) bool { return !slices.Contains(reached, r.ID) }) {
-			c.log = slices.DeleteFunc(c.log, func(r record) bool { return r.Cache == cache && slices.Contains(ids, r.ID) })
+			slices.Sort(ids)
+			c.log = slices.DeleteFunc(c.log, func(r record) bool {
+				_, isListed := slices.BinarySearch(ids, r.ID)
+				return r.Cache == cache && isListed
+			})
 		}
 	})
 }
 
 func (c *connection) compact(ctx context.Context, cache string) error {
 	return c.statement(ctx, "compact", func() {
-		c.log = slices.DeleteFunc(c.log, func(r record) bool { return r.Cache == cache })
+		left := maxCompaction
+		c.log = slices.DeleteFunc(c.log, func(r record) bool {
+			if r.Cache != cache || left == 0 {
+				return false
+			}
+			left--
+			return true
+		})
 		c.add(cache, kindAll, "")
 	})
 }

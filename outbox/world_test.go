@@ -175,6 +175,13 @@ func (w *world) expect(what string, got, want any) {
 	}
 }
 
+func (w *world) loads() (count int64) {
+	for _, r := range w.all {
+		count += r.loads.Load()
+	}
+	return count
+}
+
 // clears counts those after the first follower's start.
 func (w *world) clears() int {
 	count := -len(w.all[0].caches)

@@ -1,5 +1,5 @@
-// Package symptoms carries what a node's Redis listeners and its sampler notice to package health, which judges it.
-// So that package depends on neither. A Report has no key, value or channel.
+// Package symptoms carries what a node's Redis listeners, its outbox and its sampler notice to package health, which judges it.
+// So that package depends on none of them. A Report has no key, value or channel.
 //
 // Dashboards of v0.4.0 get reports as JSON, so its fields stay. A report has ages and no times,
 // because the clocks of the nodes may differ.
@@ -28,7 +28,13 @@ type Report struct {
 	PatternsDiffer   string `json:"-"` // how the patterns of the cluster's listeners differ
 	PatternsConflict bool   `json:"-"` // commands fail because of that
 	StaleReads       uint64 `json:"-"` // that the sampler has found since its start
+
+	OutboxBehind string  `json:"-"` // why a follower's caches may be behind the database
+	OutboxTables []Table `json:"-"`
 }
+
+// Table is a table of the database that an outbox cannot follow fully.
+type Table struct{ Name, Detail string }
 
 // Stall describes the subscribers, or the other clients, that do not read now.
 type Stall struct {

@@ -11,10 +11,27 @@ import (
 
 // NewCollector returns a collector for a follower. To register several, label each with prometheus.WrapRegistererWith.
 func NewCollector(follower *outbox.Follower) prometheus.Collector {
-	return prometheus.CollectorFunc(func(out chan<- prometheus.Metric) { collect(follower.Stats(), out) })
+	return collector{follower.Stats, follower.Warnings}
 }
 
-func collect(s outbox.Stats, out chan<- prometheus.Metric) {
+type collector struct {
+	stats    func() outbox.Stats
+	warnings func() []outbox.Warning
+}
+
+// Describe includes the metric of the warnings, even while there are none.
+func (collector) Describe(out chan<- *prometheus.Desc) {
+	all := func(metrics chan<- prometheus.Metric) { collect(outbox.Stats{}, []outbox.Warning{{}}, metrics) }
+	prometheus.CollectorFunc(all).Describe(out)
+}
+
+func (c collector) Collect(out chan<- prometheus.Metric) { collect(c.stats(), c.warnings(), out) }
+
+func collect(s outbox.Stats, warnings []outbox.Warning, out chan<- prometheus.Metric) {
+	warning := prometheus.NewDesc("peercache_outbox_warning", "1 for a table that the outbox cannot fully follow.", []string{"table", "problem"}, nil)
+	for _, w := range warnings {
+		out <- prometheus.MustNewConstMetric(warning, prometheus.GaugeValue, 1, w.Table, w.Problem)
+	}
 	send := func(kind prometheus.ValueType, name, help string, value float64) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("peercache_outbox_"+name, help, nil, nil), kind, value)
 	}

@@ -14,12 +14,17 @@ import (
 
 func TestMetricsHaveTheStatsAndAreDocumented(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(prometheus.CollectorFunc(func(out chan<- prometheus.Metric) {
-		collect(outbox.Stats{
-			Working: true, OldestRecord: 2 * time.Second, SinceSuccess: 3 * time.Second,
-			Outside: 4, Unfollowed: 5, Applied: 6, Dropped: 7, Clears: 8, Failures: 9,
-		}, out)
-	}))
+	var warnings []outbox.Warning
+	registry.MustRegister(collector{
+		stats: func() outbox.Stats {
+			return outbox.Stats{
+				Working: true, OldestRecord: 2 * time.Second, SinceSuccess: 3 * time.Second,
+				Outside: 4, Unfollowed: 5, Applied: 6, Dropped: 7, Clears: 8, Failures: 9,
+			}
+		},
+		warnings: func() []outbox.Warning { return warnings },
+	})
+	warnings = []outbox.Warning{{Table: "orders_2", Problem: "no_triggers"}}
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -37,6 +42,7 @@ func TestMetricsHaveTheStatsAndAreDocumented(t *testing.T) {
 		}
 	}
 	want := map[string]float64{
+		"peercache_outbox_warning":               1,
 		"peercache_outbox_working":               1,
 		"peercache_outbox_oldest_record_seconds": 2,
 		"peercache_outbox_since_success_seconds": 3,

@@ -17,9 +17,9 @@ func BenchmarkDelay(b *testing.B) {
 	db := startDatabase(b)
 	db.migrate(shopConfig)
 	db.run(fillShop)
-	first := startReplica(b, db.address, nil)
-	startReplica(b, db.address, nil, first)
-	reader := startReplica(b, db.address, nil, first)
+	first := startReplica(b, db.Address, nil)
+	startReplica(b, db.Address, nil, first)
+	reader := startReplica(b, db.Address, nil, first)
 	for _, wait := range []bool{false, true} {
 		var delays []time.Duration
 		for range 200 {

@@ -14,19 +14,26 @@ import (
 // database is a server with the shop's tables. Its methods end the test if they fail.
 type database struct {
 	*sql.DB
-	t       testing.TB
-	address string
-	restart func()
+	t testing.TB
+	postgres.Server
 }
 
 func startDatabase(t testing.TB) *database {
-	address, restart := postgres.StartRestartable(t)
-	db, err := sql.Open(driver, address)
+	server := postgres.StartServer(t)
+	db, err := sql.Open(driver, server.Address)
 	must(t, err)
 	t.Cleanup(func() { _ = db.Close() })
-	d := &database{db, t, address, restart}
+	d := &database{db, t, server}
 	d.run(shopTables)
 	return d
+}
+
+// with returns another pool. Its settings are added to the connection string.
+func (d *database) with(driver, settings string) *database {
+	db, err := sql.Open(driver, d.Address+" "+settings)
+	must(d.t, err)
+	d.t.Cleanup(func() { _ = db.Close() })
+	return &database{db, d.t, d.Server}
 }
 
 func (d *database) run(statement string, args ...any) {

@@ -166,6 +166,11 @@ func startReplica(t testing.TB, database string, blocked []string, others ...*re
 	t.Helper()
 	self, err := os.Executable()
 	must(t, err)
+	return startProgram(t, self, database, blocked, others...)
+}
+
+func startProgram(t testing.TB, self, database string, blocked []string, others ...*replica) *replica {
+	t.Helper()
 	logFile, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	must(t, err)
 	defer logFile.Close()

@@ -23,7 +23,7 @@ func TestStatements(t *testing.T) {
 	t.Run("pq", func(t *testing.T) { testStatements(t, startDatabase(t)) })
 	t.Run("pgx", func(t *testing.T) {
 		db := startDatabase(t)
-		config, err := pgx.ParseConfig(db.address)
+		config, err := pgx.ParseConfig(db.Address)
 		must(t, err)
 		db.DB = stdlib.OpenDB(*config)
 		defer db.Close()
@@ -36,6 +36,10 @@ func testStatements(t *testing.T, db *database) {
 		"triggers": testTriggers, "odd names": testOddNames, "missing parts": testMissingParts, "partitions": testPartitions,
 		"odd records": testOddRecords, "late registration": testLateRegistration, "backlog": testBacklog,
 		"unrecorded changes": testUnrecordedChanges, "reused ID": testReusedID, "columns": testColumns, "locked rule": testLockedRule,
+		"new partition": testNewPartition, "renamed column": testRenamedColumn, "virtual column": testVirtualColumn,
+		"loose keys": testLooseKeys, "replica role": testReplicaRole, "harmless changes": testHarmlessChanges,
+		"serializable": testSerializable, "held records": testHeldRecords, "long backlog": testLongBacklog,
+		"slow reads": testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.t = t
@@ -70,6 +74,11 @@ func (d *database) openCache(name string) (*cluster.Node, *hookedCache) {
 func (d *database) follow(config outbox.Config) (*outbox.Follower, *hookedCache) {
 	d.t.Helper()
 	d.migrate(config)
+	return d.followAsItIs(config)
+}
+
+func (d *database) followAsItIs(config outbox.Config) (*outbox.Follower, *hookedCache) {
+	d.t.Helper()
 	node, cache := d.openCache(config.Rules[0].Cache)
 	follower, err := outbox.Follow(d.t.Context(), node, d.DB, config, cache)
 	must(d.t, err)
@@ -106,7 +115,7 @@ func testTriggers(db *database) {
 	db.migrate(shopConfig)
 	db.migrate(rowsOnly)
 	db.migrate(outbox.Config{Rules: []outbox.Rule{{Table: "categories", All: true, Cache: "menus"}}})
-	db.run(`CREATE ROLE writer; GRANT USAGE ON SCHEMA public TO writer; GRANT ALL ON products TO writer`)
+	db.run(`DROP ROLE IF EXISTS writer; CREATE ROLE writer; GRANT USAGE ON SCHEMA public TO writer; GRANT ALL ON products TO writer`)
 	db.expectRecords(`UPDATE products SET id = 20, category = 2 WHERE id = 1`, "lists/tag/category:1 lists/tag/category:2 rows/key/1 rows/key/20")
 	db.expectRecords(`SET LOCAL ROLE writer; INSERT INTO products VALUES (21)`, "rows/key/21")
 	db.expectRecords(`INSERT INTO products VALUES (21), (22) ON CONFLICT (id) DO UPDATE SET price = 1`, "rows/key/21 rows/key/22")
@@ -132,7 +141,7 @@ func testOddNames(db *database) {
 }
 
 func testMissingParts(db *database) {
-	db.expectRefusal(rowsOnly, "products lacks enabled triggers")
+	db.expectRefusal(rowsOnly, "has Config.SQL run?")
 	for _, c := range [][2]string{
 		{`ALTER TABLE products DISABLE TRIGGER USER`, "lacks enabled triggers"},
 		{`DROP TABLE peercache_outbox.records`, `records" does not exist`},
@@ -166,8 +175,9 @@ func testPartitions(db *database) {
 	db.run(`CREATE TABLE two PARTITION OF orders FOR VALUES IN (2)`)
 	db.expectRecords(`INSERT INTO one VALUES (1)`, "rows/key/1")
 	db.expectRecords(`UPDATE orders SET id = 2`, "rows/key/1 rows/key/2")
-	db.expectRefusal(config, "two lacks")
 	db.follow(config)
+	db.run(`ALTER TABLE two DISABLE TRIGGER USER`)
+	db.expectRefusal(config, "two lacks")
 	config.Rules[0].Table = "one"
 	db.migrate(config)
 	db.expectRefusal(config, "topmost")
@@ -218,40 +228,14 @@ func testBacklog(db *database) {
 	}
 }
 
-// These changes fire no trigger, and leave none missing. The next inspection, here that of a start, must still clear the cache.
-func testUnrecordedChanges(db *database) {
-	db.run(`CREATE TABLE orders (id int, price int) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF orders FOR VALUES IN (1)`)
-	config := outbox.Config{Rules: []outbox.Rule{{Table: "orders", Key: "id", Cache: "rows"}}}
-	follower, cache := db.follow(config)
-	for _, c := range []struct {
-		statement string
-		want      error
-	}{
-		{`VACUUM (FREEZE) orders, pg_trigger`, nil},
-		{`ALTER TABLE one DISABLE TRIGGER USER; INSERT INTO one VALUES (1); ALTER TABLE one ENABLE TRIGGER USER`, cluster.ErrNotFound},
-		{`ALTER TABLE orders ALTER price TYPE int USING price * 100`, cluster.ErrNotFound},
-		{`ALTER TABLE orders DETACH PARTITION one`, cluster.ErrNotFound},
-	} {
-		must(db.t, cache.Set(db.t.Context(), "1", 1))
-		db.run(c.statement)
-		otherNode, otherCache := db.openCache("rows")
-		other, err := outbox.Follow(db.t.Context(), otherNode, db.DB, config, otherCache)
-		must(db.t, err)
-		must(db.t, other.Close(db.t.Context()))
-		must(db.t, follower.Wait(db.t.Context()))
-		if _, err := cache.Get(db.t.Context(), "1"); !errors.Is(err, c.want) {
-			db.t.Errorf("after %s: got %v, want %v", c.statement, err, c.want)
-		}
-	}
-}
-
 // A database that comes back with older data gives the ID of an applied record to a new one.
 func testReusedID(db *database) {
 	follower, cache := db.follow(rowsOnly)
 	db.run(`INSERT INTO peercache_outbox.followers (follower, node, caches, expires) VALUES ('f', 'n', '["rows"]', 'infinity')`)
 	for range 2 {
 		must(db.t, cache.Set(db.t.Context(), "1", 1))
-		db.run(`TRUNCATE peercache_outbox.records RESTART IDENTITY; UPDATE products SET price = 1 WHERE id = 1`)
+		db.run(`TRUNCATE peercache_outbox.records RESTART IDENTITY; UPDATE products SET price = 1 WHERE id = 1;
+			INSERT INTO peercache_outbox.records (cache, kind) SELECT 'rows', 'key' FROM generate_series(1, 1000)`) // so the follower keeps its read
 		expectRemoved(db.t, follower, cache, "1")
 	}
 }

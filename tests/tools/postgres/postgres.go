@@ -25,12 +25,20 @@ const (
 // Without PostgreSQL's programs, the test is skipped.
 func Start(t testing.TB) string {
 	t.Helper()
-	address, _ := StartRestartable(t)
-	return address
+	return StartServer(t).Address
 }
 
-// StartRestartable is Start, and also returns a function that crashes the server and starts it again.
-func StartRestartable(t testing.TB) (address string, restart func()) {
+// Server lets a test make PostgreSQL fail.
+type Server struct {
+	Address string
+	// Restart crashes the server and starts it again.
+	Restart func()
+	// CopyToStandby makes a standby that gets no later commit. The result crashes the server, and promotes that standby at its address.
+	CopyToStandby func() (promote func())
+}
+
+// StartServer is Start for a test of failures.
+func StartServer(t testing.TB) Server {
 	t.Helper()
 	programs := findPrograms(t)
 	dir, err := os.MkdirTemp("", "postgres") // the path of t.TempDir may be too long for a socket
@@ -45,10 +53,13 @@ func StartRestartable(t testing.TB) (address string, restart func()) {
 		return cmd
 	}
 
-	initdb := command(filepath.Join(programs, "initdb"), "-D", "data", "-U", user, "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync")
-	if out, err := initdb.CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
+	run := func(program string, args ...string) {
+		if out, err := command(filepath.Join(programs, program), args...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", program, err, out)
+		}
 	}
+	data := "data"
+	run("initdb", "-D", data, "-U", user, "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync")
 
 	var log bytes.Buffer
 	stop := func() {}
@@ -58,10 +69,10 @@ func StartRestartable(t testing.TB) (address string, restart func()) {
 			t.Logf("the log of PostgreSQL:\n%s", &log)
 		}
 	})
-	address = "host=" + dir + " port=" + port + " user=" + user + " dbname=postgres sslmode=disable"
-	restart = func() {
+	address := "host=" + dir + " port=" + port + " user=" + user + " dbname=postgres sslmode=disable"
+	restart := func() {
 		stop()
-		server := command("sh", "-c", endsWithInput, "sh", filepath.Join(programs, "postgres"), "-D", "data", "-h", "", "-k", dir, "-p", port, "-F")
+		server := command("sh", "-c", endsWithInput, "sh", filepath.Join(programs, "postgres"), "-D", data, "-h", "", "-k", dir, "-p", port, "-F")
 		server.Stderr = &log
 		input, err := server.StdinPipe()
 		if err != nil {
@@ -81,7 +92,19 @@ func StartRestartable(t testing.TB) (address string, restart func()) {
 		}
 	}
 	restart()
-	return address, restart
+	copyToStandby := func() func() {
+		standby := data + "-standby"
+		run("pg_basebackup", "-d", address, "-D", standby, "--checkpoint=fast", "--no-sync")
+		return func() {
+			if err := os.WriteFile(filepath.Join(dir, standby, "standby.signal"), nil, 0o666); err != nil {
+				t.Fatal(err)
+			}
+			data = standby
+			restart()
+			run("pg_ctl", "promote", "-D", data)
+		}
+	}
+	return Server{Address: address, Restart: restart, CopyToStandby: copyToStandby}
 }
 
 // findPrograms looks on PATH, and then where Debian puts the programs.

@@ -1,0 +1,239 @@
+package outbox
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// timelineSQL changes when a standby is promoted. Aurora lacks these functions, and its replicas share one storage.
+const timelineSQL = `CASE WHEN to_regproc('aurora_version') IS NULL THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) ELSE '' END`
+
+// catalogSQL reads a ruleState for each rule. A statement fires only the triggers of the table that it names, so
+// partitions need them too. Each change of a row in the catalog gives it a new xmin, even if a later change undoes the first.
+const catalogSQL = `
+	SELECT json_agg(json_build_object(
+		'timeline', ` + timelineSQL + `,
+		'known', (SELECT version::json FROM {schema}.rules noted WHERE rule = rules.key),
+		'root', root::oid::text,
+		'fits', ` + fitsSQL + `,
+		'namesKeys', (SELECT strpos(prosrc, '` + exactText + `') > 0 FROM pg_proc WHERE oid = to_regprocedure(rules.function)),
+		'columns', columns, 'traces', traces,
+		'labels', (
+			WITH RECURSIVE types (id) AS (
+				SELECT atttypid FROM pg_attribute WHERE attrelid = root
+				UNION SELECT unnest(ARRAY[typbasetype, typelem]) FROM pg_type JOIN types ON oid = id)
+			SELECT md5(string_agg(e.xmin::text, ' ' ORDER BY e.oid)) FROM pg_enum e JOIN types ON enumtypid = id),
+		'tables', (
+			WITH RECURSIVE family (member) AS (
+				SELECT root::oid UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = member)
+			SELECT json_object_agg(member, json_build_object(
+				'name', member::regclass::text, 'file', relfilenode::text, 'modes', modes, 'triggers', triggers,
+				'parents', ARRAY(SELECT inhparent::text FROM pg_inherits WHERE inhrelid = member),
+				'attached', ARRAY(SELECT xmin FROM pg_inherits WHERE inhrelid = member ORDER BY inhseqno)::text,
+				'subscribed', member IN (SELECT srrelid FROM pg_subscription_rel)))
+			FROM family JOIN pg_class ON oid = member, LATERAL (
+				SELECT string_agg(tgenabled::text, '') AS modes, string_agg(xmin::text, ' ' ORDER BY tgname) AS triggers
+				FROM pg_trigger WHERE tgrelid = member AND starts_with(tgname, rules.trigger)) t)
+	) ORDER BY n)
+	FROM json_to_recordset($1::text::json) rules (n int, key text, name text, function text, trigger text, wanted_columns text[]),
+		to_regclass(rules.name) root, LATERAL (
+			SELECT md5(array_agg((attname, atttypid, atttypmod, attcollation, attgenerated, CASE WHEN attgenerated <> '' THEN d.oid END)
+					ORDER BY attnum)::text) AS columns,
+				md5(string_agg(coalesce('default ' || d.oid, a.xmin::text), ' ' ORDER BY attnum)) AS traces
+			FROM pg_attribute a LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum WHERE attrelid = root AND attnum > 0) a`
+
+// noteSQL stores the new versions of rules, and adds a record for each cache to clear. Of two followers, only one adds it.
+const noteSQL = `
+	WITH notes AS (SELECT * FROM json_to_recordset($1) n (rule text, version text, clear text)),
+	changed AS (
+		INSERT INTO {schema}.rules AS known SELECT DISTINCT rule, version FROM notes ORDER BY rule
+		ON CONFLICT (rule) DO UPDATE SET version = excluded.version WHERE known.version <> excluded.version RETURNING rule)
+	INSERT INTO {schema}.records (cache) SELECT DISTINCT clear FROM notes JOIN changed USING (rule) WHERE clear <> ''`
+
+// versionSuffix follows a function's name in the table of rules. Followers of v0.7.0 keep their versions under the bare name.
+const versionSuffix = "/2"
+
+// version is what the catalog says of a rule's tables. It is stored as JSON, so another form needs another versionSuffix.
+type version struct {
+	Timeline string
+	Columns  string // a hash of their names and types
+	Labels   string // a hash of the enums among these types
+	// Traces is a hash that changes with each ALTER TYPE of a column, but also with harmless statements. ALTER TYPE makes
+	// a column's default anew, and VACUUM FULL does not. So a column with a default counts by that.
+	Traces string
+	Tables map[string]tableVersion // the rule's table and its partitions, by OID
+}
+
+type tableVersion struct {
+	File       string // changes when the table is rewritten
+	Triggers   string
+	Attached   string
+	Subscribed bool
+}
+
+// ruleState is a row of catalogSQL.
+type ruleState struct {
+	Timeline, Columns, Labels, Traces string
+
+	Known     *version // as last noted by any follower
+	Root      string
+	Fits      []string // see fitsSQL
+	NamesKeys bool     // the function records keys or tags, and not always the whole cache
+	Tables    map[string]tableState
+}
+
+type tableState struct {
+	tableVersion
+	Name    string
+	Modes   string // a letter for each trigger: A fires always, and O except for the replica role
+	Parents []string
+}
+
+// inspection is what a follower has found in the catalog.
+type inspection struct {
+	timeline string
+	missing  error // ordinary writes are not recorded
+	unsound  error // some writes may not be recorded
+	warnings []Warning
+}
+
+func (p *postgres) inspect(ctx context.Context) (inspection, error) {
+	var rules []map[string]any
+	for n, rule := range p.config.Rules {
+		name := p.config.functionName(rule)
+		rules = append(rules, map[string]any{
+			"n": n, "key": name + versionSuffix, "name": rule.quotedTable(), "trigger": name,
+			"function": p.config.quotedSchema() + "." + name + "()", "wanted_columns": rule.columns(),
+		})
+	}
+	var states []ruleState
+	if err := p.read(ctx, "checking the triggers", &states, catalogSQL, jsonText(rules)); err != nil {
+		return inspection{}, err
+	}
+	var found inspection
+	var notes []map[string]string
+	for n, state := range states {
+		rule := p.config.Rules[n]
+		found.timeline = state.Timeline
+		if err := state.checkTriggers(rule); err != nil {
+			found.missing = errors.Join(found.missing, err)
+			continue
+		}
+		found.judge(rule, state)
+		present := state.version()
+		if jsonText(present) == jsonText(state.Known) {
+			continue
+		}
+		missed, err := p.mayHaveMissed(ctx, state.Known, present)
+		if err != nil {
+			return inspection{}, err
+		}
+		note := map[string]string{"rule": p.config.functionName(rule) + versionSuffix, "version": jsonText(present)}
+		if missed {
+			note["clear"] = rule.Cache
+		}
+		notes = append(notes, note)
+	}
+	if len(notes) == 0 {
+		return found, nil
+	}
+	return found, p.write(ctx, "noting the tables' version", noteSQL, jsonText(notes))
+}
+
+// checkTriggers accepts a partition without any, because a write through its parent fires those of the parent.
+func (s ruleState) checkTriggers(rule Rule) error {
+	lacks := func(table string) error {
+		return fmt.Errorf("outbox: the table %s lacks enabled triggers for the cache %q: "+
+			"run Config.SQL, and with partitions or inheritance let the rule name the topmost table", table, rule.Cache)
+	}
+	if s.Tables[s.Root].Modes == "" {
+		return lacks(rule.quotedTable())
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.Tables)) {
+		table := s.Tables[id]
+		enabled := strings.Count(table.Modes, "A") + strings.Count(table.Modes, "O")
+		if table.Modes != "" && enabled < 4 {
+			return lacks(table.Name)
+		}
+		if slices.ContainsFunc(table.Parents, func(parent string) bool { return s.Tables[parent].Name == "" }) {
+			return lacks("above " + table.Name)
+		}
+	}
+	return nil
+}
+
+// judge notes what is wrong with a rule whose triggers are there.
+func (i *inspection) judge(rule Rule, s ruleState) {
+	fail := func(table, why string) {
+		if i.unsound == nil { // a thousand partitions may have the same fault
+			i.unsound = fmt.Errorf("outbox: the cache %q may miss changes of the table %s, because %s", rule.Cache, table, why)
+		}
+	}
+	warn := func(table, problem string) {
+		warning := Warning{Table: table, Problem: problem}
+		if len(i.warnings) < maxWarnings && !slices.Contains(i.warnings, warning) {
+			i.warnings = append(i.warnings, warning)
+		}
+	}
+	root := s.Tables[s.Root].Name
+	switch {
+	case s.NamesKeys && (slices.Contains(s.Fits, "loose") || slices.Contains(s.Fits, "unfit")):
+		fail(root, "a row has no single text in the rule's column, as with citext: run Config.SQL")
+	case slices.Contains(s.Fits, "gone") || !s.NamesKeys && !rule.All:
+		warn(root, noKeys)
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.Tables)) {
+		switch table := s.Tables[id]; {
+		case table.Subscribed:
+			fail(table.Name, "logical replication fires no triggers for statements: follow the publisher, or drop the subscription")
+		case strings.Contains(table.Modes, "O"):
+			fail(table.Name, "its triggers do not fire for the replica role: run Config.SQL")
+		case table.Modes == "":
+			warn(table.Name, noTriggers)
+		}
+	}
+}
+
+func (s ruleState) version() version {
+	v := version{Timeline: s.Timeline, Columns: s.Columns, Labels: s.Labels, Traces: s.Traces, Tables: make(map[string]tableVersion)}
+	for id, table := range s.Tables {
+		v.Tables[id] = table.tableVersion
+	}
+	return v
+}
+
+// mayHaveMissed reports whether rows may have changed without a record between two versions.
+func (p *postgres) mayHaveMissed(ctx context.Context, old *version, present version) (missed bool, err error) {
+	if old == nil || old.Timeline != present.Timeline || old.Columns != present.Columns || old.Labels != present.Labels {
+		return true, nil
+	}
+	added := maps.Clone(present.Tables)
+	for id, before := range old.Tables {
+		after, remains := added[id]
+		if old.Traces == present.Traces { // then no ALTER TYPE has rewritten it
+			after.File = before.File
+		}
+		if !remains || after != before {
+			return true, nil
+		}
+		delete(added, id)
+	}
+	if len(added) == 0 {
+		return false, nil
+	}
+	err = p.read(ctx, "checking new partitions", &missed, `
+		SELECT to_json(count(*) FILTER (WHERE relkind <> 'f' AND pg_relation_size(oid) = 0) < $2)
+		FROM pg_class WHERE oid = ANY (ARRAY(SELECT json_object_keys($1::text::json)::oid))`,
+		jsonText(added), len(added))
+	return missed, err
+}
+
+func jsonText(value any) string {
+	text, _ := json.Marshal(value) // this package's values cannot fail
+	return string(text)
+}

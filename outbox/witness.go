@@ -1,0 +1,75 @@
+package outbox
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+)
+
+// catchUp clears the caches that have no witness, and confirms a new registration.
+func (f *Follower) catchUp(ctx context.Context, self registration) error {
+	isPredecessor := func(r registration) bool { return f.loop.restored && r.Node == self.Node }
+	hasStayed := func(r registration) bool { return f.peers.hasStayed(r.Node) }
+	doubtful := maps.Clone(f.caches)
+	followers, err := f.strikeWitnessed(ctx, doubtful, hasStayed, isPredecessor)
+	if err != nil {
+		return err
+	}
+	// A Clear of a lone node reaches the cluster that it joins later. So it waits, if there is such a cluster and nothing to clear.
+	for name, cache := range doubtful {
+		runsElsewhere := func(r registration) bool { return r.precedes(self) && slices.Contains(r.Caches, name) }
+		if slices.ContainsFunc(followers, runsElsewhere) && f.peers.hasNeverUsed(name) && f.peers.isAlone() {
+			f.loop.postponed[name] = cache
+			delete(doubtful, name)
+		}
+	}
+	if err := f.clearDoubtful(ctx, doubtful); err != nil {
+		return err
+	}
+	return f.store.confirm(ctx, self.ID)
+}
+
+// catchUpAfterMeeting makes up for the postponed Clears, unless the node has met a follower that is older than this one.
+func (f *Follower) catchUpAfterMeeting(ctx context.Context, self registration) error {
+	isOlder := func(r registration) bool { return r.precedes(self) }
+	if _, err := f.strikeWitnessed(ctx, f.loop.postponed, isOlder, func(registration) bool { return false }); err != nil {
+		return err
+	}
+	return f.clearDoubtful(ctx, f.loop.postponed)
+}
+
+func (r registration) precedes(other registration) bool { return r.ID < other.ID && !r.Expired }
+
+// strikeWitnessed takes the caches that have a witness out of a set, and returns the confirmed registrations. A candidate
+// must answer with this node's view. It gets some time for that, because views differ for a moment after a join or a pause.
+func (f *Follower) strikeWitnessed(ctx context.Context, doubtful map[string]Cache, isCandidate, isPredecessor func(registration) bool) ([]registration, error) {
+	for begun := time.Now(); ; time.Sleep(pollEvery) {
+		followers, err := f.store.registrations(ctx)
+		if err != nil {
+			return nil, err
+		}
+		followers = slices.DeleteFunc(followers, func(r registration) bool { return !r.Confirmed })
+		views := f.peers.survey(ctx, followers...)
+		for _, other := range followers {
+			if isPredecessor(other) || views[other.ID] != "" && isCandidate(other) {
+				other.strikeFrom(doubtful)
+			}
+		}
+		mayAnswer := func(r registration) bool { return r.followsAny(doubtful) && isCandidate(r) }
+		if !slices.ContainsFunc(followers, mayAnswer) || time.Since(begun) >= witnessWait {
+			return followers, nil
+		}
+	}
+}
+
+func (f *Follower) clearDoubtful(ctx context.Context, doubtful map[string]Cache) error {
+	for name := range doubtful {
+		f.log.Info("outbox: clearing a cache, because this cluster may have missed changes", "cache", name)
+		if err := f.clearCache(ctx, name); err != nil {
+			return err
+		}
+		delete(f.loop.postponed, name)
+	}
+	return nil
+}

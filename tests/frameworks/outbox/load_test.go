@@ -1,0 +1,138 @@
+//go:build unix
+
+package outbox_test
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/stdlib"
+)
+
+const addOutsider = `INSERT INTO peercache_outbox.followers (follower, node, caches, expires) VALUES ('f', 'n', '["rows"]', 'infinity')`
+
+func addRecords(count int) string {
+	return fmt.Sprintf(`INSERT INTO peercache_outbox.records (cache, kind, name) SELECT 'rows', 'key', generate_series(1001, 1000 + %d)`, count)
+}
+
+func (d *database) driverName() string {
+	if _, ok := d.Driver().(*stdlib.Driver); ok {
+		return "pgx"
+	}
+	return driver
+}
+
+// Only a transaction with predicate locks can abort another. The server keeps them while an older transaction runs.
+func testSerializable(db *database) {
+	db.migrate(rowsOnly)
+	older := db.begin(`SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SELECT`)
+	defer older.Rollback()
+	follower, cache := db.with(db.driverName(), "default_transaction_isolation=serializable").followAsItIs(rowsOnly)
+	must(db.t, cache.Set(db.t.Context(), "1", 1))
+	db.run(raisePrices)
+	expectRemoved(db.t, follower, cache, "1")
+	if locked := db.text(`SELECT string_agg(DISTINCT relation::regclass::text, ' ') FROM pg_locks WHERE mode = 'SIReadLock'`); locked != "" {
+		db.t.Errorf("the follower has taken predicate locks on %s", locked)
+	}
+}
+
+// A killed replica holds back 15 s of 1,000 changes a second. Their deletion is one statement, which once took minutes.
+func testHeldRecords(db *database) {
+	follower, cache := db.follow(rowsOnly)
+	before := follower.Stats()
+	db.run(addOutsider)
+	late := db.begin(`DELETE FROM products WHERE id = 1`)
+	for range 3 {
+		db.run(addRecords(5000))
+		must(db.t, follower.Wait(db.t.Context()))
+	}
+	must(db.t, cache.Set(db.t.Context(), "1", 1))
+	must(db.t, late.Commit())
+	expectRemoved(db.t, follower, cache, "1")
+	if after := follower.Stats(); after.Applied-before.Applied != 15001 {
+		db.t.Errorf("got %+v after %+v", after, before)
+	}
+	db.awaitEvictions()
+	if after := follower.Stats(); after.Clears != before.Clears {
+		db.t.Errorf("got %+v after %+v", after, before)
+	}
+}
+
+// This backlog never ends, because nobody can delete its records.
+func testLongBacklog(db *database) {
+	db.migrate(rowsOnly)
+	db.run(addRecords(50001))
+	holder := db.begin(`SELECT FROM peercache_outbox.records FOR KEY SHARE`)
+	defer holder.Rollback()
+	follower, cache := db.followAsItIs(rowsOnly)
+	must(db.t, cache.Set(db.t.Context(), "1", 1))
+	db.run(raisePrices)
+	expectRemoved(db.t, follower, cache, "1")
+}
+
+// A view that sleeps stands for dead rows. BenchmarkOldSnapshot has real ones.
+func testSlowReads(db *database) {
+	const cost = 30 * time.Millisecond
+	follower, _ := db.follow(rowsOnly)
+	db.run(`ALTER TABLE peercache_outbox.records RENAME TO hidden; CREATE VIEW peercache_outbox.records AS
+		SELECT * FROM peercache_outbox.hidden WHERE (SELECT pg_sleep(` + fmt.Sprint(cost.Seconds()) + `)::text = '')`)
+	must(db.t, follower.Wait(db.t.Context()))
+	begun := time.Now()
+	for range 2 {
+		must(db.t, follower.Wait(db.t.Context()))
+	}
+	if took := time.Since(begun); took < 10*cost {
+		db.t.Errorf("two reads of %v followed each other within %v", cost, took)
+	}
+}
+
+// The check of the tables reads each row of the catalog a few times, and not once for each partition.
+func TestCheckOfPartitionsIsLinear(t *testing.T) {
+	const partitions = 100
+	db := startDatabase(t)
+	db.addPartitions(partitions)
+	db.migrate(ordersConfig)
+	read := func() int {
+		await(t, "the other connections have reported", func() bool {
+			return db.text(`SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'`) == "1"
+		})
+		count, err := strconv.Atoi(db.text(`SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_sys_tables WHERE relname IN ('pg_inherits', 'pg_trigger')`))
+		must(t, err)
+		return count
+	}
+	db.SetMaxIdleConns(0)
+	before := read()
+	own := db.with(driver, "")
+	follower, _ := own.followAsItIs(ordersConfig)
+	must(t, follower.Close(t.Context()))
+	must(t, own.Close())
+	if rows := read() - before; rows < 4*partitions || rows > 60*partitions {
+		t.Errorf("a start has read %d rows for %d partitions", rows, partitions)
+	}
+}
+
+func (d *database) addPartitions(count int) {
+	d.run(fmt.Sprintf(`CREATE TABLE orders (id int) PARTITION BY LIST (id); DO $$ BEGIN FOR n IN 1..%d LOOP
+		EXECUTE format('CREATE TABLE orders_%%s PARTITION OF orders FOR VALUES IN (%%s)', n, n); END LOOP; END $$`, count))
+}
+
+func TestLoneStartKeepsTheCluster(t *testing.T) {
+	db := startDatabase(t)
+	db.migrate(shopConfig)
+	db.run(fillShop)
+	a := startReplica(t, db.Address, nil)
+	db.awaitCurrent(a)
+	before := a.call(request{Wait: true, Read: idCount})
+	b := startReplica(t, db.Address, a.addresses, a)
+	b.call(request{Block: addressesOf()})
+	awaitCluster(t, a, b)
+	for _, r := range []*replica{b, a} {
+		r.call(request{Wait: true})
+	}
+	if after, lone := a.call(request{}), b.call(request{}); after.Stats.Clears != before.Stats.Clears || lone.Stats.Clears != 0 {
+		t.Errorf("got %+v after %+v, and %+v from the lone one", after.Stats, before.Stats, lone.Stats)
+	}
+	db.changeInAllWays(a, b)
+}

@@ -1,0 +1,134 @@
+//go:build unix
+
+package outbox_test
+
+import (
+	"database/sql"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/lib/pq"
+	"github.com/pressly/goose/v3"
+
+	"github.com/peercache/peercache/outbox"
+)
+
+var twoTables = outbox.Config{Rules: []outbox.Rule{rowsOnly.Rules[0], {Table: "categories", All: true, Cache: "menus"}}}
+
+func scripts(t testing.TB, config outbox.Config) (up, down string) {
+	up, err := config.SQL()
+	must(t, err)
+	down, err = config.DropSQL()
+	must(t, err)
+	return up, down
+}
+
+// start runs a script in the background. The result waits for its end.
+func (d *database) start(script string) (wait func()) {
+	done := make(chan error, 1)
+	go func() {
+		_, err := d.Exec(script)
+		done <- err
+	}()
+	return func() {
+		d.t.Helper()
+		must(d.t, <-done)
+	}
+}
+
+func (d *database) awaitWaiting(count int) {
+	d.t.Helper()
+	await(d.t, "the migration waits", func() bool {
+		return d.text(`SELECT count(*) FROM pg_stat_activity WHERE wait_event_type IN ('Lock', 'Timeout') AND query LIKE 'DO %'`) == strconv.Itoa(count)
+	})
+}
+
+func testGoose(db *database) {
+	up, down := scripts(db.t, twoTables)
+	provider, err := goose.NewProvider(goose.DialectPostgres, db.DB, fstest.MapFS{
+		"1_plain.sql":   {Data: []byte("-- +goose Up\n" + up + "-- +goose Down\n" + down)},
+		"2_wrapped.sql": {Data: []byte("-- +goose Up\n-- +goose StatementBegin\n" + up + "-- +goose StatementEnd\n")},
+	})
+	must(db.t, err)
+	_, err = provider.Up(db.t.Context())
+	must(db.t, err)
+	db.expectRecords(`DELETE FROM products WHERE id = 1`, "rows/key/1")
+	_, err = provider.DownTo(db.t.Context(), 0)
+	must(db.t, err)
+	db.expectRecords(`DELETE FROM products`, "")
+}
+
+// The migration ends although a writer never does, and keeps the caller's settings.
+func testUnchangedMigration(db *database) {
+	db.migrate(rowsOnly)
+	writer := db.begin(raisePrices)
+	defer writer.Rollback()
+	up, _ := scripts(db.t, rowsOnly)
+	db.expectRecords(up, "rows/all/")
+	own := db.begin(`SET LOCAL lock_timeout = '7s';` + up)
+	defer own.Rollback()
+	var timeout string
+	must(db.t, own.QueryRow(`SHOW lock_timeout`).Scan(&timeout))
+	if timeout != "7s" {
+		db.t.Errorf("the migration has left a lock_timeout of %q", timeout)
+	}
+}
+
+func TestMigrationYields(t *testing.T) {
+	db := startDatabase(t)
+	db.run(fillShop)
+	// On a busy machine, the writer's check for a deadlock must not come before the migration gets the CPU.
+	writers := db.with(driver, "deadlock_timeout=20s")
+	up, down := scripts(t, twoTables)
+	for _, script := range []string{up, down} {
+		writer := writers.begin(`DELETE FROM categories WHERE false`)
+		wait := db.start(script)
+		db.awaitWaiting(1)
+		writers.run(`SELECT FROM categories; INSERT INTO categories VALUES (0) ON CONFLICT DO NOTHING`) // would queue until the writer ends
+		_, err := writer.Exec(raisePrices)
+		must(t, err)
+		must(t, writer.Commit())
+		wait()
+	}
+	db.expectRecords(raisePrices, "")
+
+	t.Log("replicas take turns, also if each has an old snapshot")
+	for _, isolation := range []string{`read\\ committed`, "serializable"} {
+		db.run(`DROP SCHEMA peercache_outbox CASCADE`)
+		replicas := db.with(driver, `options='-c default_transaction_isolation=`+isolation+`'`)
+		first := replicas.begin(up)
+		waits := []func(){replicas.start(up), replicas.start(up)}
+		db.awaitWaiting(2)
+		must(t, first.Commit())
+		for _, wait := range waits {
+			wait()
+		}
+		db.expectRecords(`UPDATE products SET price = 0 WHERE id = 1`, "rows/key/1")
+	}
+}
+
+// A connection keeps the plans of its first update. They must have no large hash table, and no JIT.
+func TestPlansDoNotGrow(t *testing.T) {
+	db := startDatabase(t)
+	db.run(`INSERT INTO products SELECT generate_series(1, 20000)`)
+	db.migrate(rowsOnly)
+	connector, err := pq.NewConnector(db.Address)
+	must(t, err)
+	var plans strings.Builder
+	explained := sql.OpenDB(pq.ConnectorWithNoticeHandler(connector, func(notice *pq.Error) {
+		if strings.Contains(notice.Message, "old_rows") {
+			plans.WriteString(notice.Message)
+		}
+	}))
+	defer explained.Close()
+	_, err = explained.Exec(`LOAD 'auto_explain'; SET auto_explain.log_nested_statements = on; SET auto_explain.log_level = notice;
+		SET jit_above_cost = 100; UPDATE products SET price = 0;
+		SET auto_explain.log_min_duration = 0; UPDATE products SET price = 1 WHERE id = 1`)
+	must(t, err)
+	if !regexp.MustCompile(`HashAggregate .* rows=\d{1,3} `).MatchString(plans.String()) || strings.Contains(plans.String(), "JIT") {
+		t.Errorf("the plan for one row is\n%s", &plans)
+	}
+}
