@@ -11,20 +11,22 @@ import (
 )
 
 // consume applies records, and deletes those that no follower needs any more. A cache that fails does not stop the others.
-func (f *Follower) consume(ctx context.Context, records map[string][]record, followers []registration) (err error) {
+func (f *Follower) consume(ctx context.Context, records map[string][]record, followers []registration) error {
 	views := f.peers.survey(ctx, followers...)
 	earlier := f.loop.applied
 	if !maps.Equal(views, f.loop.views) {
 		earlier = nil
 	}
 	f.loop.views, f.loop.applied = views, make(map[identity]bool)
+	pending := maps.Clone(records)
+	for name, list := range records {
+		if len(list) <= maxBacklog { // otherwise there are more, which only a Clear covers
+			pending[name] = slices.DeleteFunc(slices.Clone(list), func(r record) bool { return earlier[r.identity] })
+		}
+	}
+	err := f.apply(ctx, pending)
 	deletable := make(map[string][]int64)
 	for name, list := range records {
-		pending := list
-		if len(list) <= maxBacklog { // otherwise there are more, which only a Clear covers
-			pending = slices.DeleteFunc(slices.Clone(list), func(r record) bool { return earlier[r.identity] })
-		}
-		err = errors.Join(err, f.apply(ctx, name, pending))
 		for _, r := range list {
 			if earlier[r.identity] || f.loop.applied[r.identity] {
 				f.loop.applied[r.identity] = true
@@ -56,8 +58,27 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 	return err
 }
 
-// apply removes what the records of one cache name, and notes those that are done.
-func (f *Follower) apply(ctx context.Context, name string, records []record) error {
+// apply removes what the records name, and notes those that are done.
+func (f *Follower) apply(ctx context.Context, records map[string][]record) (err error) {
+	local := make(map[string][]record)
+	for name, list := range records {
+		if isLocal(f.caches[name]) {
+			local[name] = list
+		} else {
+			err = errors.Join(err, f.applyShared(ctx, name, list))
+		}
+	}
+	err = errors.Join(err, f.removeLocal(ctx, local))
+	if err != nil { // a local cache may load an old value from the shared one that has failed
+		return err
+	}
+	for _, list := range local {
+		f.markApplied(list)
+	}
+	return nil
+}
+
+func (f *Follower) applyShared(ctx context.Context, name string, records []record) error {
 	// Close must not cancel a removal. The node would queue it, and its Leave would report it as unfinished.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 	defer cancel()
@@ -90,19 +111,25 @@ func needsClear(records []record) bool {
 }
 
 func removeNamed(ctx context.Context, cache Cache, records []record) (err error) {
-	names := make(map[string][]string) // by kind
-	for _, r := range records {
-		if !r.isImpossible() && !slices.Contains(names[r.Kind], r.Name) {
-			names[r.Kind] = append(names[r.Kind], r.Name)
-		}
-	}
-	if keys := names[kindKey]; len(keys) > 0 {
+	keys, tags := namesOf(records)
+	if len(keys) > 0 {
 		err = cache.Delete(ctx, keys...)
 	}
-	if tags := names[kindTag]; len(tags) > 0 {
+	if len(tags) > 0 {
 		err = errors.Join(err, cache.InvalidateTags(ctx, tags...))
 	}
 	return err
+}
+
+// namesOf returns each possible key and tag once.
+func namesOf(records []record) (keys, tags []string) {
+	names := map[string]map[string]bool{kindKey: {}, kindTag: {}}
+	for _, r := range records {
+		if names[r.Kind] != nil && !r.isImpossible() {
+			names[r.Kind][r.Name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names[kindKey])), slices.Sorted(maps.Keys(names[kindTag]))
 }
 
 // isImpossible reports whether no entry can have the record's key or tag.
@@ -125,7 +152,7 @@ func (f *Follower) markApplied(records []record) {
 }
 
 func (f *Follower) clearCache(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout) // as in apply
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout) // as in applyShared
 	defer cancel()
 	if err := f.caches[name].Clear(ctx); err != nil {
 		return fmt.Errorf("outbox: clearing the cache %q: %w", name, err)

@@ -24,12 +24,20 @@
 //     it took only records that were committed before it, so a Clear after it establishes the invariant. A witness
 //     saves that Clear: a confirmed follower that has stayed in this node's cluster, or the process whose data folder
 //     this node has restored. The witness is read after registering, so each deletion sees one of the two.
-//   - Waiting. Wait needs a round that begins after the call. A round reads the records first, and its registration
+//   - Postponing. A lone node that has never used a cache has nothing to clear, and its Clear would hit the cluster that
+//     it joins later. So it confirms at once, and looks for a witness when it meets another node. Only an older
+//     registration counts then, or two such nodes would vouch for each other.
+//   - Waiting. Wait needs a round that begins after the call. That round reads the records first, and its registration
 //     second. If that is still confirmed, each earlier change is among those records or has been removed here.
 //   - Compacting. One statement replaces a backlog with a new record for the whole cache. That loses nothing for
-//     anybody, so it needs no check, and it bounds the table during a partition.
+//     anybody, so it needs no check, and it bounds the table during a partition. If a read still has only a part of the
+//     backlog, the follower clears the cache, which covers all that was committed before.
 //   - Inspecting. A change has no record if a trigger was disabled, or ALTER TABLE has made it. But that leaves a trace in
 //     the catalog. One statement notes the catalog's new version and adds a record for the whole cache, up to 10 s late.
+//     A promoted standby may lack changes that the caches have seen, so each round checks the server's timeline.
+//     Triggers that may miss writes make Wait fail. A write that names a partition without triggers is only warned of.
+//   - Nesting. A local cache may load from another cache. The records of a commit become visible together. So the follower
+//     removes from the shared caches, and then from all local ones at once. Only then is a local cache's record applied.
 //
 // Which follower polls plays no part in this. The argument does rely on the cluster: when a member returns that has
 // no registration, the merge must keep deleted entries deleted. docs/guarantees.md has the rare cases where it does not.

@@ -50,7 +50,7 @@ const (
 // ErrClosed says that the follower or its node was closed.
 var ErrClosed = errors.New("outbox: the follower is closed")
 
-// Cache is a *cluster.Cache with any type of value.
+// Cache is a *cluster.Cache with any type of value, or the result of a local cache's ByText.
 type Cache interface {
 	Name() string
 	Delete(ctx context.Context, keys ...string) error

@@ -315,6 +315,32 @@ var stories = map[string]func(*world){
 		w.expectCurrentAfterWait(b)
 		w.expect("at work", []bool{a.follower.Stats().Working, b.follower.Stats().Working}, []bool{true, false})
 	},
+	"a local cache loads during a removal": func(w *world) {
+		w.db.hasLocal = true
+		a, b, _ := w.three()
+		a.db.hooks.Store("Delete", func() { _, _ = b.copies.Get(w.T.Context(), "0") })
+		w.raiseAll()
+		w.expectCurrentAfterWait(a, b)
+	},
+	"a local cache loads while removals fail": func(w *world) {
+		w.db.hasLocal = true
+		a := w.join()
+		w.expectCurrent(a)
+		a.refuses.Store(true)
+		w.raiseAll()
+		time.Sleep(promisedDelay)
+		_, _ = a.copies.Get(w.T.Context(), "0")
+		a.refuses.Store(false)
+		w.expectCurrentAfterWait(a)
+	},
+	"a local cache loads during the first Clear": func(w *world) {
+		w.db.hasLocal = true
+		a := w.open(w.Join("a"))
+		w.expectCurrent(a)
+		w.db.locked(func() { w.db.rows["0"]++ })
+		a.db.hooks.Store("Clear", func() { _, _ = a.copies.Get(w.T.Context(), "0") })
+		w.expectCurrent(w.follow(a))
+	},
 	"the status": func(w *world) {
 		a := w.join()
 		monitor := health.Watch(a.Node)
@@ -407,6 +433,7 @@ func TestSimRandomFaults(t *testing.T) {
 func runRandomFaults(w *world) {
 	random := rand.New(rand.NewPCG(w.Seed, 0))
 	w.Full = w.Seed%4 == 3
+	w.db.hasLocal = true
 	a, b, c := w.three()
 	live := []*replica{a, b, c}
 	var checked atomic.Int64
@@ -463,7 +490,7 @@ func (w *world) useUntil(ctx context.Context, r *replica, random *rand.Rand) (ch
 		if r.follower.Wait(ctx) != nil {
 			continue
 		}
-		for _, cache := range r.caches {
+		for _, cache := range r.readers() {
 			got, err := cache.Get(ctx, key)
 			if err != nil {
 				continue

@@ -11,6 +11,7 @@ import (
 
 func TestSimNeedsRulesOfTheOutbox(t *testing.T) {
 	const staleRow = `has \d+ \(<nil>\) for rows/\d+, and the database`
+	const staleCopy = `has \d+ \(<nil>\) for copies/\d+, and the database`
 	defer mistakes.Make("")
 	for _, c := range []struct {
 		mistake   string
@@ -31,6 +32,9 @@ func TestSimNeedsRulesOfTheOutbox(t *testing.T) {
 		{"postpones-when-used", "a lone replica loads while it begins to follow", staleRow},
 		{"ignores-promotion", "a standby is promoted", staleRow},
 		{"ignores-overflow", "a backlog beyond one round", staleRow},
+		{"local-first", "a local cache loads during a removal", staleCopy},
+		{"local-despite-failure", "a local cache loads while removals fail", staleCopy},
+		{"clears-local-first", "a local cache loads during the first Clear", staleCopy},
 		{"inspects-last", "a trigger is disabled", staleRow},
 	} {
 		mistakes.Make("outbox/" + c.mistake)

@@ -77,7 +77,7 @@ func (p *peers) hasNeverUsed(name string) bool {
 	if !isOpen {
 		cache, isOpen = node.Caches[name]
 	}
-	return isOpen && node.Clients == 0 && cache.Entries == 0 && cache.Misses+cache.Loads+cache.Writes == 0
+	return isOpen && !cache.Local && node.Clients == 0 && cache.Entries == 0 && cache.Misses+cache.Loads+cache.Writes == 0
 }
 
 // view returns a hash of the serving members, a space, and the epoch. The epoch reveals a member that went and came back.

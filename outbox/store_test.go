@@ -18,6 +18,7 @@ type memoryDatabase struct {
 	followers []*memoryRegistration
 	lastID    int64
 	noTrigger bool
+	hasLocal  bool // replicas also have the local cache "copies", which loads from "rows"
 	hadGap    bool // a row has changed without a trigger, and no check has recorded that
 	timeline  int
 	overhead  time.Duration // of each read of records
@@ -49,6 +50,9 @@ func (d *memoryDatabase) raise(key string) {
 		if !d.noTrigger {
 			d.add("rows", kindKey, key)
 			d.add("lists", kindTag, key)
+			if d.hasLocal {
+				d.add("copies", kindKey, key)
+			}
 		}
 	})
 }

@@ -63,12 +63,26 @@ func (f *Follower) strikeWitnessed(ctx context.Context, doubtful map[string]Cach
 	}
 }
 
+// clearDoubtful also clears the other local caches, because they may have loaded from a doubtful one.
 func (f *Follower) clearDoubtful(ctx context.Context, doubtful map[string]Cache) error {
-	for name := range doubtful {
-		f.log.Info("outbox: clearing a cache, because this cluster may have missed changes", "cache", name)
-		if err := f.clearCache(ctx, name); err != nil {
-			return err
+	if len(doubtful) == 0 {
+		return nil
+	}
+	f.log.Info("outbox: clearing caches, because this cluster may have missed changes", "caches", slices.Sorted(maps.Keys(doubtful)))
+	local := make(map[string][]record)
+	for name, cache := range f.caches {
+		if isLocal(cache) {
+			local[name] = []record{{Kind: kindAll}}
+		} else if doubtful[name] != nil {
+			if err := f.clearCache(ctx, name); err != nil {
+				return err
+			}
 		}
+	}
+	if err := f.removeLocal(ctx, local); err != nil {
+		return err
+	}
+	for name := range doubtful {
 		delete(f.loop.postponed, name)
 	}
 	return nil

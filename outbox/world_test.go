@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -31,11 +32,12 @@ type replica struct {
 	follower *Follower
 	db       *connection
 	caches   []*cluster.Cache[int]
-	refuses  atomic.Bool // its follower's Deletes fail
+	copies   *local.Cache[string, int] // nil without hasLocal
+	refuses  atomic.Bool               // its follower's Deletes fail
 	loads    atomic.Int64
 }
 
-// hookedCache lets a test delay or fail a follower's Delete.
+// hookedCache lets a test delay or fail a follower's Delete, and delay its Clear.
 type hookedCache struct {
 	Cache
 	replica *replica
@@ -50,6 +52,24 @@ func (c hookedCache) Delete(ctx context.Context, keys ...string) error {
 		ctx = context.WithoutCancel(ctx)
 	}
 	return c.Cache.Delete(ctx, keys...)
+}
+
+func (c hookedCache) Clear(ctx context.Context) error {
+	c.replica.db.runHook("Clear")
+	return c.Cache.Clear(ctx)
+}
+
+// reader is a shared or a local cache.
+type reader interface {
+	Name() string
+	Get(ctx context.Context, key string) (int, error)
+}
+
+func (r *replica) readers() []reader {
+	if r.copies == nil {
+		return []reader{r.caches[0], r.caches[1]}
+	}
+	return []reader{r.caches[0], r.caches[1], r.copies}
 }
 
 func simulate(t *testing.T, seed uint64, f func(*world)) *harness.Simulation {
@@ -83,12 +103,21 @@ func (w *world) open(n *harness.SimNode) *replica {
 			},
 		})...)
 	}
+	if w.db.hasLocal {
+		var err error
+		r.copies, err = local.New(n.Node, "copies", local.Options[string, int]{TTL: time.Hour, Load: r.caches[0].Get})
+		w.expect("local.New", err, nil)
+		r.db.self.Caches = append(r.db.self.Caches, "copies")
+	}
 	w.all = append(w.all, r)
 	return r
 }
 
 func (w *world) follow(r *replica) *replica {
 	caches := map[string]Cache{"rows": hookedCache{r.caches[0], r}, "lists": r.caches[1]}
+	if r.copies != nil {
+		caches["copies"] = r.copies.ByText()
+	}
 	var err error
 	r.follower, err = start(w.T.Context(), r.Node, r.db, r.db.self.Follower, caches, w.log.Logger())
 	if err != nil {
@@ -137,7 +166,7 @@ func (w *world) raiseAll() {
 func (w *world) expectCurrent(replicas ...*replica) {
 	w.T.Helper()
 	for _, r := range replicas {
-		for _, cache := range r.caches {
+		for _, cache := range r.readers() {
 			for i := range rowCount {
 				want := w.db.row(fmt.Sprint(i))
 				if got, err := cache.Get(w.T.Context(), fmt.Sprint(i)); got != want || err != nil {

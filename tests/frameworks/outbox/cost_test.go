@@ -5,7 +5,10 @@ package outbox_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -59,6 +62,81 @@ func BenchmarkTrigger(b *testing.B) {
 		}
 		without, with := median(times[0]), median(times[1])
 		b.Logf("%d rows: %v without and %v with the trigger, %.1f times", size.rows, without, with, with.Seconds()/without.Seconds())
+	}
+}
+
+// BenchmarkOldSnapshot measures the server's CPU time for three followers beside 100,000 dead records. It needs Linux.
+func BenchmarkOldSnapshot(b *testing.B) {
+	db := startDatabase(b)
+	db.migrate(shopConfig)
+	first := startReplica(b, db.Address, nil)
+	startReplica(b, db.Address, nil, first)
+	startReplica(b, db.Address, nil, first)
+	snapshot := db.begin(`SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT FROM products`)
+	defer snapshot.Rollback()
+	for _, dead := range []int{0, 100_000} {
+		db.run(addRecords(dead) + `; DELETE FROM peercache_outbox.records WHERE kind = 'key'`)
+		for range 2 { // the first period lets the followers adapt
+			before := db.cpuTimes()
+			time.Sleep(10 * time.Second)
+			var used time.Duration
+			for pid, total := range db.cpuTimes() {
+				used += total - before[pid]
+			}
+			b.Logf("%d dead records: %v a second", dead, used/10)
+		}
+	}
+}
+
+func (d *database) cpuTimes() map[string]time.Duration {
+	times := make(map[string]time.Duration)
+	for pid := range strings.FieldsSeq(d.text(`SELECT string_agg(pid::text, ' ') FROM pg_stat_activity WHERE backend_type = 'client backend'`)) {
+		text, _ := os.ReadFile("/proc/" + pid + "/schedstat") // the process may have ended
+		first, _, _ := strings.Cut(string(text), " ")
+		nanoseconds, _ := strconv.Atoi(first)
+		times[pid] = time.Duration(nanoseconds)
+	}
+	return times
+}
+
+// BenchmarkLargeSizes measures the follower's statements and the trigger far above their usual sizes, with both drivers.
+func BenchmarkLargeSizes(b *testing.B) {
+	for _, name := range []string{driver, "pgx"} {
+		db := startDatabase(b).with(name, "")
+		measure := func(what string, f func()) {
+			begun := time.Now()
+			f()
+			fmt.Printf("%s, %s: %v\n", name, what, time.Since(begun).Round(100*time.Microsecond)) // Logf would be cut off
+		}
+		db.run(`INSERT INTO products SELECT generate_series(1, 1000000)`)
+		follower, _ := db.follow(rowsOnly)
+		for _, count := range []int{1000, 9000, 50_000} {
+			db.run(addRecords(count))
+			measure(fmt.Sprint("Wait for ", count, " records"), func() { must(b, follower.Wait(b.Context())) })
+		}
+		must(b, follower.Close(b.Context()))
+
+		writer := db.with(name, "")
+		writer.SetMaxOpenConns(1)
+		writer.run(`UPDATE products SET price = 1`)
+		measure("100 updates of one row after one of a million", func() {
+			for id := range 100 {
+				writer.run(`UPDATE products SET price = 2 WHERE id = $1`, id)
+			}
+		})
+
+		db.run(addRecords(2_000_000))
+		measure("Follow after 2 million records", func() { follower, _ = db.followAsItIs(rowsOnly) })
+		measure("the rest of that backlog", func() {
+			await(b, "it is gone", func() bool { return follower.Stats().OldestRecord == 0 })
+		})
+		must(b, follower.Close(b.Context()))
+
+		db.addPartitions(1000)
+		measure("the migration of 1,000 partitions", func() { db.migrate(ordersConfig) })
+		measure("the same again", func() { db.migrate(ordersConfig) })
+		measure("Follow, which checks them twice", func() { follower, _ = db.followAsItIs(ordersConfig) })
+		must(b, follower.Close(b.Context()))
 	}
 }
 

@@ -19,7 +19,8 @@ const (
 // Plain SQL changes a shop while its replicas and its database fail. After each step, no row and no list is behind.
 func TestCachesFollowThroughFaults(t *testing.T) {
 	db := startDatabase(t)
-	db.migrate(shopConfig)
+	t.Setenv("REPLICA_LOCAL", "1")
+	db.migrate(replicaConfig)
 	db.run(fillShop)
 	a := startReplica(t, db.Address, nil)
 	b := startReplica(t, db.Address, nil, a)

@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,7 @@ import (
 	_ "github.com/lib/pq"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/outbox"
 	"github.com/peercache/peercache/tests/tools/ports"
 )
@@ -40,6 +42,9 @@ var shopConfig = outbox.Config{Rules: []outbox.Rule{
 	{Table: "products", Key: "id", Cache: "rows"},
 	{Table: "products", Tag: "category", Prefix: "category:", Cache: "lists"},
 }}
+
+// replicaConfig adds a local cache, whose loader reads the shared rows.
+var replicaConfig = outbox.Config{Rules: append(slices.Clone(shopConfig.Rules), outbox.Rule{Table: "products", Key: "id", Cache: "copies"})}
 
 // With REPLICA_DATABASE set, the test program is one replica of a shop.
 func TestMain(m *testing.M) {
@@ -110,16 +115,22 @@ func runReplica(ctx context.Context) error {
 		TTL: time.Hour, Load: loader(db, listQuery),
 		Tags: func(id, _ string) []string { return []string{"category:" + id} },
 	})
-	if err := errors.Join(rowsErr, listsErr); err != nil {
+	copies, copiesErr := local.New(node, "copies", local.Options[string, string]{TTL: time.Hour, NegativeTTL: time.Hour, Load: rows.Get})
+	if err := errors.Join(rowsErr, listsErr, copiesErr); err != nil {
 		return err
 	}
-	follower, err := outbox.Follow(ctx, node, db, shopConfig, rows, lists)
+	// A replica of v0.7.0 has no local cache, and the benchmark compares with it.
+	rules, caches, getCopy := shopConfig, []outbox.Cache{rows, lists}, rows.Get
+	if os.Getenv("REPLICA_LOCAL") != "" {
+		rules, caches, getCopy = replicaConfig, append(caches, copies.ByText()), copies.Get
+	}
+	follower, err := outbox.Follow(ctx, node, db, rules, caches...)
 	if err != nil {
 		return err
 	}
 	go func() { // lets loads race with the changes, and ends with the process
 		for range time.Tick(50 * time.Millisecond) {
-			_, _ = readAll(ctx, idCount, rows.Get, lists.Get)
+			_, _ = readAll(ctx, idCount, rows.Get, lists.Get, getCopy)
 		}
 	}()
 	for input := json.NewDecoder(os.Stdin); ; {
@@ -135,7 +146,15 @@ func runReplica(ctx context.Context) error {
 			waitErr = follower.Wait(ctx)
 		}
 		content, err := readAll(ctx, r.Read, rows.Get, lists.Get)
-		a := answer{Content: content, Members: len(node.Ring()), Loads: rows.Stats().Loads + lists.Stats().Loads, Stats: follower.Stats()}
+		if os.Getenv("REPLICA_LOCAL") != "" && err == nil {
+			var copied string
+			copied, err = readAll(ctx, r.Read, getCopy, lists.Get)
+			if copied != content {
+				content = "the shared rows are " + content + ", and the local ones " + copied
+			}
+		}
+		a := answer{Content: content, Members: len(node.Ring()), Stats: follower.Stats()}
+		a.Loads = rows.Stats().Loads + lists.Stats().Loads + copies.Stats().Loads
 		if err := errors.Join(waitErr, err); err != nil {
 			a.Error = err.Error()
 		}

@@ -39,7 +39,8 @@ func testStatements(t *testing.T, db *database) {
 		"new partition": testNewPartition, "renamed column": testRenamedColumn, "virtual column": testVirtualColumn,
 		"loose keys": testLooseKeys, "replica role": testReplicaRole, "harmless changes": testHarmlessChanges,
 		"serializable": testSerializable, "held records": testHeldRecords, "long backlog": testLongBacklog,
-		"slow reads": testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration,
+		"local caches": testLocalCaches,
+		"slow reads":   testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.t = t
