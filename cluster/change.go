@@ -26,12 +26,13 @@ import (
 //
 // While a value is marked, its reads run the loader, and nothing is stored. An Update or Edit that writes waits until
 // the marks are gone, and a SetIf that depends on such a read returns ErrChanged. A key that the source lacks counts
-// as marked while any tag of its cache is.
+// as marked while any tag of its cache is, but see Options.KeyTags. An Update or Edit of such a key waits for the
+// changes that run when it reads, and for later ones only if they name the key or a tag of the new value.
 //
 // The targets may also be those of package local. Their values end on all replicas at once, after those of shared caches.
 //
-// The promise does not cover a Set, nor a loader that reads a lagging replica of the database. docs/guarantees.md has
-// all exceptions.
+// The promise does not cover a Set, nor a loader that reads a lagging standby without Options.SourceLag.
+// docs/guarantees.md has all exceptions.
 func (n *Node) Change(ctx context.Context, commit func(context.Context) error, targets ...Target) error {
 	list := make([]typedcache.Target, len(targets))
 	for i, t := range targets {
@@ -68,8 +69,8 @@ func newTarget(inner typedcache.Target) (t Target) {
 func (c *Cache[V]) ForKeys(keys ...string) Target { return newTarget(c.cache.ForKeys(keys...)) }
 
 // ForTags returns a target for the values that have one of the tags before the commit, see Options.Tags. A loader's
-// ErrNotFound counts as having every tag. Change removes the values as InvalidateTags does, so it waits for every member.
-// Without tags it names nothing.
+// ErrNotFound counts as having every tag, but see Options.KeyTags. Change removes the values as InvalidateTags does,
+// so it waits for every member. Without tags it names nothing.
 func (c *Cache[V]) ForTags(tags ...string) Target { return newTarget(c.cache.ForTags(tags...)) }
 
 // ForAll returns a target for all keys of the cache. Change removes them as Clear does, so it waits for every member.

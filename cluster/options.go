@@ -112,8 +112,17 @@ type Options[V any] struct {
 	// Update or Edit of a key that the source lacks runs the loader twice, unless there is a NegativeTTL.
 	// Set it on all replicas that load. Default 0: off. At most 10 minutes.
 	ChangeTimeout time.Duration
+	// SourceLag is for loaders that read a standby of the database, and says how far that may lag. During a Change and
+	// for this time after it, ChangedLately tells the loaders of its targets to read the primary. Their results are
+	// cached as usual. A changed tag concerns all loaders of the cache, unless it has KeyTags and no Tags.
+	// After a crash or a failed commit, the targets stay uncached for this time longer.
+	//
+	// It covers only Change: not package outbox, nor Delete, InvalidateTags or Clear. The replica that makes the Change
+	// needs the option too, so deploy it to all before any loader reads a standby. It needs a ChangeTimeout.
+	// Default 0: off. At most 10 minutes.
+	SourceLag time.Duration
 	// NegativeTTL is how long the cache remembers that a loader has returned ErrNotFound. By
-	// default it does not. The invalidation of any tag ends that time.
+	// default it does not. The invalidation of any tag ends that time, but see KeyTags.
 	NegativeTTL time.Duration
 	// Fresh is how old a value may be before it is loaded anew in the background. Until that is
 	// done, and if it fails, the old value is served, until its TTL. One node at a time runs the
@@ -145,6 +154,10 @@ type Options[V any] struct {
 	// Tags, if not nil, returns the tags of a value that is stored or loaded, in addition to those
 	// that the call names. Add does not use it. See Cache.InvalidateTags.
 	Tags func(key string, v V) []string
+	// KeyTags is like Tags, for tags that follow from the key alone, such as a tenant. A key that the source lacks
+	// then has only these tags, so changes of other tags neither load it again, nor wake its watchers, nor delay
+	// its Update. If Tags is set too, a value has the tags of both, and a missing key still has every tag.
+	KeyTags func(key string) []string
 	// BackfillTags is for values that were stored before the application had Tags. KeysWithTag then reads
 	// each value that has no tag, and stores it again with its tags and the same end. It deletes a key
 	// that only a backup or a near copy still has. Tags should return a tag for every value, or each
@@ -179,7 +192,7 @@ func (o *Options[V]) check() error {
 	if err := cmp.Or(
 		notNegative("TTL", o.TTL), notNegative("NegativeTTL", o.NegativeTTL), notNegative("LoadTimeout", o.LoadTimeout),
 		notNegative("Fresh", o.Fresh), notNegative("KeepDeleted", o.KeepDeleted), notNegative("WriteTimeout", o.WriteTimeout),
-		notNegative("ChangeTimeout", o.ChangeTimeout),
+		notNegative("ChangeTimeout", o.ChangeTimeout), notNegative("SourceLag", o.SourceLag),
 	); err != nil {
 		return err
 	}
@@ -190,6 +203,10 @@ func (o *Options[V]) check() error {
 		return fmt.Errorf("cluster: WriteTimeout is %v: the limit is %v", o.WriteTimeout, server.MaxWriteTimeout)
 	case o.ChangeTimeout > maxChangeTimeout:
 		return fmt.Errorf("cluster: ChangeTimeout is %v: the limit is %v", o.ChangeTimeout, maxChangeTimeout)
+	case o.SourceLag > maxChangeTimeout:
+		return fmt.Errorf("cluster: SourceLag is %v: the limit is %v", o.SourceLag, maxChangeTimeout)
+	case o.SourceLag > 0 && o.ChangeTimeout == 0:
+		return errors.New("cluster: SourceLag needs a ChangeTimeout")
 	case o.NeverEvict && o.ChangeTimeout > 0:
 		return fmt.Errorf("%w, so it cannot have a ChangeTimeout", typedcache.ErrNeverEvictLoads)
 	case !(o.Reserve >= 0 && o.Reserve <= 1):
@@ -198,7 +215,7 @@ func (o *Options[V]) check() error {
 		return typedcache.ErrNeverEvictLoads
 	case o.MaxRefreshes < 0 || o.MaxRefreshes > maxRefreshes:
 		return fmt.Errorf("cluster: MaxRefreshes is %d: want 0 for the default, or up to %d", o.MaxRefreshes, maxRefreshes)
-	case o.BackfillTags && o.Tags == nil:
+	case o.BackfillTags && o.Tags == nil && o.KeyTags == nil:
 		return errors.New("cluster: BackfillTags needs Tags")
 	}
 	return nil
@@ -220,12 +237,14 @@ func (o *Options[V]) forNode() typedcache.Options[V] {
 		LoadMany:        o.LoadMany,
 		LoadTimeout:     cmp.Or(o.LoadTimeout, DefaultLoadTimeout),
 		ChangeTimeout:   o.ChangeTimeout,
+		SourceLag:       o.SourceLag,
 		NegativeTTL:     o.NegativeTTL,
 		Fresh:           o.Fresh,
 		MaxRefreshes:    o.MaxRefreshes,
 		LoadContext:     o.LoadContext,
 		DetachGetOrLoad: o.DetachGetOrLoad,
 		Tags:            o.Tags,
+		KeyTags:         o.KeyTags,
 		BackfillTags:    o.BackfillTags,
 		Clone:           o.Clone,
 		Weigher:         o.Weigher,

@@ -58,8 +58,9 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 // value's expiry. That holds while nodes crash, pause, join and leave. An eviction counts as a change,
 // and so does a Touch. A value that comes and goes between two misses may go unseen. Wait runs no loader.
 //
-// With the Version of a read during a Change, Wait also returns when the marks of that Change end, even if its
-// process has died. The error is then usually ErrNotFound, and a Get returns what the source has by now.
+// With Options.ChangeTimeout, Wait also returns when the source of a key without a value may have changed, as Watch
+// says. For a read during a Change, that is when the marks end, even if its process has died. The error is then usually
+// ErrNotFound, and a Get returns what the source has by now. After a read that has failed, it waits for the next change.
 //
 // In a cache with a loader, a new value that this node cannot decode is reported half a second late. Otherwise
 // the watchers of two versions of a type would flood the source with reloads.
@@ -78,8 +79,9 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 // goes on. Any other error is the last one, as when ctx has ended.
 //
 // With Options.ChangeTimeout, Watch yields ErrNotFound again whenever the source of a key without a value may have
-// changed: after a Delete, a Clear or the invalidation of any tag, and when marks end. So a loop that calls Get
-// after each ErrNotFound misses no Change, but may get the same value twice.
+// changed: after a Delete, a Clear or the invalidation of any tag, and when marks end. Options.KeyTags narrows that
+// to the key's tags. While there are marks, a removal is reported with their end, or after half a second. So a loop
+// that calls Get after each ErrNotFound misses no Change, but may get the same value twice.
 func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], error] {
 	changes := c.cache.Watch(ctx, key)
 	return func(yield func(Item[V], error) bool) {

@@ -99,7 +99,7 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 // one. A *PartialError names the members that have not confirmed yet.
 //
 // A loader's ErrNotFound counts as having every tag. So the call also ends all misses that the cache remembers
-// for Options.NegativeTTL.
+// for Options.NegativeTTL. Options.KeyTags avoids that.
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	return c.cache.InvalidateTags(ctx, tags...)
 }

@@ -122,7 +122,7 @@ var known = map[string]string{
 	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Pinned Tags",
 	"Answer":        "Call Status Lease Loaded Extended DeletionKnown DeletionPossible Exists HeldBack AtBackup Value Tags Version Newest Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
-	"Get":           "Call From Ref Near Extend Load Wait Bare Over Due Deadline late",
+	"Get":           "Call From Ref Near Extend Load Wait Bare Over Due Tags Deadline late",
 	"Shared":        "Self Memory Generations Clock Readers Ends Serving Withholding Used Revoked Emptied Lacks Doubted MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Extensions Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend OnItsWay",
 	"Out":           "Messages Answers Fetches Urgent Again Differ ended",
 }

@@ -18,6 +18,7 @@ type Get struct {
 	Bare     bool          // From needs no version of a miss
 	Over     uint64        // with Load: the version of a value that From wants to replace; 0: none
 	Due      bool          // with Over: From refreshes that value, so it also means one of the same age
+	Tags     []uint64      // with NoLease: those of the key if it has no value, see LastRemoval
 	Deadline time.Duration
 	late     bool // it joined a load that had begun
 }
@@ -66,15 +67,15 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 	a.Loaded = ok && e.Negative
 	a.AtBackup = g.Near == NoLease && s.mayBeAtBackup(g.Ref)
 	if g.Near == NoLease {
-		a.Version = LastRemoval(s.shared.Memory, g.Ref)
+		a.Version = LastRemoval(s.shared.Memory, g.Ref, g.Tags)
 	}
 	out.answer(a)
 }
 
-// LastRemoval returns the version of a key's last Delete or of its cache's last invalidation of a tag, whichever is
+// LastRemoval returns the version of a key's last Delete or of the last invalidation of one of its tags, whichever is
 // later. By that and the cache's generation, a watcher tells one miss from the next.
-func LastRemoval(m Memory, ref cache.Ref) uint64 {
-	return max(m.Deletions(ref, nil, 0).Known, m.NewestTagVersion(ref.Cache))
+func LastRemoval(m Memory, ref cache.Ref, tags []uint64) uint64 {
+	return max(m.Deletions(ref, nil, 0).Known, lastInvalidation(m, ref.Cache, tags))
 }
 
 // renews reports whether a write waits for backups that has found the key's value, and leaves one. If the old

@@ -48,21 +48,31 @@ type Loaded struct {
 	Deadline time.Duration
 }
 
-// outdatesMiss reports whether a loader's miss with that version may be wrong by now. A miss has no tags, so it
-// counts as having all of them.
-func (s *Slot) outdatesMiss(ref cache.Ref, version uint64) bool {
-	return s.shared.Memory.NewestTagVersion(ref.Cache) >= version
+// outdatesMiss reports whether a loader's miss with that version may be wrong by now.
+func (s *Slot) outdatesMiss(ref cache.Ref, tags []uint64, version uint64) bool {
+	return lastInvalidation(s.shared.Memory, ref.Cache, tags) >= version
+}
+
+// lastInvalidation returns the version of the last one that concerns a miss. A miss without tags counts as having all.
+func lastInvalidation(m Memory, cacheNumber uint32, tags []uint64) (last uint64) {
+	if len(tags) == 0 {
+		return m.NewestTagVersion(cacheNumber)
+	}
+	for _, tag := range tags {
+		last = max(last, m.TagVersionIn(cacheNumber, tag))
+	}
+	return last
 }
 
 // remembersMiss reports whether an entry is a loader's miss that still counts. An outdated one stays as a
 // tombstone, because it may keep an older value out.
 func (s *Slot) remembersMiss(ref cache.Ref, e *cache.Entry) bool {
-	return e.Negative && !s.outdatesMiss(ref, e.Version)
+	return e.Negative && !s.outdatesMiss(ref, e.Tags, e.Version)
 }
 
 // loading tells a reader that another one loads. It names the turn only if the reader may share that turn's miss.
 func (s *Slot) loading(g *Get, l *load) Answer {
-	if l.version != 0 && s.outdatesMiss(g.Ref, l.version) {
+	if l.version != 0 && s.outdatesMiss(g.Ref, nil, l.version) {
 		return Answer{Call: g.Call, Status: Loading}
 	}
 	return Answer{Call: g.Call, Status: Loading, Turn: l.turn}
@@ -168,7 +178,7 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 		out.answer(refused)
 	}
 	none, _ := s.shared.Memory.Peek(r.Ref, cache.Owned)
-	invalidated := s.shared.Memory.InvalidatedIn(r.Ref.Cache, r.Tags, l.version) || r.Missing && s.outdatesMiss(r.Ref, l.version)
+	invalidated := s.shared.Memory.InvalidatedIn(r.Ref.Cache, r.Tags, l.version) || r.Missing && s.outdatesMiss(r.Ref, r.Tags, l.version)
 	for _, g := range l.waiters {
 		if invalidated && g.late {
 			s.load(g, now, out)

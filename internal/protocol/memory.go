@@ -24,6 +24,7 @@ type Memory interface {
 	Deletions(ref cache.Ref, tags []uint64, lost uint64) cache.Deletions
 	InvalidatedIn(cacheNumber uint32, tags []uint64, version uint64) bool
 	NewestTagVersion(cacheNumber uint32) uint64
+	TagVersionIn(cacheNumber uint32, tag uint64) uint64
 	ForgottenDeletions(slot int) []cache.Watermark
 	RaiseWatermarks(slot int, list []cache.Watermark)
 }

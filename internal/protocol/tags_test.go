@@ -57,6 +57,8 @@ func (m *memory) InvalidatedIn(_ uint32, tags []uint64, version uint64) bool {
 
 func (m *memory) NewestTagVersion(uint32) uint64 { return m.tag }
 
+func (m *memory) TagVersionIn(uint32, uint64) uint64 { return m.tag }
+
 // These three do what the registry of a node does.
 
 func (g *generations) latestTag() Generation {

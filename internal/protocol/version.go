@@ -80,8 +80,8 @@ func (s *Slot) entryOf(c *WriteCall, old *cache.Entry, version, generation uint6
 		e.Expires = c.ends
 	}
 	switch has := hasValue(old); {
-	case c.Op == OpDelete && c.Expires && c.refreshes && !s.outdatesMiss(c.Ref, c.If.Read.Newest+1): // the miss is remembered for TTL
-		e.Tombstone, e.Negative, e.Value, e.Tags = true, true, nil, nil
+	case c.Op == OpDelete && c.Expires && c.refreshes && !s.outdatesMiss(c.Ref, c.Tags, c.If.Read.Newest+1): // the miss is remembered for TTL
+		e.Tombstone, e.Negative, e.Value, e.Tags = true, true, nil, c.Tags
 		e.Expires = max(now+c.TTL, 1)
 	case c.Op == OpDelete && c.Expires:
 		e.Tombstone, e.Negative, e.Value, e.Tags = true, true, nil, nil

@@ -119,6 +119,9 @@ func (e *Engine) beginRemoteRead(ctx context.Context, o *Op, t *attempt, when ga
 	var room [96]byte // on the stack, and enough for most keys
 	want := o.Want
 	want.Extend = e.wantsExtension(o, when.Now)
+	if len(want.Tags) > 0 && !knowsKeyTags(t.owner.Peer) {
+		want.Tags = nil
+	}
 	body := codec.AppendGet(room[:0], o.Namespace.Name, o.Key, &want)
 	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.Left(), when.SlowAfter)
 	return err

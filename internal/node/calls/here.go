@@ -33,7 +33,7 @@ func (e *Engine) beginHere(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *
 	if w == nil {
 		get := protocol.Get{
 			From: e.cfg.ID, Ref: o.Ref(), Near: o.Want.Near, Load: o.Want.Load, Wait: o.Want.Wait, Over: o.Want.Over,
-			Bare: o.Want.Bare, Due: o.Want.Due, Deadline: deadline,
+			Bare: o.Want.Bare, Due: o.Want.Due, Tags: o.Want.Tags, Deadline: deadline,
 		}
 		t.call = e.cfg.Slots.Get(caller, get, when.Now)
 		return

@@ -137,3 +137,9 @@ func (e *Engine) removeIfUnchanged(ctx context.Context, del Op) (removed bool, e
 	_, err = e.SendToOwner(ctx, &o.Op, &o.Write, &o.answer)
 	return f.Version != 0, err
 }
+
+// knowsKeyTags reports whether an owner is known to understand codec.Want.Tags.
+func knowsKeyTags(owner *peers.Peer) bool {
+	speaks, err := owner.Speaks()
+	return err == nil && compat.ForPeer(speaks).HasKeyTags()
+}

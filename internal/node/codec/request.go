@@ -18,6 +18,8 @@ type Want struct {
 
 	Extend bool // older members ignore this too
 	Due    bool // and this
+
+	Tags []uint64 // since protocol 5.8
 }
 
 // Get asks a key's owner for its value. The bytes are those of the frame.
@@ -34,9 +36,14 @@ func AppendGet(b []byte, cache, key string, w *Want) []byte {
 
 // appendGetHead uses no coder, because that would move b from its caller's stack to the heap.
 func appendGetHead(b []byte, cache string, w *Want) []byte {
-	b = AppendDuration(append(b, Flags(w.Load, w.Wait, w.Bare, w.Extend, w.Due)), w.Near)
+	b = AppendDuration(append(b, Flags(w.Load, w.Wait, w.Bare, w.Extend, w.Due, len(w.Tags) > 0)), w.Near)
 	if w.Load {
 		b = binary.AppendUvarint(b, w.Over)
+	}
+	if tags := w.Tags; len(tags) > 0 {
+		c := writer(nil, nil)
+		c.tags(&tags)
+		b = append(b, c.b...)
 	}
 	return AppendString(b, cache)
 }
@@ -48,6 +55,9 @@ func (g *Get) decodeHead(c *coder) {
 	g.Near = c.Duration()
 	if g.Load {
 		c.version(&g.Over)
+	}
+	if flags&32 != 0 {
+		c.tags(&g.Tags)
 	}
 	g.Cache = c.Bytes()
 }

@@ -39,7 +39,7 @@ func TestAnswersThereAndBack(t *testing.T) {
 }
 
 func TestRequestsThereAndBack(t *testing.T) {
-	for _, w := range []Want{{}, {Near: time.Second, Load: true}, {Load: true, Wait: true, Over: 7}} {
+	for _, w := range []Want{{}, {Near: time.Second, Load: true}, {Load: true, Wait: true, Over: 7}, {Near: time.Second, Tags: []uint64{3, 1 << 63}}} {
 		get, err := DecodeGet(AppendGet(nil, "c", "key", &w))
 		if want := (Get{Want: w, Cache: []byte("c"), Key: []byte("key")}); err != nil || !reflect.DeepEqual(get, want) {
 			t.Errorf("%+v, %v", get, err)

@@ -27,6 +27,7 @@ type Wait struct {
 	Version    uint64        // 0: the key has no value
 	For        time.Duration // after this time the wait is over anyway
 	Removals   Removals      // since protocol 5.7
+	Tags       []uint64      // of the key, if Removals are watched; since protocol 5.8
 }
 
 // Removals are those that a key without a value has seen.
@@ -58,5 +59,8 @@ func (w *Wait) fields(c *coder) {
 		c.flags(&w.Removals.Watched)
 		number(c, &w.Removals.Last)
 		number(c, &w.Removals.Generation)
+		if len(w.Tags) > 0 || !c.writes && c.More() {
+			c.tags(&w.Tags)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -11,16 +12,19 @@ func TestWaitWithRemovals(t *testing.T) {
 	w := Wait{ID: 1, Cache: "c", Key: "k", For: time.Second}
 	older := Append(nil, w)
 	w.Removals = Removals{Watched: true, Last: 7, Generation: 9}
-	b := Append(nil, w)
-	if got, err := Decode[Wait](b); got != w || err != nil || !strings.HasPrefix(string(b), string(older)) {
-		t.Errorf("%+v becomes %x, and comes back as %+v, %v", w, b, got, err)
+	for _, w.Tags = range [][]uint64{nil, {3, 1 << 63}} {
+		b := Append(nil, w)
+		if got, err := Decode[Wait](b); !reflect.DeepEqual(got, w) || err != nil || !strings.HasPrefix(string(b), string(older)) {
+			t.Errorf("%+v becomes %x, and comes back as %+v, %v", w, b, got, err)
+		}
+		older = b
 	}
 }
 
 func TestWait(t *testing.T) {
 	for _, w := range []Wait{{ID: 1 << 63, Cache: "c", Key: "k", Version: 7, For: time.Second}, {Step: WaitRefused, ID: 3}} {
 		b := Append(nil, w)
-		if got, err := Decode[Wait](b); got != w || err != nil {
+		if got, err := Decode[Wait](b); !reflect.DeepEqual(got, w) || err != nil {
 			t.Errorf("%+v comes back as %+v, %v", w, got, err)
 		}
 		for end := range b {

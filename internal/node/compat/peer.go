@@ -11,7 +11,7 @@ import (
 )
 
 // Minor is the newest minor version of the protocol.
-const Minor = 7
+const Minor = 8
 
 // Peer says which features a member knows. A node uses a feature only with members that know it.
 type Peer struct{ minor uint8 }
@@ -88,3 +88,7 @@ func (p Peer) HasCacheFloors() bool { return p.minor >= 7 } // each cache has it
 func (p Peer) HasCacheMarks() bool  { return p.minor >= 7 } // loads read the marks of their whole cache; older members skip codec.Wait.Removals
 func (p Peer) HasLastHeard() bool   { return p.minor >= 7 } // a report of lost members says when each was last heard
 func (p Peer) HasDrops() bool       { return p.minor >= 7 } // Tags.DropUpTo
+
+// Protocol 5.8. Older members skip its codec.Wait.Tags.
+
+func (p Peer) HasKeyTags() bool { return p.minor >= 8 } // Want.Tags, which older owners cannot read; they give every tag to a miss

@@ -61,9 +61,8 @@ type Loader struct {
 	Timeout time.Duration
 	Running chan struct{} // limits how many run at the same time
 
-	// Marks says of some keys whether they are being changed (marked.go), and which tags of their cache are.
-	// It is nil without Options.ChangeTimeout.
-	Marks func(ctx context.Context, hashes ...uint64) (errs []error, tags []uint64)
+	// Marks says of some keys whether they are being changed (marked.go). It is nil without Options.ChangeTimeout.
+	Marks func(ctx context.Context, hashes ...uint64) []Marks
 
 	BatchSize    int                                   // how many values one run may refresh
 	NewContext   func(context.Context) context.Context // Options.LoadContext
@@ -73,7 +72,7 @@ type Loader struct {
 // Loaded is what a loader has for one key.
 type Loaded struct {
 	calls.Found
-	Tags  []uint64
+	Tags  []uint64 // a miss without any has every tag
 	Err   error
 	Unfit error // why the cache cannot take the value
 

@@ -29,6 +29,13 @@ import (
 // ErrMarked is what Loader.Marks says of a key that has a mark.
 var ErrMarked = errors.New("cluster: the key is being changed")
 
+// Marks is what the marks say of a key.
+type Marks struct {
+	Err    error    // ErrMarked if the key or its whole cache is being changed, or why that is not known
+	Tags   []uint64 // those of its cache that are being changed
+	Lately []uint64 // those that were changed within Options.SourceLag; 0 stands for the key, or its whole cache
+}
+
 // MarkedBasis is that of a marked result, and of the result of a private query. No owner accepts a write that depends on it.
 var MarkedBasis = protocol.Basis{Taken: math.MaxUint64 - 1}
 
@@ -72,10 +79,9 @@ func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) 
 	}
 	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.marksTimeout, ownerTimeout))
 	defer cancel()
-	errs, tags := by.Marks(ctx, hashes...)
-	for i, err := range errs {
-		leased[i].markedTags = tags
-		if err == nil {
+	for i, marks := range by.Marks(ctx, hashes...) {
+		leased[i].Marks = &marks
+		if marks.Err == nil {
 			free = append(free, leased[i])
 		} else {
 			marked = append(marked, leased[i])
@@ -86,8 +92,8 @@ func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) 
 
 // hasMarkedTag reports whether a turn's result may have a tag that was marked before its query.
 func (t *Turn) hasMarkedTag(r *Loaded) bool {
-	tagsUnknown := failure.IsMiss(r.Err) || r.Unfit != nil && len(r.Tags) == 0
-	return slices.ContainsFunc(t.markedTags, func(tag uint64) bool { return tagsUnknown || slices.Contains(r.Tags, tag) })
+	tagsUnknown := len(r.Tags) == 0 && (failure.IsMiss(r.Err) || r.Unfit != nil)
+	return t.Marks != nil && slices.ContainsFunc(t.Marks.Tags, func(tag uint64) bool { return tagsUnknown || slices.Contains(r.Tags, tag) })
 }
 
 // privateQueries has the latest private query of each key, until that has ended. The zero value is ready for use.

@@ -153,7 +153,7 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 	case failure.IsMiss(r.Err) && t.Completes:
 		result.Err = errUnfit // the stored value stays
 	case failure.IsMiss(r.Err):
-		result.Missing, result.Recall = true, l.Recall
+		result.Missing, result.Recall, result.Tags = true, l.Recall, r.Tags
 	case errors.Is(r.Err, ErrCallerLeft):
 		result.Err = errHung // makes the readers of every version start over
 	case r.Err != nil:

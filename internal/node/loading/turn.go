@@ -61,7 +61,7 @@ type Turn struct {
 	by      *caller // who has started it; only with private
 	begun   bool    // it is a private query that takes no further callers
 
-	markedTags []uint64 // those of its cache, before its query
+	Marks *Marks // read under its lease, before its query; nil: they were not
 }
 
 // newTurn returns a turn without a number.

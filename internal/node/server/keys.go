@@ -67,7 +67,7 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 		now := s.cfg.Clock.Uptime()
 		s.cfg.Slots.Get(c, protocol.Get{
 			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Over: g.Over, Deadline: now + atMost,
-			Bare: g.Bare, Extend: g.Extend, Due: g.Due,
+			Bare: g.Bare, Extend: g.Extend, Due: g.Due, Tags: g.Tags,
 		}, now)
 		return
 	}

@@ -141,7 +141,7 @@ func subscribeToRemovals(sleeper *wake.Sleeper, w codec.Wait, caches *registry.R
 	}
 	sleeper.Add(cache.CacheTopic(ns.Number), cache.TagsTopic(ns.Number), cache.TagsTopic(cache.AnyCache))
 	return func() bool {
-		return w.Removals.Precede(codec.Removals{Last: protocol.LastRemoval(store, ns.Ref(w.Key)), Generation: caches.Of(ns.Number).Count})
+		return w.Removals.Precede(codec.Removals{Last: protocol.LastRemoval(store, ns.Ref(w.Key), w.Tags), Generation: caches.Of(ns.Number).Count})
 	}
 }
 

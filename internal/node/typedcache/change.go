@@ -53,6 +53,7 @@ func Change(ctx context.Context, all *Caches, commit func(context.Context) error
 	defer func() { x.release(ctx, mayStillCommit) }()
 	defer func() { x.endLocal(ctx, mayStillCommit) }()
 	err = x.commitAndRemove(ctx, deadline, commit)
+	x.committed = err == nil
 	mayStillCommit = err != nil && !provesRollback(err)
 	return err
 }
@@ -69,6 +70,8 @@ type change struct {
 	local   *journal.Change // nil without a target in a local cache
 	name    string          // of one of the caches, for the log
 	timeout time.Duration   // the shortest ChangeTimeout of the caches
+
+	committed bool // the commit has returned nil
 }
 
 // addTargets checks the arguments, and joins the targets of each cache.
@@ -177,7 +180,7 @@ func (x *change) release(ctx context.Context, stay bool) {
 	started := p.Tasks.Go(func(ctx context.Context) { // ends with its edits
 		defer close(done)
 		_ = together(ctx, x.caches, func(ctx context.Context, of *cacheChange) error {
-			_ = of.mark.editAll(ctx, of.mark.entries, markEdit{stays: stay}) // the cache of marks counts it
+			_ = of.mark.editAll(ctx, of.mark.entries, markEdit{stays: stay, committed: x.committed}) // the cache of marks counts it
 			return nil
 		})
 	})

@@ -14,11 +14,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
@@ -46,6 +44,7 @@ const (
 
 	everything = 0 // the tag of a mark that concerns all values
 	unowned    = 0 // the ID of marks that nobody will remove
+	lately     = 1 // the ID of marks whose Change has committed, see change_lag.go
 )
 
 var errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or have failed, which is the limit", failure.ErrOverloaded, maxMarks)
@@ -53,16 +52,17 @@ var errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or 
 // marks is one cache's handle of the cache of marks.
 type marks struct {
 	*Cache[[]byte]
-	cacheEntry string      // the key of the entry for that cache's tags, and for everything
-	creating   atomic.Bool // createCacheEntry runs
+	lag        time.Duration // that cache's Options.SourceLag
+	cacheEntry string        // the key of the entry for that cache's tags, and for everything
+	creating   atomic.Bool   // createCacheEntry runs
 }
 
-func openMarks(all *Caches, name string) (*marks, error) {
+func openMarks(all *Caches, name string, lag time.Duration) (*marks, error) {
 	c, err := NewCache(all, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: ChangeTimeout needs the cache %q: %w", registry.MarksCache, err)
 	}
-	return &marks{Cache: c, cacheEntry: registry.CacheMarksPrefix + marksKey(ring.NewHasher(name).Hash(""))}, nil
+	return &marks{Cache: c, lag: lag, cacheEntry: registry.CacheMarksPrefix + marksKey(ring.NewHasher(name).Hash(""))}, nil
 }
 
 // marksKey returns the key of the entry that has the marks of the key with that hash.
@@ -125,12 +125,44 @@ func (ms *marks) decode(entry string, f *calls.Found, err error) ([]heldMark, er
 	return liveMarks(f.Value, ms.markBytes(entry), time.Now().Add(left)), nil
 }
 
-// read returns an error for each key's hash: nil if neither the key nor everything is marked, loading.ErrMarked, or
-// why that is not known. It also returns the marked tags. A backup may answer with an entry, but only an owner with a miss.
-func (ms *marks) read(ctx context.Context, hashes ...uint64) (_ []error, tags []uint64) {
+// read returns what the marks say of each key's hash.
+func (ms *marks) read(ctx context.Context, hashes ...uint64) []loading.Marks {
+	if len(hashes) == 0 {
+		return nil
+	}
+	live, errs := ms.readEntries(ctx, hashes...)
+	ofCache := withMarks(loading.Marks{Err: errs[0]}, live[0])
+	all := make([]loading.Marks, len(hashes))
+	for i := range all {
+		all[i] = withMarks(ofCache, live[i+1])
+		all[i].Err = cmp.Or(errs[i+1], all[i].Err)
+	}
+	return all
+}
+
+// withMarks adds the marks of an entry to a copy of m.
+func withMarks(m loading.Marks, live []heldMark) loading.Marks {
+	m.Tags, m.Lately = slices.Clip(m.Tags), slices.Clip(m.Lately)
+	for _, held := range live {
+		switch {
+		case held.id == lately:
+			m.Lately = append(m.Lately, held.tag)
+		case held.tag == everything:
+			m.Err = loading.ErrMarked
+		default:
+			m.Tags = append(m.Tags, held.tag)
+		}
+	}
+	return m
+}
+
+// readEntries returns the marks of the cache and then those of each key's hash, or why they are not known.
+// A backup may answer with an entry, but only an owner with a miss.
+func (ms *marks) readEntries(ctx context.Context, hashes ...uint64) ([][]heldMark, []error) {
+	live := make([][]heldMark, 1+len(hashes))
 	ns, err := ms.register()
-	if err != nil || len(hashes) == 0 {
-		return slices.Repeat([]error{err}, len(hashes)), nil
+	if err != nil {
+		return live, slices.Repeat([]error{err}, len(live))
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, ms.parts.RequestTimeout)
 	defer cancel()
@@ -152,18 +184,9 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) (_ []error, tags []
 		ms.createCacheEntry()
 	}
 	for i, entry := range entries {
-		var live []heldMark
-		live, errs[i] = ms.decode(entry, &got[i], errs[i])
-		for _, held := range live {
-			if held.tag == everything {
-				errs[i] = loading.ErrMarked
-			} else {
-				tags = append(tags, held.tag)
-			}
-		}
-		errs[i] = cmp.Or(errs[i], errs[0])
+		live[i], errs[i] = ms.decode(entry, &got[i], errs[i])
 	}
-	return errs[1:], tags
+	return live, errs
 }
 
 // createCacheEntry stores the cache's entry without marks, in the background. If that fails, the next load tries again.
@@ -175,24 +198,6 @@ func (ms *marks) createCacheEntry() {
 		defer ms.creating.Store(false)
 		_ = ms.Set(failure.WithRetries(ctx), ms.cacheEntry, nil, IfAbsent(), TTL(cacheMarksTTL))
 	})
-}
-
-// awaitNone waits until the key with that hash has no mark, and no tag has one for which hasTag is true.
-func (ms *marks) awaitNone(ctx context.Context, hash uint64, hasTag func(uint64) bool) error {
-	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); ; {
-		errs, tags := ms.read(ctx, hash)
-		err := errs[0]
-		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
-			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
-		}
-		if !errors.Is(err, loading.ErrMarked) && !slices.ContainsFunc(tags, hasTag) {
-			return err
-		}
-		tasks.Sleep(ctx, pause.Next())
-		if err := ms.parts.Gate.Check(ctx); err != nil {
-			return err
-		}
-	}
 }
 
 // mark is the mark of one Change in one cache. One goroutine at a time may change it.
@@ -242,13 +247,13 @@ func (m *mark) widen() bool {
 	return true
 }
 
-// add sets the mark, which lasts at least for that time from the start of the call. Another call renews it.
+// add sets the mark, which lasts at least for that time from the start of the call, and for the lag. Another call renews it.
 func (m *mark) add(ctx context.Context, lifetime time.Duration) error {
 	entries := m.entries
 	if m.widened {
 		entries = []string{m.in.cacheEntry}
 	}
-	err := m.editAll(ctx, entries, markEdit{lifetime: lifetime})
+	err := m.editAll(ctx, entries, markEdit{lifetime: lifetime + m.in.lag})
 	noRoom := errors.Is(err, failure.ErrFull) || errors.Is(err, errTooManyMarks) || errors.Is(err, failure.ErrTooLarge)
 	if noRoom && m.widen() {
 		return m.add(ctx, lifetime)
@@ -261,7 +266,7 @@ func (m *mark) add(ctx context.Context, lifetime time.Duration) error {
 
 // editAll edits the mark in some entries. It stops at the first error.
 func (m *mark) editAll(ctx context.Context, entries []string, x markEdit) error {
-	x.id, x.tags = m.id, m.tags
+	x.id, x.tags, x.lag = m.id, m.tags, m.in.lag
 	return together(ctx, entries, func(ctx context.Context, entry string) error {
 		if ctx.Err() != nil {
 			return m.in.parts.Gate.Ended(ctx)
@@ -281,20 +286,31 @@ type markEdit struct {
 	lifetime time.Duration // 0: the Change is over
 	stays    bool          // its marks stay until their end
 
+	committed bool // its marks stay for the lag, with the ID lately
+	lag       time.Duration
+
 	markBytes, maxBytes int // of the entry
 }
 
 func (x markEdit) Edit(e *Entry[[]byte]) (write bool, err error) {
 	ofCache := x.markBytes == cacheMarkBytes
-	var list []heldMark
+	var list, own []heldMark
 	for _, held := range liveMarks(e.Value, x.markBytes, e.Expires) {
 		if held.id == unowned || held.id == x.id && x.stays {
-			list = mergeUnowned(list, held)
+			list = mergeAs(unowned, list, held)
 		} else if held.id != x.id {
 			list = append(list, held)
+		} else {
+			own = append(own, held)
 		}
 	}
 	if x.lifetime == 0 {
+		if x.committed && x.lag > 0 {
+			list = x.appendLately(list, own)
+		}
+		if !ofCache && len(list) == 1 && list[0].id == lately { // the entry frees its room in time
+			e.Expires = list[0].end
+		}
 		old := e.Value
 		e.Value, e.Found = encodeMarks(list, x.markBytes, e.Expires), len(list) > 0 || ofCache
 		return !bytes.Equal(old, e.Value), nil
@@ -317,16 +333,19 @@ func (x markEdit) Edit(e *Entry[[]byte]) (write bool, err error) {
 	return true, nil
 }
 
+// room returns how many marks fit into the entry.
+func (x markEdit) room() int { return min(maxMarks, x.maxBytes/x.markBytes) }
+
 // appendOwn adds the marks of the Change. Each load reads the cache's entry, so tags may fill only a quarter of
 // it. Beyond that the Change marks everything, and at last shares one mark with all others that find no room.
 func (x markEdit) appendOwn(list []heldMark, end time.Time) []heldMark {
 	own := heldMark{id: x.id, end: end, tag: everything}
-	switch room := min(maxMarks, x.maxBytes/x.markBytes); {
+	switch room := x.room(); {
 	case x.markBytes == keyMarkBytes:
 		return append(list, own)
 	case len(list)+1 >= room:
-		return mergeUnowned(list, own)
-	case len(list)+len(x.tags) > room/4:
+		return mergeAs(unowned, list, own)
+	case len(list)-countLately(list)+len(x.tags) > room/4:
 		return append(list, own)
 	}
 	for _, tag := range x.tags {
@@ -335,10 +354,10 @@ func (x markEdit) appendOwn(list []heldMark, end time.Time) []heldMark {
 	return list
 }
 
-// mergeUnowned adds a mark that nobody will remove. All such marks of one tag become one, with the latest end.
-func mergeUnowned(list []heldMark, held heldMark) []heldMark {
-	held.id = unowned
-	i := slices.IndexFunc(list, func(other heldMark) bool { return other.id == unowned && other.tag == held.tag })
+// mergeAs adds a mark with the ID unowned or lately. All marks with that ID and one tag become one, with the latest end.
+func mergeAs(id uint64, list []heldMark, held heldMark) []heldMark {
+	held.id = id
+	i := slices.IndexFunc(list, func(other heldMark) bool { return other.id == id && other.tag == held.tag })
 	if i < 0 {
 		return append(list, held)
 	}

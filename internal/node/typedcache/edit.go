@@ -138,7 +138,7 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Edito
 	switch {
 	case err != nil:
 		return err
-	case r.version.on.Entry != read.on.Entry, u.marked:
+	case r.version.on.Entry != read.on.Entry, u.last.marked:
 		return failure.ErrChanged
 	}
 	w := new(result)

@@ -59,6 +59,9 @@ func (c *Cache[V]) read(ctx context.Context, key string, f *calls.Found) (Item[V
 	return c.item(v, f, err)
 }
 
+// failedRead is the Version of a read that has failed. No owner accepts a write that depends on it.
+var failedRead = Version{protocol.Basis{Taken: loading.MarkedBasis.Taken - 1}}
+
 // item returns what a read has learnt.
 func (c *Cache[V]) item(v V, f *calls.Found, err error) (Item[V], error) {
 	item := Item[V]{Value: v, Version: Version{f.Basis}, Deleted: f.Deleted}
@@ -73,7 +76,11 @@ func (c *Cache[V]) item(v V, f *calls.Found, err error) (Item[V], error) {
 	if f.Expires != 0 {
 		item.Expires = time.Now().Add(f.Expires - c.parts.Clock.Uptime())
 	}
-	if item.Version == (Version{}) {
+	if item.Version != (Version{}) {
+		return item, err
+	}
+	item.Version = failedRead
+	if err == nil || failure.IsMiss(err) {
 		// Nothing is known about this miss. The owner refuses a write that depends on this version.
 		item.Version = Version{protocol.Basis{Owner: c.parts.ID, Taken: math.MaxUint64}}
 	}

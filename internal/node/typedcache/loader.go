@@ -3,12 +3,14 @@ package typedcache
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // lifetime is the time to live of a value that was loaded now. Values that were loaded together
@@ -33,6 +35,9 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 		l.BatchSize = loading.MaxClaimed
 	}
 	l.Load = func(ctx context.Context, turns []*loading.Turn, done func(int, loading.Loaded)) {
+		if c.o.SourceLag > 0 && slices.ContainsFunc(turns, c.changedLately) {
+			ctx = requestctx.WithChangedLately(ctx)
+		}
 		name, get := "Load", func(key string) (v V, err error) {
 			if err = ctx.Err(); err != nil { // it has waited too long for its turn
 				return v, err
@@ -76,6 +81,8 @@ func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get f
 		v, err := get(t.Key)
 		if err == nil {
 			r.Unfit = c.encodeLoaded(ctx, t, v, &r)
+		} else if failure.IsMiss(err) {
+			r.Tags = c.tagsOfKey(t.Namespace, t.Key)
 		}
 		return err
 	})

@@ -46,6 +46,37 @@ func (c *Cache[V]) tagsOf(ns *registry.Namespace, key string, v V, named []uint6
 	return joinTags(ns, named, derived)
 }
 
+// joinKeyTags makes Tags return those of KeyTags too. KeyTags stays only if a key tells all the tags that Tags returns.
+func (o *Options[V]) joinKeyTags() {
+	ofKey, ofValue := o.KeyTags, o.Tags
+	if ofKey == nil {
+		return
+	}
+	if ofValue == nil {
+		o.Tags = func(key string, _ V) []string { return ofKey(key) }
+		return
+	}
+	o.Tags = func(key string, v V) []string { return slices.Concat(ofKey(key), ofValue(key, v)) }
+	o.KeyTags = nil
+}
+
+// tagsOfKey returns the tags that a key has without a value, and with any loaded one. nil stands for every tag.
+func (c *Cache[V]) tagsOfKey(ns *registry.Namespace, key string) []uint64 {
+	if c.o.KeyTags == nil {
+		return nil
+	}
+	tags, err := appendTags(ns, nil, c.o.KeyTags(key))
+	if err == nil && len(tags) == 0 {
+		return []uint64{ns.Tag("")} // nobody can invalidate it
+	}
+	return tags
+}
+
+// mayHave reports whether a tag is among those that tagsOfKey has returned.
+func mayHave(tags []uint64, tag uint64) bool {
+	return tag == everything || tags == nil || slices.Contains(tags, tag)
+}
+
 // namedTags returns those tags of a stored value that a call has named, for the next value. If it cannot be decoded, all count.
 func (c *Cache[V]) namedTags(ns *registry.Namespace, key string, value []byte, tags []uint64, next V) []uint64 {
 	if c.o.Tags == nil || len(tags) == 0 {

@@ -33,12 +33,14 @@ type Options[V any] struct {
 	LoadMany        func(ctx context.Context, keys []string) (map[string]V, error)
 	LoadTimeout     time.Duration
 	ChangeTimeout   time.Duration
+	SourceLag       time.Duration
 	NegativeTTL     time.Duration
 	Fresh           time.Duration
 	MaxRefreshes    int
 	LoadContext     func(ctx context.Context) context.Context
 	DetachGetOrLoad bool
 	Tags            func(key string, v V) []string
+	KeyTags         func(key string) []string // nil once the cache is open, if it was given Tags too
 	BackfillTags    bool
 	Clone           func(V) V
 	Weigher         func(V) int64
@@ -55,6 +57,7 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 	}
 	name = strings.Clone(name)
 	o.adaptToAllFields()
+	o.joinKeyTags()
 	if o.Codec == nil {
 		if err := jsonvalue.Check(reflect.TypeFor[V]()); err != nil {
 			return nil, fmt.Errorf("cluster: %w: set Options.Codec", err)
@@ -82,7 +85,7 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 	}
 	if o.ChangeTimeout > 0 {
 		var err error
-		if c.marks, err = openMarks(all, name); err != nil {
+		if c.marks, err = openMarks(all, name, o.SourceLag); err != nil {
 			return nil, err
 		}
 	}
@@ -112,6 +115,7 @@ func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
 	timing.WarnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
 	timing.WarnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
 	timing.WarnOfUnit(log, "Options.ChangeTimeout", o.ChangeTimeout, "cache", name)
+	timing.WarnOfUnit(log, "Options.SourceLag", o.SourceLag, "cache", name)
 	timing.WarnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
 	timing.WarnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
 }

@@ -12,12 +12,10 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
-	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/tasks"
-	"github.com/peercache/peercache/internal/protocol"
 )
 
 // Update is documented at cluster.Cache.Update.
@@ -50,9 +48,7 @@ type update[V any] struct {
 	attempts  int           // that have failed
 	took      time.Duration // the last run of f
 	until     time.Duration // a read that has timed out is repeated until then; see Options.WriteTimeout
-	marked    bool          // the result of the last read was marked, see loading/marked.go
-
-	hasTag func(uint64) bool // says which tags that result may have
+	last      lastRead
 }
 
 // run makes attempts until one ends the call.
@@ -91,6 +87,9 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	tentative := r.write != nil // old is not stored yet
 	miss, w := r.miss, new(result)
 	v, holds, err := u.apply(ctx, r, old, w)
+	if u.last.bareMiss {
+		u.last.tags = w.Write.Tags
+	}
 	if err != nil && !tentative {
 		if err := u.confirmMiss(ctx, r, miss, holds); err != nil {
 			return v, false, u.c.unsent(err)
@@ -114,7 +113,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	case err != nil:
 		return v, false, err
 	}
-	w.Write.If = protocol.UnchangedSince(r.version.on) // the round has gone on without this caller
+	w.Write.If = r.conditionOf(w) // the round has gone on without this caller
 	err = r.send(ctx, w)
 	if again = errors.Is(err, failure.ErrChanged); again {
 		u.namespace.Streaks.Contended(r.hash)
@@ -183,11 +182,8 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	if u.attempts > 1 { // a permit has not helped, and some other writer must get through
 		tasks.Sleep(ctx, rand.N(time.Millisecond<<min(u.attempts-2, 4)))
 	}
-	hasMarks := u.c.marks != nil // the private query may have been that of another handle
-	if u.marked && hasMarks {    // until then each attempt would query the source in vain
-		if err := u.c.marks.awaitNone(ctx, r.hash, u.hasTag); err != nil {
-			return *new(V), err
-		}
+	if err := u.awaitMarks(ctx, r.hash); err != nil {
+		return *new(V), err
 	}
 	if r.queue != nil {
 		r.permit = r.parts.Permits.AwaitPermit(ctx, r.namespace, r.hash)
@@ -197,20 +193,18 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		r.value, r.found, r.version, r.until = rawBytes(known.Value), true, known.Version, r.parts.Clock.Uptime()+roundFor
 		return known.Value, nil
 	}
-	var (
-		f    = calls.Found{ForUpdate: true}
-		item Item[V]
-		err  error
-	)
-	if u.edit == nil {
+	f := calls.Found{ForUpdate: true}
+	var item Item[V]
+	err := u.missAgain(ctx, r, &f)
+	switch {
+	case err != nil:
+		item, err = u.c.item(item.Value, &f, err)
+	case u.edit == nil:
 		item, err = u.c.read(ctx, u.key, &f)
-	} else {
+	default:
 		item, err = u.readWhole(ctx, r, &f)
 	}
-	u.marked = f.Basis == loading.MarkedBasis
-	if u.marked {
-		u.noteTags(item.Value, err)
-	}
+	u.noteRead(&f, item.Value, err)
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.parts.Clock.Uptime()+roundFor
 	if failure.IsMiss(err) {
 		err, r.miss = nil, f.Miss
@@ -220,15 +214,6 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		err = u.awaitHolders(ctx)
 	}
 	return item.Value, err
-}
-
-// noteTags sets hasTag for the result of a read. A miss counts as having all tags.
-func (u *update[V]) noteTags(v V, err error) {
-	var tags []uint64
-	if err == nil {
-		tags, err = u.c.tagsOf(u.namespace, u.key, v, nil)
-	}
-	u.hasTag = func(tag uint64) bool { return err != nil || slices.Contains(tags, tag) }
 }
 
 // apply calls f and makes *w the write of its result. holds is false if that took too long. Then

@@ -11,7 +11,6 @@ import (
 	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
-	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -37,6 +36,8 @@ type round struct {
 	version  Version          // of the read, and of the write once that has succeeded
 	readTook time.Duration    // in a round of Edit
 	miss     calls.OwnersMiss // if its read was one
+
+	markedTags []uint64 // its write must have none of these, see missAgain
 
 	write  *result         // the last result of a function; nil: there is none
 	traced context.Context // has the values of that caller, for an Observer
@@ -65,7 +66,7 @@ type dissolved struct{}
 
 // add makes a caller's result the value that the round writes.
 func (r *round) add(ctx context.Context, w *result) {
-	w.Write.If = protocol.UnchangedSince(r.version.on)
+	w.Write.If = r.conditionOf(w)
 	if r.write != nil && !r.write.Write.KeepsExpiry { // the caller has kept an end that the owner does not have yet
 		w.Write.KeepsExpiry = false
 	}

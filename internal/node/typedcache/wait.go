@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/waiting"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Wait is documented at cluster.Cache.Wait.
@@ -24,15 +26,31 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 	}
 	defer c.parts.Waits.Leave(ns)
 	key = strings.Clone(key)
-	seen := seenKey{State: waiting.State{Version: read.on.Entry}}
-	// A Change may also be the reason why the result of a load was not stored.
-	if c.marks != nil && read.on.Taken >= loading.MarkedBasis.Taken {
-		seen.marks = c.marks.look(ctx, ns.Hasher.Hash(key))
-		if len(seen.marks) == 0 {
-			seen.State = unread
+	seen := seenKey{State: waiting.State{Version: read.on.Entry}, tags: c.tagsOfKey(ns, key)}
+	if c.marks != nil && read.on.Entry == 0 && read != (Version{}) {
+		if err := c.seeMiss(ctx, key, read, &seen); err != nil {
+			return Item[V]{}, err
 		}
 	}
 	return c.next(ctx, key, &seen)
+}
+
+// seeMiss makes *seen what a read without a stored value has seen, so that the next Change of the key ends a Wait.
+func (c *Cache[V]) seeMiss(ctx context.Context, key string, read Version, seen *seenKey) error {
+	seen.State = unread
+	if _, _, err := c.advance(ctx, ctx, key, seen); err != nil {
+		return err
+	}
+	seen.Version = 0
+	switch {
+	case read.on.Taken >= loading.MarkedBasis.Taken: // a Change may also be the reason why the result of a load was not stored
+		if len(seen.marks) == 0 {
+			seen.State = unread
+		}
+	case read != failedRead:
+		seen.Removals = codec.Removals{Watched: true, Last: read.on.Newest, Generation: read.on.Count}
+	}
+	return nil
 }
 
 // Watch is documented at cluster.Cache.Watch.
@@ -45,7 +63,7 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 			return
 		}
 		defer c.parts.Waits.Leave(ns)
-		seen := seenKey{State: unread}
+		seen := seenKey{State: unread, tags: c.tagsOfKey(ns, key)}
 		for {
 			item, err := c.next(ctx, key, &seen)
 			if !yield(item, err) || err != nil && !failure.IsMiss(err) {
@@ -77,39 +95,35 @@ var unread = waiting.State{Version: waiting.Unread}
 // the waiters of the other version, who do the same, so without a pause they would flood the source.
 const reloadPause = 500 * time.Millisecond
 
+// changePause is how long the news of a removal waits at most for the end of the Change that may have made it.
+const changePause = 500 * time.Millisecond
+
 // seenKey is what a waiter knows of a key.
 type seenKey struct {
 	waiting.State
 	marks []seenMarks // only of a key without a value
+	tags  []uint64    // see tagsOfKey
 }
 
 // next returns what a key has once it differs from *seen, or once one of the marks has ended. It updates *seen.
 //
-// It reads the marks after the key. So a Change that is not over by then either shows its mark, or removes the key later.
+// A Change removes a key twice, and then ends its marks. For a key that had no value, only the last is news.
 func (c *Cache[V]) next(ctx context.Context, key string, seen *seenKey) (Item[V], error) {
-	whileMarked, stop := c.marks.untilOneEnds(ctx, seen.marks)
-	l, err := c.nextLook(whileMarked, key, seen.State)
-	stop()
-	if errors.Is(err, context.Canceled) && ctx.Err() == nil {
-		l, err = c.nextLook(ctx, key, unread)
-	}
+	woken, wasMiss := seen.State != unread, seen.Version == 0
+	l, markEnded, err := c.advance(ctx, ctx, key, seen)
 	if err != nil {
 		return Item[V]{}, err
 	}
-	woken := seen.State != unread
+	if wasMiss && !markEnded && len(seen.marks) > 0 {
+		l = c.outwaitChange(ctx, key, seen, l)
+	}
 	if woken {
 		c.known().Counts.WaitsWoken.Add(1)
 	}
-	*seen = seenKey{State: waiting.State{Version: l.Found.Version}}
 	item, err := c.looked(key, l)
 	unusable := err != nil && l.Err == nil
 	if woken && unusable && c.loads.Load() {
 		tasks.Sleep(ctx, reloadPause)
-	}
-	if c.marks != nil && l.Found.Version == 0 {
-		seen.Removals = l.Removals
-		seen.Removals.Watched = true
-		seen.marks = c.marks.look(ctx, c.known().Hasher.Hash(key))
 	}
 	if len(seen.marks) > 0 {
 		item.Version = Version{loading.MarkedBasis}
@@ -117,12 +131,50 @@ func (c *Cache[V]) next(ctx context.Context, key string, seen *seenKey) (Item[V]
 	return item, err
 }
 
+// outwaitChange is advance for changePause at most, and ignores further removals. If it fails, the last look counts.
+func (c *Cache[V]) outwaitChange(ctx context.Context, key string, seen *seenKey, last *waiting.Look) *waiting.Look {
+	brief, cancel := requestctx.WithTimeout(ctx, changePause)
+	defer cancel()
+	later := *seen
+	later.Removals = codec.Removals{}
+	l, _, err := c.advance(ctx, brief, key, &later)
+	if err != nil {
+		return last
+	}
+	*seen = later
+	return l
+}
+
+// advance returns the first look that differs from *seen, and updates *seen. If one of the marks ends before that,
+// or patience does, which is ctx or derived from it, the next look counts.
+//
+// It reads the marks after the key. So a Change that is not over by then either shows its mark, or removes the key later.
+func (c *Cache[V]) advance(ctx, patience context.Context, key string, seen *seenKey) (_ *waiting.Look, ended bool, _ error) {
+	whileMarked, stop := c.marks.untilOneEnds(patience, seen.marks)
+	l, err := c.nextLook(whileMarked, key, seen.State, seen.tags...)
+	ended = err != nil && whileMarked.Err() != nil && ctx.Err() == nil
+	stop()
+	if ended {
+		l, err = c.nextLook(ctx, key, unread, seen.tags...)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	*seen = seenKey{State: waiting.State{Version: l.Found.Version}, tags: seen.tags}
+	if c.marks != nil && l.Found.Version == 0 {
+		seen.Removals = l.Removals
+		seen.Removals.Watched = true
+		seen.marks = c.marks.look(ctx, c.known().Hasher.Hash(key), seen.tags)
+	}
+	return l, ended, nil
+}
+
 // nextLook returns the first look at a key that differs from a state.
 // The key must be a copy, because other waiters share the look.
-func (c *Cache[V]) nextLook(ctx context.Context, key string, seen waiting.State) (*waiting.Look, error) {
+func (c *Cache[V]) nextLook(ctx context.Context, key string, seen waiting.State, tags ...uint64) (*waiting.Look, error) {
 	doubt := errNoLook // why the last look has failed
 	for target := unread; ctx.Err() == nil; {
-		l, err := c.parts.Waits.Look(ctx, c.known(), key, target)
+		l, err := c.parts.Waits.Look(ctx, c.known(), key, target, tags...)
 		switch {
 		case errors.Is(err, failure.ErrClosed):
 			return nil, err

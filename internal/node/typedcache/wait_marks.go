@@ -17,14 +17,15 @@ type seenMarks struct {
 	list  []heldMark
 }
 
-// look returns the marks that may concern a key without a value. Unlike read, it is shared with other waiters.
-func (ms *marks) look(ctx context.Context, hash uint64) (seen []seenMarks) {
+// look returns the marks that may concern a miss with these tags. Unlike read, it is shared with other waiters.
+func (ms *marks) look(ctx context.Context, hash uint64, tags []uint64) (seen []seenMarks) {
 	for _, entry := range []string{marksKey(hash), ms.cacheEntry} {
 		var list []heldMark
 		l, err := ms.parts.Waits.Look(ctx, ms.known(), entry, unread)
 		if err == nil {
 			list, err = ms.decode(entry, &l.Found, l.Err)
 		}
+		list = slices.DeleteFunc(list, func(held heldMark) bool { return held.id == lately || !mayHave(tags, held.tag) })
 		if err != nil || len(list) > 0 {
 			seen = append(seen, seenMarks{entry, list})
 		}

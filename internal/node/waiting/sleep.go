@@ -26,7 +26,7 @@ const (
 func (w *Waits) sleep(ctx context.Context, o *calls.Op, seen State) {
 	id := ring.Mix(uint64(w.cfg.ID)) + w.ids.Add(1)
 	// Waits that began together are renewed apart.
-	x := codec.Wait{ID: id, Cache: o.Namespace.Name, Key: o.Key, Version: seen.Version, Removals: seen.Removals}
+	x := codec.Wait{ID: id, Cache: o.Namespace.Name, Key: o.Key, Version: seen.Version, Removals: seen.Removals, Tags: o.Want.Tags}
 	x.For = server.LongestWait - time.Duration(ring.Mix(id)%uint64(server.LongestWait/2))
 	v := w.cfg.Members.View()
 	h := v.Owner(ring.SlotOf(o.Hash))

@@ -4,6 +4,7 @@ package waiting
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -91,6 +92,7 @@ type State struct {
 type lookKey struct {
 	cache, key string
 	seen       State
+	tagsText   string // Look.tags, in a form that can be compared
 }
 
 // Look sleeps until a key may no longer have a version, and then reads it once at its owner. All waiters
@@ -98,6 +100,7 @@ type lookKey struct {
 // result might be older than what they have seen.
 type Look struct {
 	lookKey
+	tags    []uint64
 	callers int
 	cancel  context.CancelFunc
 
@@ -109,9 +112,9 @@ type Look struct {
 }
 
 // Look returns the next look at a key, when that is done. With unread it does not sleep. The error is
-// that of ctx, or ErrClosed.
-func (w *Waits) Look(ctx context.Context, ns *registry.Namespace, key string, seen State) (*Look, error) {
-	l := w.join(ns, lookKey{ns.Name, key, seen})
+// that of ctx, or ErrClosed. If there are tags, the invalidations of other tags do not count as removals.
+func (w *Waits) Look(ctx context.Context, ns *registry.Namespace, key string, seen State, tags ...uint64) (*Look, error) {
+	l := w.join(ns, lookKey{ns.Name, key, seen, fmt.Sprint(tags)}, tags)
 	if l == nil {
 		return nil, failure.ErrClosed
 	}
@@ -138,13 +141,13 @@ func (l *Look) Differs(seen State) bool {
 }
 
 // join adds a caller to the open look, or starts one. It returns nil if the node is closed.
-func (w *Waits) join(ns *registry.Namespace, k lookKey) *Look {
+func (w *Waits) join(ns *registry.Namespace, k lookKey, tags []uint64) *Look {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l := w.open[k]
 	if l == nil {
 		ctx, cancel := context.WithCancel(w.cfg.Tasks.Context())
-		l = &Look{lookKey: k, cancel: cancel, done: make(chan struct{})}
+		l = &Look{lookKey: k, tags: tags, cancel: cancel, done: make(chan struct{})}
 		if !w.cfg.Tasks.Go(func(context.Context) { w.run(ctx, ns, l) }) { // ends with its last caller
 			cancel()
 			return nil
@@ -169,7 +172,7 @@ const afterFailure = 50 * time.Millisecond
 func (w *Waits) run(ctx context.Context, ns *registry.Namespace, l *Look) {
 	defer close(l.done)
 	defer l.cancel()
-	o := calls.Reading(ns, ns.Hasher.Hash(l.key), l.key, codec.Want{Near: protocol.NoLease})
+	o := calls.Reading(ns, ns.Hasher.Hash(l.key), l.key, codec.Want{Near: protocol.NoLease, Tags: l.tags})
 	begin := w.cfg.Clock.Uptime()
 	if l.seen.Version != Unread {
 		w.sleep(ctx, o, l.seen)

@@ -45,6 +45,18 @@ func rollbackEndsTheMarks(x *story) {
 	}
 }
 
+// If the marks stayed, these would be too many, and would widen to the whole cache.
+func manyRollbacksKeepNothingOut(x *story) {
+	rows := x.open("rows", x.db.listOptions(5*time.Second))[0]
+	for _, tag := range numberedKeys(300) {
+		_ = x.nodes[0].Change(x.ctx, func(context.Context) error { return sqlError("40001") }, rows.ForTags(tag))
+		time.Sleep(time.Second / 30)
+	}
+	if !x.isCached("k") {
+		x.Errorf("after 30 rollbacks a second, another key is not cached")
+	}
+}
+
 func cutOffChangeFailsAtOnce(x *story) {
 	client := x.StartClient("client", x.Addrs())
 	defer client.Close()

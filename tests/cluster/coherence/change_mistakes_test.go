@@ -64,6 +64,24 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 		{"change/watch-ignores-removals", watcherSeesEachChange, "the source has .*, and the watcher"},
 		{"change/watch-reloads-at-once", watchersWithTwoCodecs, "made .* queries"},
 		{"change/gathers-no-turns", awaitedKeysShareAQuery, "made .* queries"},
+
+		{"change/miss-has-every-tag", func(x *story) { countCosts(x, true) }, "is queried again"},
+		{"change/watch-sees-all-marks", watchersOfMissesSpareTheSource, "made .* queries"},
+		{"change/update-waits-again", func(x *story) { countCosts(x, false) }, "starves"},
+		{"change/key-tags-beside-tags", ownTagEndsAMiss, behind},
+		{"change/key-tags-to-older", keyTagsBesideAnOlderMember, "the owner is old"},
+		{"protocol/miss-ignores-own-tags", watchersOfMissesSpareTheSource, "the source has .*, and the watcher"},
+		{"change/watch-reports-each-removal", watchersOfMissesSpareTheSource, "made .* queries"},
+		{"change/watch-outwaits-failures", markDelaysAWatcherBriefly, "the source has .*, and the watcher"},
+		{"change/wait-forgets-the-read", insertWakesAWait, "Wait returns"},
+		{"change/wait-ends-after-failure", waitOutlastsAFailingLoader, "made .* queries"},
+		{"change/update-skips-running", updateOfAMissWaitsForItsChanges, "and Update returns"},
+		{"change/update-skips-own-tags", updateChangesItsTags, "and Update returns"},
+		{"change/lag-leaves-no-mark", noReadIsBehindAStandby, behind},
+		{"change/lag-is-not-in-marks", noReadIsBehindAStandby, behind},
+		{"change/lag-ignores-running-tags", noReadIsBehindAStandby, behind},
+		{"change/lag-trusts-silence", unknownMarksLeadToThePrimary, behind},
+		{"change/lag-fills-the-entry", manyLateTagsKeepNothingOut, "the key is not cached"},
 	} {
 		t.Run(c.mistake, func(t *testing.T) {
 			mistakes.Make(c.mistake)

@@ -18,42 +18,60 @@ import (
 
 // source is a database. A row is the number of its changes plus one, and is absent if that is a multiple of 4.
 type source struct {
-	delay func() time.Duration // before and after a query reads; nil: none
+	delay   func() time.Duration // before and after a query reads; nil: none
+	lag     time.Duration        // of the standby, which loaders read unless ChangedLately holds
+	onQuery func(keys []string)  // may be nil
 
-	mu      sync.Mutex // guards changes
-	changes map[string]int
-	queries atomic.Int64
+	mu      sync.Mutex             // guards changes
+	changes map[string][]time.Time // when they were committed
+
+	queries, atPrimary atomic.Int64
 }
 
 // absent stands for a miss. An Update of a key without a value stores it.
 const absent = -1
 
-func (db *source) row(key string) int {
+func (db *source) row(key string) int { return db.rowBefore(key, 0) }
+
+// rowBefore returns a row as it was that long ago.
+func (db *source) rowBefore(key string, lag time.Duration) int {
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	return db.changes[key] + 1
+	changes := db.changes[key]
+	for len(changes) > 0 && time.Since(changes[len(changes)-1]) < lag {
+		changes = changes[:len(changes)-1]
+	}
+	return len(changes) + 1
 }
 
 func (db *source) change(keys ...string) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if db.changes == nil {
-		db.changes = make(map[string]int)
+		db.changes = make(map[string][]time.Time)
 	}
 	for _, key := range keys {
-		db.changes[key]++
+		db.changes[key] = append(db.changes[key], time.Now())
 	}
 }
 
-func (db *source) loadMany(_ context.Context, keys []string) (map[string]int, error) {
+func (db *source) loadMany(ctx context.Context, keys []string) (map[string]int, error) {
 	db.queries.Add(1)
+	if db.onQuery != nil {
+		db.onQuery(keys)
+	}
+	lag := db.lag
+	if cluster.ChangedLately(ctx) {
+		db.atPrimary.Add(1)
+		lag = 0
+	}
 	if db.delay != nil {
 		time.Sleep(db.delay())
 		defer time.Sleep(db.delay())
 	}
 	rows := make(map[string]int)
 	for _, key := range keys {
-		if row := db.row(key); row%4 != 0 {
+		if row := db.rowBefore(key, lag); row%4 != 0 {
 			rows[key] = row
 		}
 	}
@@ -78,13 +96,20 @@ func (db *source) isBehind(key string, before, got int) bool {
 }
 
 func (db *source) options(timeout time.Duration) cluster.Options[int] {
-	return cluster.Options[int]{LoadMany: db.loadMany, NegativeTTL: time.Hour, ChangeTimeout: timeout}
+	return cluster.Options[int]{LoadMany: db.loadMany, NegativeTTL: time.Hour, ChangeTimeout: timeout, SourceLag: db.lag}
 }
 
 // listOptions are those of a cache whose writers cannot name the keys. Two keys share each tag.
 func (db *source) listOptions(timeout time.Duration) cluster.Options[int] {
 	o := db.options(timeout)
 	o.Tags = func(key string, _ int) []string { return []string{tagOf(key)} }
+	return o
+}
+
+// keyTagOptions give the same tags as listOptions, and say that they follow from the key.
+func (db *source) keyTagOptions(timeout time.Duration) cluster.Options[int] {
+	o := db.options(timeout)
+	o.KeyTags = func(key string) []string { return []string{tagOf(key)} }
 	return o
 }
 
@@ -202,7 +227,7 @@ const (
 )
 
 // No read is behind the source, while replicas crash just after a commit, pause, and are replaced. With half of
-// the seeds, the nodes are full.
+// the seeds, the nodes are full, and with half the loaders read a standby. With a third, the lists have KeyTags.
 func TestSimChange(t *testing.T) {
 	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, sim.LAN(), changeUnderFaults)
@@ -220,6 +245,9 @@ func changeUnderFaults(s *harness.Simulation) {
 	x.db.delay = func() time.Duration { return rand.N(20 * time.Millisecond) }
 	x.lists.delay = x.db.delay
 	s.Full = s.Seed%4 >= 2
+	if s.Seed%4 == 1 || s.Seed%4 == 2 {
+		x.db.lag, x.lists.lag = 200*time.Millisecond, 400*time.Millisecond
+	}
 	x.options = x.db.options(300 * time.Millisecond)
 	if s.Seed%2 == 1 {
 		x.options.NegativeTTL, x.options.Fresh = 0, 100*time.Millisecond
@@ -303,6 +331,9 @@ func (p *replica) stopAfterCommit() (resume func()) {
 func (x *changing) serve(n *cluster.Node, seeds *rand.Rand) *replica {
 	p := &replica{node: n, rows: harness.OpenEach(x.T, []*cluster.Node{n}, "rows", x.options)[0]}
 	o := x.lists.listOptions(time.Minute)
+	if x.Seed%3 == 1 {
+		o = x.lists.keyTagOptions(time.Minute)
+	}
 	o.NegativeTTL, o.Fresh = x.options.NegativeTTL, x.options.Fresh
 	p.lists = harness.OpenEach(x.T, []*cluster.Node{n}, "lists", o)[0]
 	x.watchers.Go(func() { p.watcher.follow(x.watching, p.lists, watchedList) })

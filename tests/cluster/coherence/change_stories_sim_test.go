@@ -72,6 +72,24 @@ var changeStories = map[string]func(*story){
 	"a rollback ends the marks":              rollbackEndsTheMarks,
 	"a node that is cut off refuses at once": cutOffChangeFailsAtOnce,
 	"a node that was paused waits":           changeWaitsAfterAPause,
+	"many rollbacks keep nothing out":        manyRollbacksKeepNothingOut,
+
+	"other tags spare a miss with KeyTags":      otherTagsSpareAMiss,
+	"its own tag ends a miss with KeyTags":      ownTagEndsAMiss,
+	"watchers of misses spare the source":       watchersOfMissesSpareTheSource,
+	"a watcher with KeyTags sees each Change":   watcherWithKeyTags,
+	"a mark delays a watcher only briefly":      markDelaysAWatcherBriefly,
+	"an older owner gets no tags of a key":      keyTagsBesideAnOlderMember,
+	"an Update of a miss does not starve":       updateOfAMissDoesNotStarve,
+	"an Update of a miss waits for its changes": updateOfAMissWaitsForItsChanges,
+	"an Update of a miss heeds its new tags":    updateChangesItsTags,
+	"an insert wakes a Wait":                    insertWakesAWait,
+	"a Wait outlasts a failing loader":          waitOutlastsAFailingLoader,
+
+	"no read is behind a standby":          noReadIsBehindAStandby,
+	"other keys are read from the standby": otherKeysUseTheStandby,
+	"unknown marks lead to the primary":    unknownMarksLeadToThePrimary,
+	"many late tags keep nothing out":      manyLateTagsKeepNothingOut,
 }
 
 func TestSimChangeStories(t *testing.T) {

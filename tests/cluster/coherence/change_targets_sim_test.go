@@ -391,6 +391,11 @@ func (x *story) commitLate(key string, target cluster.Target) {
 	time.Sleep(2 * changeTimeout)
 }
 
+func watcherWithKeyTags(x *story) {
+	x.rows = x.open("rows", x.db.keyTagOptions(changeTimeout))
+	watcherSeesEachChange(x)
+}
+
 func watcherSeesEachChange(x *story) {
 	for _, busy := range []time.Duration{0, 200 * time.Millisecond} {
 		ctx, stop := context.WithCancel(x.ctx)

@@ -220,7 +220,7 @@ func (r *run) callWait(c cache, st step) {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*travel)
 	defer cancel()
 	item, err := c.Wait(ctx, st.key, read.version)
-	if r.differs(st.key, read) {
+	if r.differs(st.key, read) || r.removedAgain(st.key, read) {
 		r.wantItem(st.key, item, err, r.entry(st.key).content)
 	} else {
 		r.wantError(err, outcomes{context.DeadlineExceeded})
@@ -367,6 +367,7 @@ func (r *run) callChange(c cache, st step) {
 	node := r.nodes[st.node]
 	target, remove := r.targetOf(c, st)
 	st.key, st.node = st.keys[0], (st.node+1)%len(r.caches)
+	r.changing = r.concernedBy(st)
 	var marked cluster.Version
 	commit := func(context.Context) error {
 		remove()
@@ -386,8 +387,12 @@ func (r *run) callChange(c cache, st step) {
 	remove()
 	waitEnds := cluster.ErrNotFound
 	if !r.wantError(err, outcomes{result}) {
-		r.marked, waitEnds = r.between(0, 2*r.o.ChangeTimeout), context.DeadlineExceeded
+		r.marked, waitEnds = r.between(0, 2*r.o.ChangeTimeout+r.o.SourceLag), context.DeadlineExceeded
 		r.readDuringChange(st)
+	} else {
+		for _, key := range r.concernedBy(st) {
+			r.lately[key] = r.after(r.o.SourceLag)
+		}
 	}
 	if marked != (cluster.Version{}) {
 		r.logf(st, "Wait(%s)", st.key)
@@ -396,6 +401,17 @@ func (r *run) callChange(c cache, st step) {
 		_, err := r.caches[st.node].Wait(ctx, st.key, marked)
 		r.wantError(err, outcomes{waitEnds})
 	}
+}
+
+// concernedBy returns the keys whose loaders cannot rule out that a step's Change concerns them.
+func (r *run) concernedBy(st step) []string {
+	switch st.call {
+	case "ForAll":
+		return keys
+	case "ForTags":
+		return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !slices.Contains(r.tagsOfMiss(key), st.tag()) })
+	}
+	return st.keys
 }
 
 // targetOf returns the target of a step's Change, and a function that removes it in the model.
@@ -420,7 +436,10 @@ func (r *run) readDuringChange(st step) (marked cluster.Version) {
 	}
 	want := r.source(st.key)
 	hasTag := want.found() && slices.Contains(r.contentOf(st.key, want.value, nil, window{}).derived, st.tag())
-	if !r.reader().loads || st.call == "ForTags" && !hasTag && st.source != hasNothing {
+	if st.source == hasNothing {
+		hasTag = slices.Contains(r.tagsOfMiss(st.key), st.tag())
+	}
+	if !r.reader().loads || st.call == "ForTags" && !hasTag {
 		r.callGet(r.caches[st.node], st)
 		return marked
 	}

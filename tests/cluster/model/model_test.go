@@ -2,6 +2,7 @@ package model
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -41,7 +42,7 @@ type content struct {
 	err     error // nil: there is a value
 	value   int64
 	named   []string // the tags that a call has named
-	derived []string // those of Options.Tags
+	derived []string // those of Options.Tags and KeyTags
 	end     window
 }
 
@@ -78,6 +79,8 @@ type model struct {
 	pause   window // of refreshes, after one that has stored nothing
 	marked  window // the marks of a Change that has failed
 
+	lately map[string]window // by key: the end of Options.SourceLag after the last Change that concerned it
+
 	// Of the current step:
 	begun      time.Time
 	source     func(key string) content // what a loader returns
@@ -87,7 +90,7 @@ type model struct {
 }
 
 func newModel(o options) *model {
-	m := &model{o: o, entries: map[string]*entry{}, tags: map[string]invalidation{}}
+	m := &model{o: o, entries: map[string]*entry{}, tags: map[string]invalidation{}, lately: map[string]window{}}
 	for _, key := range keys {
 		m.entries[key] = &entry{content: nothing}
 	}
@@ -105,6 +108,7 @@ func (m *model) windows() []window {
 	for _, e := range m.entries {
 		all = append(all, e.end, e.stale, e.forgotten, e.keptUntil)
 	}
+	all = slices.AppendSeq(all, maps.Values(m.lately))
 	for _, tag := range m.tags {
 		all = append(all, tag.keptUntil)
 	}
@@ -158,7 +162,18 @@ func (m *model) contentOf(key string, v int64, named []string, end window) conte
 	if m.o.Tags != nil {
 		c.derived = m.o.Tags(key, v)
 	}
+	if m.o.KeyTags != nil {
+		c.derived = slices.Concat(c.derived, m.o.KeyTags(key))
+	}
 	return c
+}
+
+// tagsOfMiss returns the tags of a key that the source lacks.
+func (m *model) tagsOfMiss(key string) []string {
+	if m.o.KeyTags != nil && m.o.Tags == nil {
+		return m.o.KeyTags(key)
+	}
+	return tagNames
 }
 
 // store gives a key a value of age zero.
@@ -203,8 +218,8 @@ func (m *model) clear() {
 
 func (m *model) invalidate(tag string) {
 	m.tags[tag] = invalidation{m.event(), m.after(m.o.KeepDeleted)}
-	for _, e := range m.entries {
-		if slices.Contains(e.tags(), tag) || !e.forgotten.isNever() { // a miss has all tags
+	for key, e := range m.entries {
+		if slices.Contains(e.tags(), tag) || !e.forgotten.isNever() && slices.Contains(m.tagsOfMiss(key), tag) {
 			e.lose()
 		}
 	}
@@ -276,6 +291,12 @@ func (m *model) differs(key string, read seen) bool {
 	return e.found() != read.found || e.found() && e.changedAt > read.at
 }
 
+// removedAgain reports whether a Wait must return although a key still has no value.
+func (m *model) removedAgain(key string, read seen) bool {
+	removed := m.entry(key).deletedAt > read.at || m.cleared.at > read.at || m.invalidatedSince(read.at, m.tagsOfMiss(key))
+	return m.o.ChangeTimeout > 0 && !read.found && removed
+}
+
 // unchanged returns what becomes of a write that depends on a read. After a miss, the cache may be unable to tell.
 func (m *model) unchanged(key string, read seen) outcomes {
 	switch e := m.entry(key); {
@@ -338,7 +359,7 @@ func (m *model) finishLoad(l load) content {
 		m.store(l.key, result)
 	default:
 		e.lose()
-		if !m.invalidatedSince(l.at, tagNames) {
+		if !m.invalidatedSince(l.at, m.tagsOfMiss(l.key)) {
 			e.forgotten = m.after(m.o.NegativeTTL)
 		}
 	}

@@ -32,12 +32,14 @@ var choices = map[string][]any{
 	"LoadMany":        {func(context.Context, []string) (map[string]int64, error) { return nil, nil }},
 	"LoadTimeout":     {(loadTakes + slowLoadTakes) / 2},
 	"ChangeTimeout":   {time.Second},
+	"SourceLag":       {3 * time.Second},
 	"NegativeTTL":     {2 * time.Second},
 	"Fresh":           {time.Second, 2 * time.Second, 3 * time.Second},
 	"MaxRefreshes":    {len(keys)},
 	"LoadContext":     {emptyContext, noContext},
 	"DetachGetOrLoad": {true},
 	"Tags":            {tagsOf},
+	"KeyTags":         {keyTagsOf},
 	"BackfillTags":    {true},
 	"Clone":           {func(v int64) int64 { return v }},
 	"Weigher":         {func(int64) int64 { return 8 }, func(int64) int64 { return -1 }},
@@ -60,6 +62,8 @@ const valueStep = 1000
 func tagsOf(_ string, v int64) []string {
 	return [][]string{nil, {"a"}, {"b"}, {"a", "b"}}[v/valueStep%4]
 }
+
+func keyTagsOf(key string) []string { return map[string][]string{"k0": {"a"}, "k1": {"b", "c"}}[key] }
 
 func lifeOf(_ string, v int64) time.Duration {
 	return []time.Duration{-1, 0, 2, 4, 4, 9, 3600}[v/valueStep%7] * time.Second
@@ -96,7 +100,10 @@ func (d drawn) options() (o options) {
 		reflect.ValueOf(&o).Elem().FieldByName(name).Set(reflect.ValueOf(choices[name][i]))
 	}
 	o.NeverEvict = o.NeverEvict && o.Load == nil && o.LoadMany == nil && o.Fresh == 0 && o.ChangeTimeout == 0
-	o.BackfillTags = o.BackfillTags && o.Tags != nil
+	o.BackfillTags = o.BackfillTags && (o.Tags != nil || o.KeyTags != nil)
+	if o.ChangeTimeout == 0 {
+		o.SourceLag = 0
+	}
 	return o
 }
 

@@ -76,9 +76,12 @@ type run struct {
 	taken   int // steps
 	failed  bool
 
+	changing []string // the keys that a Change of the current step concerns
+
 	mu      sync.Mutex // guards what follows
 	current step
-	loads   map[string]int // in the current step
+	loads   map[string]int  // in the current step
+	primary map[string]bool // whether ChangedLately held for the first of these
 }
 
 // execute runs a plan up to the first difference from the model.
@@ -130,6 +133,9 @@ func (r *run) load(ctx context.Context, keys []string) (map[string]int64, error)
 	st := r.current
 	for _, key := range keys {
 		r.loads[key]++
+		if r.loads[key] == 1 {
+			r.primary[key] = cluster.ChangedLately(ctx)
+		}
 	}
 	r.mu.Unlock()
 	takes := loadTakes
@@ -181,10 +187,10 @@ func (r *run) take(st step) {
 	time.Sleep(st.pause)
 	r.passWindows()
 	r.mu.Lock()
-	r.current, r.loads = st, map[string]int{}
+	r.current, r.loads, r.primary = st, map[string]int{}, map[string]bool{}
 	r.mu.Unlock()
 	r.begun, r.source = time.Now(), r.sourceOf(st)
-	r.mustLoad, r.mayLoad = map[string]int{}, map[string]int{}
+	r.mustLoad, r.mayLoad, r.changing = map[string]int{}, map[string]int{}, nil
 
 	calls[st.call](r, r.caches[st.node], st)
 
@@ -224,7 +230,19 @@ func (r *run) compareLoads() {
 		if got < want || got > want+r.mayLoad[key] {
 			r.failf("the loader of %s has run %d times, want %d", key, got, want)
 		}
+		if got > 0 && r.primary[key] != r.needsPrimary(key) && (!r.primary[key] || !r.maySharePrimary()) {
+			r.failf("for the loader of %s, ChangedLately is %t", key, r.primary[key])
+		}
 	}
+}
+
+func (r *run) needsPrimary(key string) bool {
+	return r.o.SourceLag > 0 && (r.lately[key].ahead() || slices.Contains(r.changing, key))
+}
+
+// maySharePrimary reports whether a key may have been loaded together with one that needs the primary.
+func (r *run) maySharePrimary() bool {
+	return r.current.call == "GetMany" && slices.ContainsFunc(r.current.keys, r.needsPrimary)
 }
 
 // audit compares the values, ends and tags of all keys.

@@ -1,0 +1,57 @@
+package typedcache
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/loading"
+)
+
+// With Options.SourceLag, a standby may lack a commit for that long. So marks last that much longer, and after a
+// commit they are not removed, but get the ID lately. Such a mark sends a loader to the primary, and does not keep its
+// result out of the cache. A load may read the standby only if it has its lease, and then finds no mark that may concern
+// it: a later Change voids that lease, and the standby has all earlier ones.
+//
+// Members of protocol 5.7 take these marks for those of a running Change. That only costs them queries.
+
+// appendLately adds what becomes of a Change's own marks after its commit. They may fill an eighth of the entry.
+// Beyond that, one mark stands for all further tags.
+func (x markEdit) appendLately(list, own []heldMark) []heldMark {
+	end := time.Now().Add(x.lag)
+	for _, held := range own {
+		if end.Before(held.end) {
+			held.end = end
+		}
+		if countLately(list) >= x.room()/8 {
+			held.tag = everything
+		}
+		list = mergeAs(lately, list, held)
+	}
+	return list
+}
+
+func countLately(list []heldMark) (count int) {
+	for _, held := range list {
+		if held.id == lately {
+			count++
+		}
+	}
+	return count
+}
+
+// changedLately reports whether a standby may lack a change of what a turn loads.
+func (c *Cache[V]) changedLately(t *loading.Turn) bool {
+	if t.Marks == nil {
+		return true
+	}
+	if len(t.Marks.Tags) == 0 && len(t.Marks.Lately) == 0 {
+		return false
+	}
+	var tags []uint64
+	_ = c.parts.Callbacks.Call("KeyTags", func() error { // after a panic, the key has every tag
+		tags = c.tagsOfKey(t.Namespace, t.Key)
+		return nil
+	})
+	concernsKey := func(tag uint64) bool { return mayHave(tags, tag) }
+	return slices.ContainsFunc(t.Marks.Tags, concernsKey) || slices.ContainsFunc(t.Marks.Lately, concernsKey)
+}

@@ -1,0 +1,121 @@
+package typedcache
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/loading"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// No write may depend on a marked result, so an Update waits for the marks before it reads again. But without
+// Options.KeyTags a miss has every tag, and in a busy cache some tag is always marked. So the Update waits only once
+// for all marks that it finds. After that, a miss counts as having the tags of the value that is written over it.
+
+// lastRead is what an Update knows of the read of its last attempt.
+type lastRead struct {
+	marked   bool     // see loading/marked.go
+	tags     []uint64 // the next attempt waits for their marks
+	anyTag   bool     // and for all that are there when it begins to wait
+	bareMiss bool     // a loader has found nothing, and the key has every tag
+}
+
+// noteRead sets u.last.
+func (u *update[V]) noteRead(f *calls.Found, v V, err error) {
+	c, hasWaited := u.c, u.last.bareMiss
+	u.last = lastRead{marked: f.Basis == loading.MarkedBasis}
+	switch {
+	case c.marks == nil: // the private query may have been that of another handle
+		return
+	case failure.IsMiss(err) && c.loader != nil:
+		u.last.tags = c.tagsOfKey(u.namespace, u.key)
+		u.last.bareMiss = u.last.tags == nil
+		u.last.anyTag = u.last.bareMiss && !hasWaited
+	case u.last.marked:
+		if err == nil {
+			u.last.tags, err = c.tagsOf(u.namespace, u.key, v, nil)
+		}
+		u.last.anyTag = err != nil
+	}
+}
+
+// awaitMarks waits until the marks have ended that concern the last read. Until then each attempt would query in vain.
+func (u *update[V]) awaitMarks(ctx context.Context, hash uint64) error {
+	if u.c.marks == nil || !u.last.marked && !u.last.bareMiss {
+		return nil
+	}
+	var first []heldMark
+	blocks := func(held heldMark) bool {
+		named := held.tag == everything || slices.Contains(u.last.tags, held.tag)
+		return held.id != lately && (named || slices.ContainsFunc(first, held.continues))
+	}
+	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); ; {
+		live, errs := u.c.marks.readEntries(ctx, hash)
+		err := cmp.Or(errs...)
+		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
+			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
+		}
+		if err == nil && u.last.anyTag {
+			first, u.last.anyTag = live[0], false
+		}
+		if !errors.Is(err, loading.ErrMarked) && !slices.ContainsFunc(slices.Concat(live...), blocks) {
+			return err
+		}
+		tasks.Sleep(ctx, pause.Next())
+		if err := u.c.parts.Gate.Check(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// continues reports whether a mark may be one that was read earlier. That of a failed commit has lost its ID.
+func (held heldMark) continues(earlier heldMark) bool {
+	if earlier.id == lately || held.tag != earlier.tag {
+		return false
+	}
+	if held.id == unowned {
+		return time.Now().Before(earlier.end)
+	}
+	return held.id == earlier.id
+}
+
+// missAgain returns ErrNotFound if the key and its source still have no value, and then sets *f. It returns nil if
+// the round must read the key as usual.
+//
+// It asks the owner, reads the marks, and then queries. So a Change of the write's tags is over before the query, or
+// is in r.markedTags, or invalidates them after the owner's answer. That refuses or removes the write.
+func (u *update[V]) missAgain(ctx context.Context, r *round, f *calls.Found) error {
+	if !u.last.bareMiss {
+		return nil
+	}
+	c := u.c
+	before := c.miss(ctx, u.key)
+	marks := c.marks.read(ctx, r.hash)[0]
+	if before.Basis == (protocol.Basis{}) || marks.Err != nil {
+		return nil
+	}
+	_, err := c.parts.Loads.LoadUnstored(ctx, calls.Reading(u.namespace, r.hash, u.key, codec.Want{Load: true}), c.loader)
+	if failure.IsMiss(err) {
+		*f, r.markedTags = before, marks.Tags
+	}
+	return err
+}
+
+// conditionOf returns the condition of a write that depends on the round's read, or on its write once that has succeeded.
+func (r *round) conditionOf(w *result) protocol.Condition {
+	isMarked := func(tag uint64) bool { return slices.Contains(r.markedTags, tag) }
+	if slices.ContainsFunc(w.Write.Tags, isMarked) {
+		return protocol.UnchangedSince(loading.MarkedBasis)
+	}
+	return protocol.UnchangedSince(r.version.on)
+}
