@@ -14,7 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/registry"
-	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 // Cache is one replica's cache of a source. Its methods may be called from any goroutine.
@@ -22,7 +21,7 @@ type Cache[K comparable, V any] struct {
 	name    string
 	o       Options[K, V]
 	node    *cluster.Node
-	parts   *typedcache.Local
+	parts   *node.Local
 	counts  registry.Counts
 	keys    *keyFormat[K]
 	records *lru[K, V]
@@ -49,7 +48,7 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 		return nil, err
 	}
 	name = strings.Clone(name)
-	parts, err := node.Of(n).Typed.OpenLocal(name)
+	parts, err := node.Of(n).OpenLocal(name)
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/journal"
-	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 var errEmptyTag = errors.New("local: a tag is empty")
@@ -98,6 +97,6 @@ func (c *Cache[K, V]) removal(keys, tags []string, all bool) journal.Removal {
 }
 
 func (c *Cache[K, V]) target(r journal.Removal, err error) (t cluster.Target) {
-	*node.Of(&t) = typedcache.LocalTarget(r, c.o.ChangeTimeout, err)
+	*node.Of(&t) = node.Of(c.node).Typed.LocalTarget(r, c.o.ChangeTimeout, err)
 	return t
 }

@@ -15,7 +15,11 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 
 	prices := map[int64]int{7: 12} // the database
 	products, err := local.New(node, "products", local.Options[int64, int]{
@@ -51,7 +55,11 @@ func ExampleCache_ForTags() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 
 	type page struct {
 		Category string

@@ -15,7 +15,7 @@ import (
 
 // record is the result of a query. Once its flight has ended, only confirmed changes.
 type record[V any] struct {
-	confirmed atomic.Uint64 // the journal's tick at which it was last known to be current
+	confirmed atomic.Uint64 // the journal's tick at which it was last known to be current; 0: never
 	expires   time.Duration // on the node's clock
 	missing   bool
 	value     V

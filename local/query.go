@@ -173,7 +173,6 @@ func (q *query[K, V]) withLag(ctx context.Context, keys ...[]journal.Name) conte
 func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) *record[V] {
 	o, own := &q.cache.o, journal.Names(q.cache.name)
 	r := &record[V]{missing: missing, names: names, expires: q.began + o.NegativeTTL}
-	r.confirmed.Store(uint64(q.since))
 	if !missing {
 		r.value = v
 		r.expires = q.began + o.TTL - rand.N(o.TTL/10+1)
@@ -200,7 +199,7 @@ func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 		f.record = r
 		switch {
 		case r.names == nil: // namesOf has counted it
-		case !q.mayStore || !c.confirm(r, q.since):
+		case !c.confirm(r, q.since) || !q.mayStore:
 			c.counts.LoadsMarked.Add(1)
 		case r.expires <= q.began:
 			c.records.remove(f.key)

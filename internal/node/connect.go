@@ -142,7 +142,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
 		NearTTL: cfg.NearTTL, Patience: max(cfg.Patience, 0), Seeks: seeks, Client: cfg.Client, Folder: folder, Run: run,
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		NearLeases: &n.leases.Near, Extensions: &n.leases.Extensions, Rings: cfg.Env.Rings, Slots: n.slots, Peers: n.peers, Ends: n.ends,
+		NearLeases: &n.leases.Near, Extensions: &n.leases.Extensions, Rings: cfg.Env.Rings, Slots: n.slots, Peers: n.peers, Ends: n.ends, Merges: &n.merges,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, SwitchTakes: cfg.Env.SwitchTakes,
 		OnEffects: func(e *roster.Effects) time.Duration { return n.restarts.OnEffects(e) },
 		OnTick:    func() { n.restarts.OnTick() },

@@ -60,11 +60,11 @@ func (n *Node) finishErrands(ctx context.Context) {
 	})
 	n.errands.Finish(ctx)
 	n.remover.AwaitRemovals(ctx)
-	n.Typed.Journal().AwaitFinished(ctx)
+	n.journal.Load().AwaitFinished(ctx)
 }
 
 func (n *Node) unfinishedRemovals() error {
-	return errors.Join(n.remover.UnfinishedRemovals(), n.Typed.Journal().Unfinished())
+	return errors.Join(n.remover.UnfinishedRemovals(), n.journal.Load().Unfinished())
 }
 
 // awaitClosed waits for Close, but not for long: a loader that ignores its context holds that up.

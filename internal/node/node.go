@@ -18,6 +18,7 @@ import (
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/hotkeys"
+	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/listing"
@@ -64,6 +65,7 @@ type Node struct {
 	folder    *datadir.Folder // nil without Config.DataDir
 	events    *events
 	members   *members.Members
+	merges    members.Merges
 	steps     *members.Steps
 	pinger    *members.Pinger
 	reach     *reach.Reach
@@ -91,6 +93,9 @@ type Node struct {
 	permits   *permits.Permits
 	waits     *waiting.Waits
 	Typed     *typedcache.Caches
+
+	openingJournal sync.Mutex                      // held while journal is set
+	journal        atomic.Pointer[journal.Journal] // nil without a local cache
 
 	onLeave sync.Map // its keys are the functions of OnLeave
 	revoked latency.Histogram

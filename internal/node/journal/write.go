@@ -40,13 +40,10 @@ type Change struct {
 	ids     []uint64 // under which it may be running
 }
 
-// NewChange returns the change of some removals, which must all belong to this journal.
-func (j *Journal) NewChange(removals []Removal) (*Change, error) {
-	c := &Change{journal: j, names: changeOf(removals)}
+// NewChange returns the change of some removals, at least one, which must all belong to one node.
+func NewChange(removals []Removal) *Change {
+	c := &Change{journal: removals[0].journal, names: changeOf(removals)}
 	for _, r := range removals {
-		if r.journal != j {
-			return nil, errors.New("cluster: a Target of this Change belongs to another Node")
-		}
 		if !slices.Contains(c.caches, r.counts) {
 			c.caches = append(c.caches, r.counts)
 		}
@@ -54,7 +51,7 @@ func (j *Journal) NewChange(removals []Removal) (*Change, error) {
 	for _, counts := range c.caches {
 		counts.Writes.Add(1)
 	}
-	return c, nil
+	return c
 }
 
 // Remove ends the values that the removals name, on all replicas and with one write. After an error, the node goes on trying.
@@ -62,11 +59,10 @@ func Remove(ctx context.Context, removals ...Removal) error {
 	if len(removals) == 0 {
 		return nil
 	}
-	c, err := removals[0].journal.NewChange(removals)
-	if err != nil {
-		return err
+	if slices.ContainsFunc(removals, func(r Removal) bool { return r.journal != removals[0].journal }) {
+		return errors.New("cluster: the local caches of one removal belong to different nodes")
 	}
-	return c.End(ctx, false)
+	return NewChange(removals).End(ctx, false)
 }
 
 // Begin adds the change to the running ones, for at least a lifetime from the start of the call. Another call renews it.
@@ -103,6 +99,8 @@ func (c *Change) End(ctx context.Context, mayStillCommit bool) error {
 	err := c.journal.pay(ctx, d)
 	if err != nil {
 		c.countFailure(err)
+	}
+	if err != nil && !errors.Is(err, failure.ErrClosed) {
 		c.journal.owe(d)
 	}
 	return err

@@ -75,6 +75,7 @@ type Config struct {
 	Store      *cache.Store
 	Caches     *registry.Registry
 	Ends       *ends.Table
+	Merges     *Merges
 	Rings      *ring.Recent
 	Slots      *slots.Slots
 	Peers      *peers.Peers
@@ -97,8 +98,6 @@ type Config struct {
 
 // Members is one node's membership. Any goroutine may call its methods and those of its parts, except Tick and StartGossip.
 type Members struct {
-	merges, splits atomic.Uint64 // see merges.go
-
 	cfg    Config
 	gossip atomic.Pointer[gossip.Gossip] // nil before StartGossip, and on a client
 	view   atomic.Pointer[View]

@@ -171,7 +171,7 @@ func (m *Members) warn(e *roster.Effects) {
 // switchTable gives the slots another table. The caller runs finish after it has released
 // mu.
 func (m *Members) switchTable(t *roster.Table) (finish func()) {
-	defer m.countMerge(t)()
+	defer m.cfg.Merges.count(t)()
 	old := m.View()
 	if m.complete() {
 		m.lost = losses{}

@@ -35,7 +35,7 @@ func Change(ctx context.Context, all *Caches, commit func(context.Context) error
 	if err := x.addTargets(ctx, commit, targets); err != nil {
 		return x.notRun(err)
 	}
-	if err := x.joinLocal(ctx, all.Journal(), targets); err != nil {
+	if err := x.joinLocal(ctx, targets); err != nil {
 		return x.notRun(err)
 	}
 	if err := x.checkInTouch(); err != nil {

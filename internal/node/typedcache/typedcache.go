@@ -18,7 +18,6 @@ import (
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
-	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/members"
@@ -68,9 +67,6 @@ type Caches struct {
 	lostFields sync.Map // by the name of a cache, the field that JSON leaves out
 
 	viewOfLastCommit atomic.Pointer[members.View]
-
-	openingJournal sync.Mutex // held while journal is set
-	journal        atomic.Pointer[journal.Journal]
 }
 
 // New returns the caches of a node. None is open yet.

@@ -1,0 +1,106 @@
+package journal
+
+import (
+	"encoding/hex"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// Replicas of different versions share these names and bytes.
+func TestFormatStays(t *testing.T) {
+	n := Names("products")
+	if got := []Name{n.All(), n.Key("7"), n.Tag("7"), n.AnyTag()}; !slices.Equal(got, []Name{0xc119d30658d32e4e, 0xebafab4958dc0cb4, 0x694bf0d017c2dce9, 0xdebdc3f68fdfb129}) {
+		t.Errorf("the names are %#x", got)
+	}
+	e := entry{
+		head: 1, generation: 2, counter: 3,
+		running: []change{{id: 4, lifetime: 10 * time.Second, caches: []Name{5}, names: []Name{6, 7}}},
+		ended:   []change{{id: 8, names: []Name{9}}},
+	}
+	const want = "0000000000000001" + "0000000000000002" + "0000000000000003" + "0000000000000001" +
+		"0000000000000004" + "0000271000010002" + "0000000000000005" + "0000000000000006" + "0000000000000007" +
+		"0000000000000008" + "0000000000000001" + "0000000000000009"
+	if got := hex.EncodeToString(e.encode()); got != want {
+		t.Errorf("the entry is\n%s, want\n%s", got, want)
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	e := newEntry()
+	e.begin(change{id: 1, lifetime: time.Second, caches: []Name{2}, names: []Name{3}}, maxWords)
+	f.Add(e.encode())
+	f.Add(e.encode()[:56])
+	f.Add([]byte("not a journal"))
+	f.Fuzz(func(t *testing.T, value []byte) {
+		if e, err := decode(value); err == nil && !slices.Equal(e.encode(), value) {
+			t.Errorf("%x becomes %x", value, e.encode())
+		}
+	})
+}
+
+// However changes widen and are joined, the entry fits its room, and names all that is running.
+func TestEntryStaysSmallAndComplete(t *testing.T) {
+	for _, room := range []int{128, maxWords} {
+		r, e := rand.New(rand.NewPCG(1, 2)), newEntry()
+		var running []change
+		for id := range uint64(1500) {
+			cache := Name(1 + r.IntN(1+int(id)/10))
+			c := change{id: id, lifetime: time.Duration(1+r.IntN(9)) * time.Second, caches: []Name{cache}}
+			for range 1 << r.IntN(11) {
+				c.names = append(c.names, Name(r.Uint64()))
+			}
+			e.begin(c, room)
+			if r.IntN(2) == 0 {
+				e.remove([]uint64{id})
+				e.end(c, room)
+			} else {
+				running = append(running, c)
+			}
+			if words := len(e.encode()) / wordBytes; words > room {
+				t.Fatalf("the entry has %d words, and room for %d", words, room)
+			}
+		}
+		for _, c := range running {
+			covers := func(held change) bool {
+				names := func(name Name) bool { return slices.Contains(held.names, name) }
+				return held.lifetime >= c.lifetime && (names(everything) || names(c.caches[0]) || names(c.names[0]))
+			}
+			if !slices.ContainsFunc(e.running, covers) {
+				t.Fatalf("with room for %d words, change %d is lost", room, c.id)
+			}
+		}
+	}
+}
+
+func TestHistoryIsBounded(t *testing.T) {
+	var h history
+	e, next := newEntry(), Name(1)
+	h.apply(e, 0, false)
+	changeNames := func(count int) {
+		for range count / 512 {
+			var c change
+			for range 512 {
+				c.names = append(c.names, next)
+				next++
+			}
+			e.end(c, maxWords)
+			h.apply(e, 0, false)
+		}
+	}
+	changedSince := func(tick Tick, name Name) bool {
+		return h.hasChanged([]Name{name}, func(end moment) bool { return end.tick > tick })
+	}
+	const unchanged = 1 << 40
+	changeNames(512)
+	first := h.now.tick
+	changeNames(maxRemembered)
+	if changedSince(first, unchanged) || !changedSince(first, 1000) {
+		t.Error("within the limit, the history is not exact")
+	}
+	changeNames(3 * maxRemembered)
+	if !changedSince(first, 1000) || len(h.newer)+len(h.older) > 2*maxRemembered {
+		t.Errorf("a change is forgotten, or %d names are too many", len(h.newer)+len(h.older))
+	}
+}
