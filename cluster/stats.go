@@ -173,7 +173,7 @@ type Stats struct {
 	Copied        uint64                `json:"copied"`    // entries copied ahead of a join or a leave, to this node and from it
 	Caches        map[string]CacheStats `json:"caches"`
 	// Unwritten has the counters of caches that are open here, and that this node knows no write to.
-	// They do not count towards the limit of 4,096 caches. With its first write a cache moves to
+	// Local caches are among them. They do not count towards the limit of 4,096 caches. With its first write a cache moves to
 	// Caches, and keeps its counters. Beyond 4,096 such names, all further ones share the empty name.
 	Unwritten map[string]CacheStats `json:"unwritten"`
 	// BackupsWanted is how many backups a slot has if there are enough members. See Config.Backups.

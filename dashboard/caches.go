@@ -34,6 +34,8 @@ type cacheState struct {
 	EvictedShare *float64 `json:"evicted_share"` // of Misses
 	// Protected says that evictions from the cache are trouble.
 	Protected bool `json:"protected,omitempty"`
+	// Local says that each replica has its own entries.
+	Local bool `json:"local,omitempty"`
 	// Warning is shown below the name.
 	Warning string `json:"warning,omitempty"`
 }
@@ -57,7 +59,7 @@ func (r *recent) table() (list []cacheState) {
 			Mismatched: n[mismatched], NotStored: n[notStored], TagsForgotten: n[tagsForgotten], Protected: c.Protected,
 			Loads: n[loaded], MissesEvicted: missesEvicted, HitRatio: quotient(n[found], n[found]+n[missed]),
 			LoadMillis: quotient(n[loadMicros], 1000*n[loaded]), EvictedShare: quotient(missesEvicted, n[missed]),
-			Warning: lostFieldWarning(c.LostField),
+			Local: c.Local, Warning: lostFieldWarning(c.LostField),
 		})
 	}
 	return list

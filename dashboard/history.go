@@ -173,7 +173,7 @@ func (r *recent) add(h *history, here bool) {
 			c.Entries, c.Bytes, c.CopiesMissing = 0, 0, 0
 			c.LostField = ""
 		}
-		if c != (row{Protected: c.Protected, HasLoader: c.HasLoader}) { // a program may open caches that nobody uses
+		if c != (row{Protected: c.Protected, HasLoader: c.HasLoader, Local: c.Local}) { // a program may open caches that nobody uses
 			r.caches.add(words.Printable(name), c)
 		}
 	}

@@ -66,6 +66,8 @@ type row struct {
 	// Members of v0.6.0 and earlier send neither of these.
 	HasLoader bool   `json:"has_loader,omitempty"`
 	LostField string `json:"lost_field,omitempty"`
+	// Members of v0.7.0 and earlier have no local caches.
+	Local bool `json:"local,omitempty"`
 }
 
 // rows are caches by name. The empty name stands for those that did not fit.
@@ -78,6 +80,7 @@ func (all rows) add(name string, r row) {
 	sum.CopiesMissing += r.CopiesMissing
 	sum.Protected = name != "" && (sum.Protected || r.Protected) // the others are a mix
 	sum.HasLoader = name != "" && (sum.HasLoader || r.HasLoader)
+	sum.Local = name != "" && (sum.Local || r.Local)
 	sum.LostField = max(sum.LostField, r.LostField)
 	for kind, n := range r.Counts {
 		sum.Counts[kind] += n
@@ -192,7 +195,7 @@ func (t *tally) note(now time.Time, s *cluster.Stats) {
 func (t *tally) sum(s *cluster.Stats) (all rows, lost uint64) {
 	all = make(rows)
 	for name, c := range applicationCaches(s) {
-		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, HasLoader: c.HasLoader, LostField: c.LostField}
+		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, HasLoader: c.HasLoader, LostField: c.LostField, Local: c.Local}
 	}
 	for _, p := range t.periods {
 		lost += p.lost

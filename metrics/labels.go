@@ -70,7 +70,11 @@ func (l *labels) read(node *cluster.Node) (cluster.Stats, map[string]sum) {
 		sums[label] = sums[label].plus(&s)
 	}
 	for _, name := range slices.Sorted(maps.Keys(all.Unwritten)) {
-		s, label := all.Unwritten[name], l.of(name, l.unwritten, maxUnwritten)
+		s, known, limit := all.Unwritten[name], l.unwritten, maxUnwritten
+		if s.Local { // it has entries, but is never written
+			known, limit = l.written, maxCaches
+		}
+		label := l.of(name, known, limit)
 		if sums[label] = sums[label].plus(&s); label == otherCaches {
 			l.waiting[name] = s
 		}

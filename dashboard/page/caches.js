@@ -51,7 +51,7 @@ function showTable(s) {
       cells[i].classList.toggle('trouble', c[column] > 0 && isTrouble)
     })
     return [make('tr', {}, name, ...cells), c => {
-      text(warning, c.warning ?? '')
+      text(warning, c.warning ?? (c.local ? 'local' : ''))
       showCells(c)
     }]
   })
