@@ -139,7 +139,8 @@ func withImports(source string) string {
 		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
 		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront", "github.com/peercache/peercache/lock",
 		"github.com/peercache/peercache/scsstore", "github.com/peercache/peercache/gorillastore", "github.com/alexedwards/scs/v2",
-		"github.com/peercache/peercache/pubsub", "github.com/peercache/peercache/outbox", "google.golang.org/protobuf/proto",
+		"github.com/peercache/peercache/pubsub", "github.com/peercache/peercache/outbox", "github.com/peercache/peercache/local",
+		"google.golang.org/protobuf/proto",
 	} {
 		if regexp.MustCompile(`\b` + filepath.Base(strings.TrimSuffix(path, "/v2")) + `\.`).MatchString(source) {
 			imports += fmt.Sprintf("import %q\n", path)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 )
 
 // The reference's tables have one row for each field of Config and of Options, and none for anything else.
@@ -15,6 +16,8 @@ func TestReferenceListsAllSettings(t *testing.T) {
 	for column, settings := range map[string]reflect.Type{
 		"`Config`":  reflect.TypeFor[cluster.Config](),
 		"`Options`": reflect.TypeFor[cluster.Options[any]](),
+
+		"`local.Options`": reflect.TypeFor[local.Options[int, any]](),
 	} {
 		rows := countNames(page, column)
 		for i := range settings.NumField() {

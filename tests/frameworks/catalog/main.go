@@ -11,64 +11,74 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"strings"
+	"strconv"
 	"syscall"
 	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 )
 
 type Product struct {
-	ID    string
+	ID    int64
+	Name  string
 	Price int
-	Cost  int `json:"-"`
+}
+
+type listKey struct {
+	Category string
+	MaxPrice int64
 }
 
 type catalog struct {
-	db       *sql.DB
-	node     *cluster.Node
-	products *cluster.Cache[Product]  // by ID
-	lists    *cluster.Cache[[]string] // IDs, by "category/highest price"
+	db, loaders *sql.DB // two pools, so that neither can use up the other's connections
+	node        *cluster.Node
+	products    *local.Cache[int64, Product]
+	lists       *local.Cache[listKey, []int64]
+	medians     *cluster.Cache[float64] // by category; stands for an expensive query
 }
 
-// open adds the options that every cache of a database needs.
-func open[V any](node *cluster.Node, name string, o cluster.Options[V]) (*cluster.Cache[V], error) {
-	o.TTL = 24 * time.Hour
-	o.NegativeTTL = time.Minute // remembers missing rows
-	o.ChangeTimeout = 5 * time.Second
-	o.Codec = cluster.AllFields[V]() // JSON would lose Cost
-	o.LoadContext = func(context.Context) context.Context { return context.Background() }
-	return cluster.NewCache(node, name, o)
+func newCatalog(node *cluster.Node, address string) (*catalog, error) {
+	c := &catalog{node: node}
+	var errs [5]error
+	c.db, errs[0] = openPool(address)
+	c.loaders, errs[1] = openPool(address)
+	c.products, errs[2] = local.New(node, "products", local.Options[int64, Product]{LoadMany: c.loadProducts})
+	c.lists, errs[3] = local.New(node, "lists", local.Options[listKey, []int64]{
+		Load:    c.loadList,
+		KeyTags: func(key listKey) []string { return []string{"category:" + key.Category} },
+	})
+	c.medians, errs[4] = cluster.NewCache(node, "medians", cluster.Options[float64]{
+		Load:          c.loadMedian,
+		TTL:           time.Hour,
+		ChangeTimeout: 5 * time.Second,
+		LoadContext:   func(context.Context) context.Context { return context.Background() },
+	})
+	return c, errors.Join(errs[:]...)
 }
 
-func newCatalog(node *cluster.Node, db *sql.DB) (c *catalog, err error) {
-	c = &catalog{db: db, node: node}
-	c.products, err = open(node, "products", cluster.Options[Product]{LoadMany: c.loadProducts})
+func openPool(address string) (*sql.DB, error) {
+	db, err := sql.Open("pgx", address)
 	if err != nil {
 		return nil, err
 	}
-	c.lists, err = open(node, "lists", cluster.Options[[]string]{
-		Load: c.loadList,
-		Tags: func(key string, _ []string) []string {
-			category, _, _ := strings.Cut(key, "/")
-			return []string{"category:" + category}
-		},
-	})
-	return c, err
+	db.SetMaxOpenConns(8) // the pools of all replicas must fit into max_connections
+	db.SetMaxIdleConns(8)
+	return db, nil
 }
 
-func (c *catalog) loadProducts(ctx context.Context, ids []string) (map[string]Product, error) {
-	rows, err := c.db.QueryContext(ctx, "SELECT id, price, cost FROM products WHERE id = ANY($1)", ids)
+func (c *catalog) loadProducts(ctx context.Context, ids []int64) (map[int64]Product, error) {
+	rows, err := c.loaders.QueryContext(ctx, "SELECT id, name, price FROM products WHERE id = ANY($1)", ids)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	found := make(map[string]Product)
+	found := make(map[int64]Product)
 	for rows.Next() {
 		var p Product
-		if err := rows.Scan(&p.ID, &p.Price, &p.Cost); err != nil {
+		if err := rows.Scan(&p.ID, &p.Name, &p.Price); err != nil {
 			return nil, err
 		}
 		found[p.ID] = p
@@ -76,15 +86,15 @@ func (c *catalog) loadProducts(ctx context.Context, ids []string) (map[string]Pr
 	return found, rows.Err()
 }
 
-func (c *catalog) loadList(ctx context.Context, key string) (ids []string, err error) {
-	category, price, _ := strings.Cut(key, "/")
-	rows, err := c.db.QueryContext(ctx, "SELECT id FROM products WHERE category = $1 AND price <= $2 ORDER BY price LIMIT 100", category, price)
+func (c *catalog) loadList(ctx context.Context, key listKey) (ids []int64, err error) {
+	const query = "SELECT id FROM products WHERE category = $1 AND price <= $2 ORDER BY price LIMIT 100"
+	rows, err := c.loaders.QueryContext(ctx, query, key.Category, key.MaxPrice)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
 	for rows.Next() {
-		var id string
+		var id int64
 		if err := rows.Scan(&id); err != nil {
 			return nil, err
 		}
@@ -93,7 +103,13 @@ func (c *catalog) loadList(ctx context.Context, key string) (ids []string, err e
 	return ids, rows.Err()
 }
 
-func (c *catalog) list(ctx context.Context, key string) ([]Product, error) {
+func (c *catalog) loadMedian(ctx context.Context, category string) (median float64, err error) {
+	const query = "SELECT coalesce(percentile_cont(0.5) WITHIN GROUP (ORDER BY price), 0) FROM products WHERE category = $1"
+	err = c.loaders.QueryRowContext(ctx, query, category).Scan(&median)
+	return median, err
+}
+
+func (c *catalog) list(ctx context.Context, key listKey) ([]Product, error) {
 	ids, err := c.lists.Get(ctx, key)
 	if err != nil {
 		return nil, err
@@ -108,7 +124,7 @@ func (c *catalog) list(ctx context.Context, key string) ([]Product, error) {
 	return list, err
 }
 
-func (c *catalog) setPrice(ctx context.Context, id, price string) error {
+func (c *catalog) setPrice(ctx context.Context, id int64, price string) error {
 	tx, err := c.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
@@ -123,14 +139,20 @@ func (c *catalog) setPrice(ctx context.Context, id, price string) error {
 	return c.node.Change(ctx, func(context.Context) error { return tx.Commit() },
 		c.products.ForKeys(id),
 		c.lists.ForTags("category:"+category),
+		c.medians.ForKeys(category),
 	)
 }
 
 func (c *catalog) routes() http.Handler {
 	mux := http.NewServeMux()
-	handle := func(pattern string, answer func(*http.Request) (any, error)) {
+	handle := func(pattern string, answer func(r *http.Request, n int64) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			switch v, err := answer(r); {
+			n, err := strconv.ParseInt(r.PathValue("n"), 10, 32)
+			if err != nil && r.PathValue("n") != "" {
+				http.NotFound(w, r)
+				return
+			}
+			switch v, err := answer(r, n); {
 			case cluster.IsMiss(err), errors.Is(err, sql.ErrNoRows):
 				http.NotFound(w, r)
 			case err != nil:
@@ -141,24 +163,22 @@ func (c *catalog) routes() http.Handler {
 			}
 		})
 	}
-	handle("GET /products/{id}", func(r *http.Request) (any, error) {
-		return c.products.Get(r.Context(), r.PathValue("id"))
+	handle("GET /products/{n}", func(r *http.Request, id int64) (any, error) {
+		return c.products.Get(r.Context(), id)
 	})
-	handle("GET /lists/{key...}", func(r *http.Request) (any, error) {
-		return c.list(r.Context(), r.PathValue("key"))
+	handle("GET /lists/{category}/{n}", func(r *http.Request, maxPrice int64) (any, error) {
+		return c.list(r.Context(), listKey{r.PathValue("category"), maxPrice})
 	})
-	handle("POST /products/{id}", func(r *http.Request) (any, error) {
-		return "saved", c.setPrice(r.Context(), r.PathValue("id"), r.FormValue("price"))
+	handle("GET /medians/{category}", func(r *http.Request, _ int64) (any, error) {
+		return c.medians.Get(r.Context(), r.PathValue("category"))
+	})
+	handle("POST /products/{n}", func(r *http.Request, id int64) (any, error) {
+		return "saved", c.setPrice(r.Context(), id, r.FormValue("price"))
 	})
 	return http.TimeoutHandler(mux, 20*time.Second, "try again")
 }
 
 func run(ctx context.Context) (err error) {
-	db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
-	if err != nil {
-		return err
-	}
-	defer db.Close()
 	node, err := cluster.Start(ctx, cluster.Config{
 		Bind:   os.Getenv("PEERCACHE_BIND"),
 		Peer:   os.Getenv("PEERCACHE_PEER"),
@@ -170,7 +190,7 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, node.Leave(context.Background())) }()
-	c, err := newCatalog(node, db)
+	c, err := newCatalog(node, os.Getenv("DATABASE_URL"))
 	if err != nil {
 		return err
 	}

@@ -3,33 +3,28 @@ package main
 import (
 	"context"
 	"database/sql"
-	"errors"
 
 	"gorm.io/gorm"
-
-	"github.com/peercache/peercache/cluster"
 )
 
-func (c *catalog) loadID(ctx context.Context, name string) (id string, err error) {
-	err = c.db.QueryRowContext(ctx, "SELECT id FROM products WHERE name = $1", name).Scan(&id)
-	if errors.Is(err, sql.ErrNoRows) {
-		err = cluster.ErrNotFound
-	}
+func (c *catalog) loadID(ctx context.Context, name string) (id int64, err error) {
+	err = c.loaders.QueryRowContext(ctx, "SELECT id FROM products WHERE name = $1", name).Scan(&id)
 	return id, err
 }
 
 func (c *catalog) commitImport(ctx context.Context, tx *sql.Tx) error {
-	return c.node.Change(ctx, func(context.Context) error { return tx.Commit() }, c.products.ForAll(), c.lists.ForAll())
+	commit := func(context.Context) error { return tx.Commit() }
+	return c.node.Change(ctx, commit, c.products.ForAll(), c.lists.ForAll(), c.medians.ForAll())
 }
 
-func (c *catalog) setCost(ctx context.Context, db *gorm.DB, id string, cost int) error {
+func (c *catalog) rename(ctx context.Context, db *gorm.DB, id int64, name string) error {
 	tx := db.WithContext(ctx).Begin()
 	if tx.Error != nil {
 		return tx.Error
 	}
 	defer tx.Rollback()
-	if err := tx.Model(&Product{ID: id}).Update("cost", cost).Error; err != nil {
+	if err := tx.Model(&Product{ID: id}).Update("name", name).Error; err != nil {
 		return err
 	}
-	return c.products.Change(ctx, func(context.Context) error { return tx.Commit().Error }, id)
+	return c.node.Change(ctx, func(context.Context) error { return tx.Commit().Error }, c.products.ForKeys(id))
 }

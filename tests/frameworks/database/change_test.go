@@ -27,7 +27,7 @@ type site struct {
 	reads, changes atomic.Int64 // that have succeeded
 }
 
-// Three processes read and change prices, their lists and their sum. Twice, one is killed just after its commit.
+// Three processes read and change prices, their lists and their sum, in shared and local caches. Twice, one is killed just after its commit.
 // Each read is compared with what the database had when it began.
 func TestNoReadIsBehindTheDatabase(t *testing.T) {
 	const kills, products = 2, 6 // the first products change only with a kill, so that nothing else mends them
@@ -83,6 +83,10 @@ func TestNoReadIsBehindTheDatabase(t *testing.T) {
 		}
 	}
 	s.await("there were enough calls", func() bool { return s.reads.Load() >= 800 && s.changes.Load() >= 5 })
+	s.await("the local caches have had hits", func() bool {
+		var stats cluster.Stats
+		return replicas[0].call("GET", "/stats", &stats) == nil && stats.Unwritten["local prices"].HitsOwned > 0
+	})
 	t.Logf("%d reads, %d changes, %d kills", s.reads.Load(), s.changes.Load(), kills)
 }
 
@@ -105,18 +109,21 @@ func createProducts(t *testing.T, address string, count int) *sql.DB {
 // read reads all that depends on a product on a replica, and fails the test if something is behind the database.
 func (s *site) read(p *replica, id int) error {
 	category := min(id, lastCategory)
-	return errors.Join(s.readPrice(p, id), s.readList(p, fmt.Sprint(category, ",0")), s.readList(p, fmt.Sprint(category, ",1")), s.readTotal(p))
+	return errors.Join(
+		s.readPrice(p, "", id), s.readList(p, "", fmt.Sprint(category, ",0")), s.readList(p, "", fmt.Sprint(category, ",1")), s.readTotal(p),
+		s.readPrice(p, "/local", id), s.readList(p, "/local", fmt.Sprint(category, ",0")),
+	)
 }
 
-func (s *site) readList(p *replica, key string) error {
+func (s *site) readList(p *replica, kind, key string) error {
 	before, err := queryList(s.t.Context(), s.db, key)
 	var got []int
-	if err := errors.Join(err, p.call("GET", "/list/"+key, &got)); err != nil {
+	if err := errors.Join(err, p.call("GET", kind+"/list/"+key, &got)); err != nil {
 		return err
 	}
 	s.reads.Add(1)
 	if !slices.EqualFunc(got, before, func(got, before int) bool { return got >= before }) {
-		s.t.Errorf("the database had %v for the list %s, and then a read returned %v", before, key, got)
+		s.t.Errorf("the database had %v for the list %s, and then %s/list returned %v", before, key, kind, got)
 	}
 	return nil
 }
@@ -134,18 +141,18 @@ func (s *site) readTotal(p *replica) error {
 	return nil
 }
 
-func (s *site) readPrice(p *replica, id int) error {
+func (s *site) readPrice(p *replica, kind string, id int) error {
 	before, err := queryPrice(s.t.Context(), s.db, fmt.Sprint(id))
 	if err != nil {
 		return err
 	}
 	var got int
-	if err := p.call("GET", fmt.Sprint("/price/", id), &got); err != nil {
+	if err := p.call("GET", fmt.Sprint(kind, "/price/", id), &got); err != nil {
 		return err
 	}
 	s.reads.Add(1)
 	if got < before {
-		s.t.Errorf("the database had the price %d for product %d, and then a read returned %d", before, id, got)
+		s.t.Errorf("the database had the price %d for product %d, and then %s/price returned %d", before, id, kind, got)
 	}
 	return nil
 }

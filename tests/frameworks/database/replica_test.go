@@ -24,6 +24,7 @@ import (
 	_ "github.com/lib/pq"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 )
 
 const changeTimeout = 2 * time.Second
@@ -46,6 +47,9 @@ type service struct {
 	prices *cluster.Cache[int]
 	lists  *cluster.Cache[[]int] // the prices of a category, under keys that a writer does not know
 	totals *cluster.Cache[int]   // the sum of all prices
+
+	localPrices *local.Cache[string, int]
+	localLists  *local.Cache[string, []int] // its loader reads lists
 }
 
 // queryList returns the prices of a category. The key may go on after a comma.
@@ -111,7 +115,21 @@ func runReplica(address string, join []string) error {
 	if err != nil {
 		return err
 	}
-	s := &service{db, node, prices, lists, totals}
+	localPrices, err := local.New(node, "local prices", local.Options[string, int]{
+		ChangeTimeout: changeTimeout,
+		Load:          func(ctx context.Context, id string) (int, error) { return queryPrice(ctx, db, id) },
+	})
+	if err != nil {
+		return err
+	}
+	localLists, err := local.New(node, "local lists", local.Options[string, []int]{
+		Load:    lists.Get,
+		KeyTags: func(key string) []string { return []string{categoryOf(key)} },
+	})
+	if err != nil {
+		return err
+	}
+	s := &service{db, node, prices, lists, totals, localPrices, localLists}
 	mux := http.NewServeMux()
 	handle := func(pattern string, f func(*http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -125,6 +143,8 @@ func runReplica(address string, join []string) error {
 	handle("GET /stats", func(*http.Request) (any, error) { return node.Stats(), nil })
 	handle("GET /price/{id}", func(r *http.Request) (any, error) { return prices.Get(r.Context(), r.PathValue("id")) })
 	handle("GET /list/{key}", func(r *http.Request) (any, error) { return lists.Get(r.Context(), r.PathValue("key")) })
+	handle("GET /local/price/{id}", func(r *http.Request) (any, error) { return localPrices.Get(r.Context(), r.PathValue("id")) })
+	handle("GET /local/list/{key}", func(r *http.Request) (any, error) { return localLists.Get(r.Context(), r.PathValue("key")) })
 	handle("GET /total", func(r *http.Request) (any, error) { return totals.Get(r.Context(), "all") })
 	handle("GET /cached/{id}", func(r *http.Request) (any, error) {
 		_, err := stored.Get(r.Context(), r.PathValue("id"))
@@ -159,7 +179,8 @@ func (s *service) raise(ctx context.Context, id string, die bool) error {
 		_, priceErr := s.prices.Get(ctx, id) // reads at the worst moment
 		_, listErr := s.lists.Get(ctx, category+",0")
 		_, totalErr := s.totals.Get(ctx, "all")
-		if err := errors.Join(priceErr, listErr, totalErr); err != nil {
+		_, localErr := s.localPrices.Get(ctx, id)
+		if err := errors.Join(priceErr, listErr, totalErr, localErr); err != nil {
 			return err
 		}
 		err := tx.Commit()
@@ -168,7 +189,7 @@ func (s *service) raise(ctx context.Context, id string, die bool) error {
 			select {} // the signal is on its way
 		}
 		return err
-	}, s.prices.ForKeys(id), s.lists.ForTags(category), s.totals.ForAll())
+	}, s.prices.ForKeys(id), s.lists.ForTags(category), s.totals.ForAll(), s.localPrices.ForKeys(id), s.localLists.ForTags(category))
 }
 
 // replica is a process of the service.
