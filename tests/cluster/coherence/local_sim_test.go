@@ -24,7 +24,7 @@ type (
 
 const (
 	localTimeout = 300 * time.Millisecond
-	standbyLag   = 150 * time.Millisecond
+	localLag     = 150 * time.Millisecond
 	queryTakes   = 20 * time.Millisecond // at most, before and after it reads
 )
 
@@ -152,7 +152,7 @@ func openLocal(t testing.TB, n *cluster.Node, name string, o localOptions) *loca
 func (x *localChanging) serve(n *cluster.Node, seeds *rand.Rand) *localReplica {
 	o := localOptions{LoadMany: x.db.loadMany, ChangeTimeout: localTimeout}
 	if x.Seed%3 == 0 {
-		o.SourceLag = standbyLag
+		o.SourceLag = localLag
 		o.LoadMany = func(ctx context.Context, keys []string) (map[string]int, error) {
 			if cluster.ChangedLately(ctx) {
 				return x.db.loadMany(ctx, keys)
@@ -229,7 +229,7 @@ func (x *localChanging) change(p *localReplica, r *rand.Rand) {
 		time.Sleep(after)
 		x.db.change(keys...)
 		x.workers.Go(func() {
-			time.Sleep(standbyLag - time.Millisecond)
+			time.Sleep(localLag - time.Millisecond)
 			x.standby.change(keys...)
 		})
 	}
