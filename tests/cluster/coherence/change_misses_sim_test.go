@@ -94,6 +94,9 @@ func watchersOfMissesSpareTheSource(x *story) {
 	} {
 		c.options.NegativeTTL = 0 // so each time that a watcher wakes counts
 		rows, keys := harness.OpenEach(x.T, nodes, c.name, c.options), x.missingKeys(c.name, 100)
+		if c.options.KeyTags != nil { // its mark is there when the watchers begin
+			_ = x.nodes[0].Change(x.ctx, failCommit, rows[0].ForTags("failed"))
+		}
 		watchers, stop := x.watchEach(rows, keys)
 		for i := range 10 {
 			x.changing(slowCommit, rows[0].ForTags(fmt.Sprint("other", i)))

@@ -35,7 +35,11 @@ func TestMain(m *testing.M) {
 	if address == "" {
 		os.Exit(m.Run())
 	}
-	if err := runReplica(address, strings.Fields(os.Getenv("REPLICA_JOIN"))); err != nil {
+	run := runReplica
+	if os.Getenv("REPLICA_STANDBY") != "" {
+		run = runQuoteReplica
+	}
+	if err := run(address, strings.Fields(os.Getenv("REPLICA_JOIN"))); err != nil {
 		log.Fatal(err)
 	}
 }
