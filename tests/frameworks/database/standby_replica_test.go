@@ -21,7 +21,11 @@ import (
 	"github.com/peercache/peercache/local"
 )
 
-const sourceLag = 3 * time.Second
+const (
+	quoteTimeout = time.Second     // the ChangeTimeout
+	standbyDelay = 5 * time.Second // it outlasts a failover, and the marks of a cache without SourceLag
+	sourceLag    = 7 * time.Second
+)
 
 // quote is a price, and where its loader has read it.
 type quote struct {
@@ -57,7 +61,7 @@ func (s *quoteService) openCaches() error {
 	keyTags := func(key string) []string { return []string{categoryOf(key)} }
 	tags := func(key string, _ quote) []string { return keyTags(key) }
 	for _, kind := range []string{"keys", "KeyTags", "Tags"} {
-		o, list := cluster.Options[quote]{Load: s.load, ChangeTimeout: changeTimeout, SourceLag: sourceLag}, &s.byTag
+		o, list := cluster.Options[quote]{Load: s.load, ChangeTimeout: quoteTimeout, SourceLag: sourceLag}, &s.byTag
 		switch kind {
 		case "keys":
 			list = &s.byKey

@@ -24,7 +24,7 @@ type standbySite struct {
 func TestNoReadIsBehindAStandby(t *testing.T) {
 	primary := postgres.Start(t)
 	s := &standbySite{site: &site{t: t, db: createProducts(t, primary, 1)}}
-	standby := postgres.StartStandby(t, primary, sourceLag/3)
+	standby := postgres.StartStandby(t, primary, standbyDelay)
 	var err error
 	if s.standby, err = sql.Open("postgres", standby); err != nil {
 		t.Fatal(err)
