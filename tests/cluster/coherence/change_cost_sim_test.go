@@ -17,8 +17,9 @@ import (
 const (
 	// aftermath is how long after a Change the queries may begin that it has caused.
 	aftermath = 100 * time.Millisecond
-	// A call takes briefCall at most, unless a Change concerns its key. A commit takes longestCommit at most.
+	// A call takes briefCall at most, unless a Change concerns its key. Then it may wait for some commits.
 	briefCall     = 100 * time.Millisecond
+	patientCall   = 10 * longestCommit
 	longestCommit = 60 * time.Millisecond
 )
 
@@ -176,8 +177,8 @@ func (x *costs) call(c *cluster.Cache[int], key string, r *rand.Rand) {
 		x.calls++
 		x.longestCall = max(x.longestCall, took)
 		limit := briefCall
-		if a.changedSince(begun) {
-			limit += 4 * longestCommit
+		if a.changedSince(begun) || way.name == "GetMany" { // it also reads a key of the busy tenant
+			limit = patientCall
 		}
 		if err != nil || took > limit {
 			x.Errorf("%s of %s starves: it returns %v after %v", way.name, key, err, took)

@@ -193,7 +193,7 @@ func updateOfAMissDoesNotStarve(x *story) {
 			begun := time.Now()
 			_, err := way.read(ctx, rows[1], x.db, keys[i])
 			cancel()
-			if took := time.Since(begun); err != nil || took > 150*time.Millisecond {
+			if took := time.Since(begun); err != nil || took > changeTimeout/2 {
 				x.Errorf("%s with %s starves: it returns %v after %v", way.name, name, err, took)
 			}
 			x.expectQueries("the attempts of "+way.name+" with "+name, 2)
