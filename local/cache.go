@@ -76,7 +76,7 @@ func (c *Cache[K, V]) Stats() cluster.CacheStats {
 
 // Get returns the value of a key, and queries it if this replica has no current one. It returns cluster.ErrNotFound
 // if the source has none. The callers of one replica share a query, and those that have not started it get its error
-// in a *cluster.LoadError. While the cluster is out of reach, each read is served by a query.
+// in a *cluster.LoadError. While the node cannot tell what has changed, each read is served by a query.
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (V, error) {
 	view := c.parts.Journal.Sync(ctx)
 	r := c.current(key, view)

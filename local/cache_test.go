@@ -175,6 +175,34 @@ func TestCallersShareAQuery(t *testing.T) {
 	})
 }
 
+func TestReadDoesNotWaitForAnOutdatedQuery(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		var runs atomic.Int64
+		c := open(t, n, options{Load: func(context.Context, int) (int, error) {
+			run := runs.Add(1)
+			if run == 1 {
+				time.Sleep(5 * time.Second)
+			}
+			return int(run), nil
+		}})
+		first := make(chan int)
+		go func() {
+			got, _ := c.Get(t.Context(), 1)
+			first <- got
+		}()
+		time.Sleep(time.Second)
+		_ = c.Delete(t.Context(), 1)
+		begun := time.Now()
+		if got, err := c.Get(t.Context(), 1); got != 2 || time.Since(begun) > 0 {
+			t.Errorf("got %v, %v after %v", got, err, time.Since(begun))
+		}
+		earlier := <-first
+		if got, _ := c.Get(t.Context(), 1); earlier != 1 || got != 2 {
+			t.Errorf("the first caller got %d, and a later one %d", earlier, got)
+		}
+	})
+}
+
 func TestGetManyQueriesWhatIsLacking(t *testing.T) {
 	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
 		var batches []int
@@ -252,7 +280,7 @@ func TestSizeIsKept(t *testing.T) {
 				if s.Entries != c.want || s.Evictions+s.NotStored != s.Loads-uint64(c.want) {
 					t.Errorf("want %d entries, and the counters are %+v", c.want, s)
 				}
-				if c.want > 0 && hotQueries > 50 {
+				if c.want > 0 && hotQueries > 1 {
 					t.Errorf("the hot key was loaded %d times", hotQueries)
 				}
 			})

@@ -26,7 +26,7 @@ func (c *Cache[K, V]) ForTags(tags ...string) cluster.Target {
 // ForAll returns a target for all values of the cache.
 func (c *Cache[K, V]) ForAll() cluster.Target { return c.target(c.removal(nil, nil, true), nil) }
 
-// Delete ends the values of some keys on all replicas, and the queries that are running for them. It is for a source that has
+// Delete ends the values of some keys on all replicas, also those of running queries. It is for a source that has
 // already changed, so reads may be behind until it returns. After an error, the node goes on trying.
 func (c *Cache[K, V]) Delete(ctx context.Context, keys ...K) error {
 	return c.ByText().Delete(ctx, c.textsOf(keys)...)

@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
@@ -10,8 +11,8 @@ import (
 )
 
 // The callers of a replica share the query of a key. A caller that has joined a running query takes its result only if no
-// change names that. Otherwise it takes the result of the next query, which begins after its call. So each key has one
-// query at a time, and a caller waits for two at most.
+// change names that. Otherwise it takes the result of the next query, which begins after its call. So a caller waits for two
+// queries at most. A key has one at a time, unless a change of the key has ended since that began.
 
 // maxBatch is how many keys one query gets at most.
 const maxBatch = 1000
@@ -20,8 +21,9 @@ const maxBatch = 1000
 type flight[K comparable, V any] struct {
 	key   K // a copy
 	query *query[K, V]
+	names atomic.Pointer[[]journal.Name] // of the key; set before the loader runs
 
-	done   chan struct{} // closed when one of the next two is set
+	done   chan struct{} // closed when one of the next two is set, which Cache.mu guards until then
 	record *record[V]
 	err    error
 }
@@ -96,7 +98,7 @@ func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View) *query
 	q := &query[K, V]{cache: c, since: c.parts.Journal.Tick(), began: c.parts.Clock.Uptime(), mayStore: view.Tick != 0}
 	for _, r := range reads {
 		r.flight = c.flights[r.key]
-		if r.flight != nil {
+		if r.flight != nil && !c.isOutdated(r.flight) {
 			continue
 		}
 		r.record = c.current(r.key, view) // a flight may just have ended
@@ -108,6 +110,12 @@ func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View) *query
 		q.flights = append(q.flights, r.flight)
 	}
 	return q
+}
+
+// isOutdated reports whether it is already known that no new caller may take the result of a flight.
+func (c *Cache[K, V]) isOutdated(f *flight[K, V]) bool {
+	names := f.names.Load()
+	return names != nil && c.parts.Journal.EndedSince(f.query.since, *names)
 }
 
 // await waits for the flight of a read, and ends the read if it may take the result.

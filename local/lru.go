@@ -13,7 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
-// record is the result of a query. Once its flight has ended, only confirmed changes.
+// record is the result of a query. Once its flight has ended, only confirmed and used change.
 type record[V any] struct {
 	confirmed atomic.Uint64 // the journal's tick at which it was last known to be current; 0: never
 	expires   time.Duration // on the node's clock
@@ -21,24 +21,25 @@ type record[V any] struct {
 	value     V
 	names     []journal.Name // by which a change ends it; nil: no change could name it
 	weight    int64
+	used      uint64 // lru.clock at its last use; guarded by its shard's lock
 }
 
 const (
-	// A cache of at least minShardedSize has so many shards, so that readers seldom wait for each other.
-	shardCount     = 16
-	minShardedSize = 1024
+	// shardCount is so high that readers seldom wait for each other.
+	shardCount = 16
 	// recordBytes is about what a record takes beside its value.
 	recordBytes = 256
 )
 
-// lru keeps the records of a cache within its size. Each shard has its own order of use, and they share the size.
+// lru keeps the records of a cache within its size. It evicts the least recently used record of all shards.
 type lru[K comparable, V any] struct {
 	seed      maphash.Seed
-	shards    []shard[K, V]
+	shards    [shardCount]shard[K, V]
 	size      int64
 	isWeighed bool
 	usage     *registry.LocalUsage
-	weight    int64 // of all records; guarded by Cache.mu, which add and remove need
+	clock     atomic.Uint64 // rises with each new record
+	weight    int64         // of all records; guarded by Cache.mu, which add and remove need
 }
 
 type shard[K comparable, V any] struct {
@@ -48,30 +49,30 @@ type shard[K comparable, V any] struct {
 }
 
 func newLRU[K comparable, V any](size int64, isWeighed bool, usage *registry.LocalUsage) *lru[K, V] {
-	l := &lru[K, V]{seed: maphash.MakeSeed(), shards: make([]shard[K, V], 1), size: size, isWeighed: isWeighed, usage: usage}
-	if size >= minShardedSize {
-		l.shards = make([]shard[K, V], shardCount)
-	}
+	l := &lru[K, V]{seed: maphash.MakeSeed(), size: size, isWeighed: isWeighed, usage: usage}
 	for i := range l.shards {
 		l.shards[i].records, _ = simplelru.NewLRU(math.MaxInt, func(_ K, r *record[V]) { l.count(r, -1) }) // it refuses only a size of 0
 	}
 	return l
 }
 
-func (l *lru[K, V]) indexOf(key K) int {
-	return int(maphash.Comparable(l.seed, key) & uint64(len(l.shards)-1))
+func (l *lru[K, V]) shardOf(key K) *shard[K, V] {
+	return &l.shards[maphash.Comparable(l.seed, key)%shardCount]
 }
 
 func (l *lru[K, V]) get(key K) *record[V] {
-	s := &l.shards[l.indexOf(key)]
+	s := l.shardOf(key)
 	s.mu.Lock()
-	r, _ := s.records.Get(key)
+	r, found := s.records.Get(key)
+	if found {
+		r.used = l.clock.Load()
+	}
 	s.mu.Unlock()
 	return r
 }
 
 func (l *lru[K, V]) remove(key K) {
-	s := &l.shards[l.indexOf(key)]
+	s := l.shardOf(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.records.Remove(key)
@@ -88,11 +89,11 @@ func (l *lru[K, V]) add(key K, r *record[V]) bool {
 	if r.weight > l.size {
 		return false
 	}
-	own := l.indexOf(key)
-	for i := own; r.weight > l.size-l.weight; i = (i + 1) % len(l.shards) {
-		l.evictFrom(&l.shards[i])
+	for r.weight > l.size-l.weight {
+		l.evict()
 	}
-	s := &l.shards[own]
+	r.used = l.clock.Add(2) - 1 // later than the uses so far, and earlier than the next ones
+	s := l.shardOf(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.records.Add(key, r)
@@ -100,12 +101,20 @@ func (l *lru[K, V]) add(key K, r *record[V]) bool {
 	return true
 }
 
-func (l *lru[K, V]) evictFrom(s *shard[K, V]) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, _, ok := s.records.RemoveOldest(); ok {
-		l.usage.Evictions.Add(1)
+// evict removes one record. There must be one.
+func (l *lru[K, V]) evict() {
+	var oldest K
+	earliest := uint64(math.MaxUint64)
+	for i := range l.shards {
+		s := &l.shards[i]
+		s.mu.Lock()
+		if key, r, ok := s.records.GetOldest(); ok && r.used < earliest {
+			oldest, earliest = key, r.used
+		}
+		s.mu.Unlock()
 	}
+	l.remove(oldest)
+	l.usage.Evictions.Add(1)
 }
 
 func (l *lru[K, V]) count(r *record[V], sign int64) {

@@ -44,11 +44,12 @@ type Options[K comparable, V any] struct {
 	Tags func(key K, v V) []string
 
 	// Size is how many entries a replica keeps, DefaultSize by default. With Weigher it is their total weight, and
-	// DefaultWeighedSize by default. A full cache evicts the entries that were used least recently, roughly.
+	// DefaultWeighedSize by default. A full cache evicts the entries that were used least recently.
+	// Values that have ended stay in memory until they are evicted or loaded again.
 	Size int
 	// Weigher returns about how many bytes a value takes.
 	Weigher func(V) int64
-	// TTL is how long a value is kept at most. Each gets up to a tenth less, so that they do not end together. Default DefaultTTL.
+	// TTL is how long a value is served at most. Each gets up to a tenth less, so that they do not end together. Default DefaultTTL.
 	TTL time.Duration
 	// NegativeTTL is how long a missing row is remembered. Default DefaultNegativeTTL, or TTL if that is shorter; negative: not at all.
 	NegativeTTL time.Duration

@@ -103,7 +103,7 @@ func (q *query[K, V]) loadOne(ctx context.Context, f *flight[K, V]) error {
 	if err := ctx.Err(); err != nil { // it has waited too long for its turn
 		return err
 	}
-	names := q.cache.namesOf(f.key)
+	names := q.cache.namesOf(f)
 	v, err := q.cache.o.Load(q.withLag(ctx, names), f.key)
 	missing := cluster.IsMiss(err) || errors.Is(err, sql.ErrNoRows)
 	if err != nil && !missing {
@@ -116,7 +116,7 @@ func (q *query[K, V]) loadOne(ctx context.Context, f *flight[K, V]) error {
 func (q *query[K, V]) loadMany(ctx context.Context) error {
 	keys, names := make([]K, len(q.flights)), make([][]journal.Name, len(q.flights))
 	for i, f := range q.flights {
-		keys[i], names[i] = f.key, q.cache.namesOf(f.key)
+		keys[i], names[i] = f.key, q.cache.namesOf(f)
 	}
 	values, err := q.cache.o.LoadMany(q.withLag(ctx, names...), keys)
 	if err != nil && !cluster.IsMiss(err) {
@@ -129,9 +129,9 @@ func (q *query[K, V]) loadMany(ctx context.Context) error {
 	return nil
 }
 
-// namesOf returns the names that each result of a key has, or nil if no change could name the key.
-func (c *Cache[K, V]) namesOf(key K) []journal.Name {
-	text, err := c.keys.text(key)
+// namesOf returns the names that each result of a flight's key has, or nil if no change could name the key.
+func (c *Cache[K, V]) namesOf(f *flight[K, V]) []journal.Name {
+	text, err := c.keys.text(f.key)
 	if err != nil {
 		c.counts.NotStored.Add(1)
 		c.parts.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", c.name, "err", err)
@@ -140,10 +140,11 @@ func (c *Cache[K, V]) namesOf(key K) []journal.Name {
 	own := journal.Names(c.name)
 	names := []journal.Name{own.All(), own.Key(text)}
 	if c.o.KeyTags != nil {
-		for _, tag := range c.o.KeyTags(key) {
+		for _, tag := range c.o.KeyTags(f.key) {
 			names = append(names, own.Tag(tag))
 		}
 	}
+	f.names.Store(&names)
 	return names
 }
 
@@ -228,11 +229,13 @@ func (q *query[K, V]) end(f *flight[K, V], conclude func()) {
 	c := q.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.flights[f.key] != f {
+	if f.record != nil || f.err != nil {
 		return
 	}
 	c.counts.LoadTime.Add(int64(c.parts.Clock.Uptime() - q.began))
 	conclude()
-	delete(c.flights, f.key)
+	if c.flights[f.key] == f { // or a newer one has taken its place
+		delete(c.flights, f.key)
+	}
 	close(f.done)
 }

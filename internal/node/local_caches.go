@@ -53,6 +53,9 @@ func (n *Node) OpenLocal(name string) (*Local, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: local caches need the cache %q: %w", registry.MarksCache, err)
 	}
+	if n.cfg.Client || n.cfg.NearTTL == 0 {
+		n.log.Warn("cluster: this node keeps no near copies, so each read of a local cache asks a member for the changes", "cache", name)
+	}
 	return &Local{Journal: j, Namespace: ns, Callbacks: n.callbacks, Clock: n.clock, Errors: n.cfg.Errors, Gate: n.Gate, Log: n.log}, nil
 }
 

@@ -90,7 +90,7 @@ func TestHistoryIsBounded(t *testing.T) {
 		}
 	}
 	changedSince := func(tick Tick, name Name) bool {
-		return h.hasChanged([]Name{name}, func(end moment) bool { return end.tick > tick })
+		return h.hasEndedSince(tick, []Name{name})
 	}
 	const unchanged = 1 << 40
 	changeNames(512)

@@ -34,7 +34,10 @@ type history struct {
 
 // lacksWrites reports whether an entry has lost writes that this node has seen.
 func (h *history) lacksWrites(e *entry) bool {
-	return h.now.tick > 0 && (e.generation != h.last.generation || e.counter < h.last.counter)
+	if h.now.tick == 0 || e.head == h.last.head {
+		return false
+	}
+	return e.generation != h.last.generation || e.counter <= h.last.counter
 }
 
 // apply takes the next entry. With dropAll, no earlier value counts any more.
@@ -94,17 +97,24 @@ func (h *history) overdue(now time.Duration) (ids []uint64) {
 	return ids
 }
 
-// hasChanged reports whether a change with one of the names is running, or may have ended at a moment that isLate.
-func (h *history) hasChanged(names []Name, isLate func(moment) bool) bool {
-	changed := func(name Name) bool {
-		if h.running[name] {
-			return true
-		}
+// isRunning reports whether a change with one of the names is running.
+func (h *history) isRunning(names []Name) bool {
+	running := func(name Name) bool { return h.running[name] }
+	return running(everything) || slices.ContainsFunc(names, running)
+}
+
+// hasEnded reports whether a change with one of the names may have ended at a moment that isLate.
+func (h *history) hasEnded(names []Name, isLate func(moment) bool) bool {
+	ended := func(name Name) bool {
 		end, known := h.newer[name]
 		if !known {
 			end, known = h.older[name]
 		}
 		return known && isLate(end)
 	}
-	return isLate(h.watermark) || changed(everything) || slices.ContainsFunc(names, changed)
+	return isLate(h.watermark) || ended(everything) || slices.ContainsFunc(names, ended)
+}
+
+func (h *history) hasEndedSince(since Tick, names []Name) bool {
+	return h.hasEnded(names, func(end moment) bool { return end.tick > since })
 }

@@ -70,13 +70,16 @@ func (j *Journal) awaitFetch(ctx context.Context) bool {
 	}
 	f := j.next.Load()
 	tasks.Signal(j.wanted)
-	late := time.NewTimer(readWithin)
+	wait := readWithin
+	if deadline, ok := ctx.Deadline(); ok { // the query needs time too
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	late := time.NewTimer(wait)
 	defer late.Stop()
 	select {
 	case <-f.done:
 		return f.ok
 	case <-late.C:
-		j.failing.Store(true)
 	case <-ctx.Done():
 	}
 	return false
@@ -89,10 +92,17 @@ func (j *Journal) Tick() Tick { return j.applied.Load().tick }
 func (j *Journal) Confirm(since Tick, names []Name) Tick {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
-	if j.history.hasChanged(names, func(end moment) bool { return end.tick > since }) {
+	if j.history.isRunning(names) || j.history.hasEndedSince(since, names) {
 		return 0
 	}
 	return j.history.now.tick
+}
+
+// EndedSince reports whether a change with one of the names may have ended after a tick.
+func (j *Journal) EndedSince(since Tick, names []Name) bool {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	return j.history.hasEndedSince(since, names)
 }
 
 // ChangedWithin reports whether a change with one of the names is running, or may have ended within the last lag.
@@ -103,7 +113,7 @@ func (j *Journal) ChangedWithin(lag time.Duration, names []Name) bool {
 	if at := time.Duration(j.doubted.Load()); at != 0 && at > since {
 		return true
 	}
-	return j.history.hasChanged(names, func(end moment) bool { return end.at > since })
+	return j.history.isRunning(names) || j.history.hasEnded(names, func(end moment) bool { return end.at > since })
 }
 
 // follow fetches the entry for waiting readers, and from time to time by itself.
@@ -112,7 +122,9 @@ func (j *Journal) follow(ctx context.Context) {
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		f := j.next.Swap(newFetch())
+		slow := time.AfterFunc(readWithin, func() { j.failing.Store(true) })
 		err := j.catchUp(failure.WithRetries(ctx))
+		slow.Stop()
 		if err != nil && ctx.Err() == nil {
 			j.cfg.Log.Warn("cluster: local caches send all reads to their loaders, because their journal cannot be read", "err", err)
 		}

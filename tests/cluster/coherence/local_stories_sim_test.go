@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -39,6 +40,8 @@ var localStories = map[string]func(*localStory){
 	"an older journal makes all drop their values": olderJournalDropsAll,
 	"the winning side of a merge drops its values": mergeDropsValues,
 	"a running change outlasts a merge":            runningChangeOutlastsAMerge,
+	"a lost write is noticed at an equal counter":  equalCounterIsALoss,
+	"a short deadline leaves time for the query":   shortDeadlineIsKept,
 	"a failed removal is repeated":                 failedRemovalIsRepeated,
 	"a replica that is cut off only queries":       cutOffReplicaQueries,
 }
@@ -402,5 +405,34 @@ func cutOffReplicaQueries(x *localStory) {
 	err := x.nodes[3].Change(x.ctx, emptyCommit, rows[1].ForKeys("a"))
 	if !errors.Is(err, cluster.ErrCommitNotRun) || time.Since(begun) > 0 {
 		x.Errorf("after %v, Change returns %v", time.Since(begun), err)
+	}
+}
+
+// The Begin of the change is lost, and another write takes its counter.
+func equalCounterIsALoss(x *localStory) {
+	rows, journal := x.open(x.nodes[2], x.nodes[3]), x.journal(x.nodes[0])
+	other, _ := journal.Get(x.ctx, journalKey)
+	other = slices.Clone(other)
+	other[0]++  // the head
+	other[23]++ // the counter
+	x.change(x.nodes[3], rows[1], "a", func() {
+		time.Sleep(200 * time.Millisecond)
+		if err := journal.Set(x.ctx, journalKey, other); err != nil {
+			x.Errorf("Set: %v", err)
+		}
+		x.queriesFor("a", rows...)
+	}, func() { x.queriesFor("a", rows...) })
+}
+
+func shortDeadlineIsKept(x *localStory) {
+	c := x.open(x.nodes[3])[0]
+	x.Isolate(x.nodes[3])
+	for range 100 {
+		ctx, cancel := context.WithTimeout(x.ctx, 50*time.Millisecond)
+		if _, err := c.Get(ctx, "a"); err != nil {
+			x.Errorf("a read has failed, although the source is healthy: %v", err)
+		}
+		cancel()
+		time.Sleep(30 * time.Millisecond)
 	}
 }
