@@ -54,7 +54,7 @@ func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
 				r.out.Joined = append(r.out.Joined, rec)
 			}
 			if old[rec.ID] == nil { // a client cannot tell a merge from a join whose beginning it has missed
-				r.next.merge = MissedWrites
+				r.next.missed = MissedWrites
 			}
 		}
 	}

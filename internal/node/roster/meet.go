@@ -83,9 +83,9 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 		r.changed()
 	}
 	if wentOnAlone := droppedUs || apart && o.merge != mergeDue; wentOnAlone && behind {
-		r.next.merge = max(r.next.merge, MissedWrites)
+		r.next.missed = max(r.next.missed, MissedWrites)
 	} else if wentOnAlone {
-		r.next.merge = WroteApart
+		r.next.missed = WroteApart
 	}
 	if o.merge == mergeDue || droppedUs || apart {
 		o.on(retook)

@@ -61,7 +61,7 @@ const (
 type nextTable struct {
 	wanted bool
 	anew   bool              // see Table.Anew
-	merge  Merge             // see Table.Merge
+	missed Merge             // see Table.Merge
 	moved  bool              // see Move
 	ended  []protocol.Member // see Table.Ended
 }
@@ -70,7 +70,7 @@ type nextTable struct {
 func (r *Roster) switchTable() *Table {
 	t, last := r.newTable(), r.Members.table
 	t.Anew, t.Ended = r.next.anew, r.next.ended
-	t.Merge = r.next.merge
+	t.Merge = r.next.missed
 	t.HasNewcomers = t.Anew || slices.ContainsFunc(t.Members, func(id protocol.Member) bool { return !slices.Contains(last.Members, id) })
 	var others []*other
 	for _, id := range t.Members {
