@@ -40,7 +40,8 @@ type Write[V any] struct {
 //
 // It is no transaction. Each write succeeds or fails by itself, with the promises and the timeout of a Set.
 // Writes of one key take effect in their order, and others in any order. SetMany returns nil if all have
-// succeeded. Otherwise it wraps the first error and the first ErrUnavailable. The field Err tells which have failed.
+// succeeded. Otherwise it wraps the first error and the first ErrUnavailable or else the first error that is no miss.
+// IsMiss is true for it only if every failed write was a miss. The field Err tells which have failed.
 func (c *Cache[V]) SetMany(ctx context.Context, writes []Write[V]) error {
 	return c.cache.SetMany(ctx, len(writes), func(i int) typedcache.Write[V] {
 		w := &writes[i]

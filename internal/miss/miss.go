@@ -10,5 +10,10 @@ var (
 	ErrUnavailable = errors.New("cluster: unavailable")
 )
 
+// ErrAnother is in the error of several writes, if one has failed for another reason than the first.
+var ErrAnother = errors.New("another one")
+
 // Is reports whether an error says for certain that a key has no value.
-func Is(err error) bool { return errors.Is(err, ErrNotFound) && !errors.Is(err, ErrUnavailable) }
+func Is(err error) bool {
+	return errors.Is(err, ErrNotFound) && !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrAnother)
+}

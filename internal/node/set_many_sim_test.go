@@ -183,3 +183,18 @@ func TestSimSetManyHidesNoDoubtBehindARefusal(t *testing.T) {
 		}
 	})
 }
+
+func TestSetManyIsAMissOnlyIfAllFailuresAre(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		n := harness.StartNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 1 << 10 })[0]
+		c := harness.OpenBytes(t, n, "c")
+		missing := cluster.Write[[]byte]{Key: "a", Options: []cluster.SetOption{cluster.IfPresent()}}
+		if err := c.SetMany(t.Context(), []cluster.Write[[]byte]{missing, {Key: "b"}, missing}); !cluster.IsMiss(err) {
+			t.Errorf("got %v, want a miss", err)
+		}
+		err := c.SetMany(t.Context(), []cluster.Write[[]byte]{missing, missing, {Key: "b", Value: make([]byte, 2<<10)}})
+		if cluster.IsMiss(err) || !errors.Is(err, cluster.ErrNotFound) || !errors.Is(err, cluster.ErrTooLarge) {
+			t.Errorf("got %v, want both errors, and no miss", err)
+		}
+	})
+}

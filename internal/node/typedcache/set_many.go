@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
@@ -38,9 +39,12 @@ func (c *Cache[V]) SetMany(ctx context.Context, count int, write func(i int) Wri
 		return nil
 	}
 	err := fmt.Errorf("cluster: %d of %d writes have failed, the first of them: %w", len(failed), count, failed[0])
-	isInDoubt := func(err error) bool { return errors.Is(err, failure.ErrUnavailable) }
-	if i := slices.IndexFunc(failed, isInDoubt); i > 0 {
-		return fmt.Errorf("%w; another one: %w", err, failed[i])
+	worst := slices.IndexFunc(failed, func(err error) bool { return errors.Is(err, failure.ErrUnavailable) })
+	if worst < 0 {
+		worst = slices.IndexFunc(failed, func(err error) bool { return !miss.Is(err) })
+	}
+	if worst > 0 {
+		return fmt.Errorf("%w; %w: %w", err, miss.ErrAnother, failed[worst])
 	}
 	return err
 }
