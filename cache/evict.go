@@ -172,7 +172,7 @@ func (s *shard) evict(r *record) {
 	}
 	s.forget(s.slot(r.hash), r.kind(), r.mark(), true)
 	if !r.negative() {
-		s.kinds[r.kind()].evicted(r)
+		s.kinds[r.kind()].evicted(r, endOfGhost(r, s.now()))
 	}
 	s.kinds[r.kind()].Evictions++
 	s.remove(r)

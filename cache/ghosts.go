@@ -1,6 +1,6 @@
 package cache
 
-// ghosts remembers records that were evicted, by half of their hash. It takes 5 to 10 bytes
+// ghosts remembers records that were evicted, by half of their hash. It takes 8 to 15 bytes
 // for each record in the shard, which the budget does not count. It is a table of sets of
 // 8. A new ghost in a full set replaces the one that is closest to its limit, or furthest
 // past it.
@@ -8,8 +8,13 @@ package cache
 // A ghost expires after n more evictions from its queue, where n is the length of the other queue.
 // So a queue's records and ghosts add up to the number of records in the shard.
 type ghosts struct {
-	sets [][8]ghost
+	sets []ghostSet
 	last [queueCount]uint32 // number of the last eviction from each queue
+}
+
+type ghostSet struct {
+	ghosts [8]ghost
+	ends   [8]ghostEnd // of the ghosts in the same places
 }
 
 // ghost has 32 bits of a hash, the number of the eviction, and in the lowest bit the queue. 0 means
@@ -23,7 +28,7 @@ const (
 
 // set returns the set of a mixed hash. The upper half of the hash chooses it, so a ghost keeps
 // the lower half.
-func (g *ghosts) set(hash uint64) *[8]ghost {
+func (g *ghosts) set(hash uint64) *ghostSet {
 	return &g.sets[hash>>32*uint64(len(g.sets))>>32]
 }
 
@@ -41,15 +46,15 @@ func (g *ghosts) past(x ghost, lens [queueCount]int) int {
 }
 
 // add remembers an eviction.
-func (g *ghosts) add(hash uint64, q queue, lens [queueCount]int) {
+func (g *ghosts) add(hash uint64, q queue, lens [queueCount]int, end ghostEnd) {
 	if records := lens[recent] + lens[frequent]; 2*records > 3*8*len(g.sets) || len(g.sets) == 0 {
-		g.sets = make([][8]ghost, records*5/(4*8)+1) // forgets the ghosts of the smaller table
+		g.sets = make([]ghostSet, records*5/(4*8)+1) // forgets the ghosts of the smaller table
 	}
 	g.last[q] = (g.last[q] + 1) & ghostNumbers
 	hash = mix(hash)
 	set := g.set(hash)
 	place, worst := 0, 0
-	for i, x := range set {
+	for i, x := range set.ghosts {
 		if x == 0 {
 			place = i
 			break
@@ -58,7 +63,8 @@ func (g *ghosts) add(hash uint64, q queue, lens [queueCount]int) {
 			place, worst = i, past
 		}
 	}
-	set[place] = ghostOf(hash, q, g.last[q])
+	set.ghosts[place] = ghostOf(hash, q, g.last[q])
+	set.ends[place] = end
 }
 
 // take forgets the ghost of a hash and returns its queue. It returns noGhost if there is none,
@@ -69,9 +75,9 @@ func (g *ghosts) take(hash uint64, lens [queueCount]int) queue {
 	}
 	hash = mix(hash)
 	set := g.set(hash)
-	for i, x := range set {
+	for i, x := range set.ghosts {
 		if x != 0 && x>>32 == ghostOf(hash, 0, 0)>>32 {
-			set[i] = 0
+			set.ghosts[i] = 0
 			if g.past(x, lens) < 0 {
 				return x.queue()
 			}

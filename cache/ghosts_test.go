@@ -3,6 +3,7 @@ package cache
 import (
 	"math/rand/v2"
 	"testing"
+	"time"
 )
 
 func TestGhosts(t *testing.T) {
@@ -14,7 +15,7 @@ func TestGhosts(t *testing.T) {
 		}
 		const n = 5000
 		for i := range uint64(n) {
-			g.add(i, kind, lens)
+			g.add(i, kind, lens, 0)
 		}
 		known := 0
 		for i := range uint64(n) {
@@ -50,11 +51,24 @@ func TestGhosts(t *testing.T) {
 func TestGhostNumbersWrap(t *testing.T) {
 	g := ghosts{last: [queueCount]uint32{ghostNumbers - 2, 0}}
 	for i := range uint64(6) {
-		g.add(i, recent, [queueCount]int{10, 10})
+		g.add(i, recent, [queueCount]int{10, 10}, 0)
 	}
 	for i := range uint64(6) {
 		if got := g.take(i, [queueCount]int{10, 4}); (got == recent) != (i >= 2) {
 			t.Errorf("take(%d) = %v", i, got)
+		}
+	}
+}
+
+func TestGhostEndsWrap(t *testing.T) {
+	const day = 24 * time.Hour
+	for evicted := time.Duration(0); evicted < 30*day; evicted += day {
+		short, lasting := endOfGhost(&record{expires: evicted + time.Second}, evicted), endOfGhost(new(record), evicted)
+		if !short.isAhead(evicted, 0) || !lasting.isAhead(evicted+day, 0) {
+			t.Errorf("after %v, a ghost has ended too early", evicted)
+		}
+		if short.isAhead(evicted+time.Second, 0) || short.isAhead(evicted+day, 0) || lasting.isAhead(evicted, 1) {
+			t.Errorf("after %v, a ghost has outlived its expiry or a clear", evicted)
 		}
 	}
 }

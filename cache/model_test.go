@@ -310,7 +310,7 @@ func (m *model) evict(x *modelEntry) {
 		m.floors[slot] = max(m.floors[slot], x.e.Version)
 	}
 	if !x.e.Tombstone {
-		m.orders[x.e.Kind].evicted(x.record)
+		m.orders[x.e.Kind].evicted(x.record, 0)
 	}
 	m.stats[x.e.Kind].Evictions++
 	m.remove(x)

@@ -110,12 +110,12 @@ func (o *order) inLineWith(r *record) int {
 
 // evicted makes a ghost of a record, before the record is removed. One that was parked or skipped counts as recent.
 // A backup that went before its turn leaves none.
-func (o *order) evicted(r *record) {
+func (o *order) evicted(r *record, end ghostEnd) {
 	switch {
 	case r.queue < queueCount:
-		o.ghosts.add(r.hash, r.queue, o.ghostLens())
+		o.ghosts.add(r.hash, r.queue, o.ghostLens(), end)
 	case r.queue <= skipped:
-		o.ghosts.add(r.hash, recent, o.ghostLens())
+		o.ghosts.add(r.hash, recent, o.ghostLens(), end)
 	}
 }
 

@@ -40,7 +40,7 @@ func (o *order) evict() *record {
 		r := o.next(nil)
 		if r == nil || !r.touched() {
 			if r != nil {
-				o.evicted(r)
+				o.evicted(r, 0)
 				o.remove(r)
 			}
 			return r
