@@ -60,8 +60,10 @@ type Codec[V any] interface {
 // Use it for the rows of a database, because the default loses a field with the tag json:"-".
 //
 // A struct without exported fields, such as a decimal, is stored by its own marshaler. A time keeps its instant
-// and its offset, but not its zone's name. If a field cannot be kept, encoding fails with an error that names it.
-// That happens for a non-zero unexported field, a func, a cycle, and a type of your own in an interface.
+// and its offset, but not its zone's name. An integer with MarshalText or MarshalJSON is read by its name, so a release
+// may renumber its constants. If a field cannot be kept, encoding fails with an error that names it. That happens for a
+// non-zero unexported field, a func, a cycle, and a type of your own in an interface. Only a loader's value may have a
+// named type with methods there, such as pgx's numeric. Each replica then loads one such value itself, to learn the type.
 //
 // With Options.Load or LoadMany, a stored value that lacks a field of V is loaded again, and is not served if that fails.
 // Otherwise the field reads as zero, unless Options.MissOnMismatch is set. So set that if you load only with GetOrLoad.

@@ -71,6 +71,8 @@ func (c *Cache[V]) ForKeys(keys ...string) Target { return newTarget(c.cache.For
 // ForTags returns a target for the values that have one of the tags before the commit, see Options.Tags. A loader's
 // ErrNotFound counts as having every tag, but see Options.KeyTags. Change removes the values as InvalidateTags does,
 // so it waits for every member. Without tags it names nothing.
+//
+// Only the tags of Options.Tags and KeyTags protect a loaded value. A cache that loads values without them logs a warning.
 func (c *Cache[V]) ForTags(tags ...string) Target { return newTarget(c.cache.ForTags(tags...)) }
 
 // ForAll returns a target for all keys of the cache. Change removes them as Clear does, so it waits for every member.

@@ -14,7 +14,7 @@ import (
 
 // CacheStats are what this node has counted for one cache, and what it has of it now. Each read
 // of the application here is a hit of one source, a miss, or failed. So the hit ratio is
-// (HitsOwned + HitsNear + HitsPeer) / (the same + Misses).
+// (hits - HitsUnusable) / (hits + Misses), where hits is HitsOwned + HitsNear + HitsPeer.
 type CacheStats struct {
 	HitsOwned    uint64 `json:"hits_owned"`    // values that this node has as their owner or backup
 	HitsNear     uint64 `json:"hits_near"`     // near copies here
@@ -28,9 +28,12 @@ type CacheStats struct {
 	Clears       uint64 `json:"clears"`        // Clears called here
 	// LoadTime is how long the loaders took, added up over Loads. Each key of a batch counts with the batch's time.
 	LoadTime time.Duration `json:"load_time"`
-	// MissesEvicted counts the misses whose key was evicted lately, so that about twice the Config.Memory would have
-	// made them hits. The key's owner counts them, so add up all nodes before you compare them with Misses.
+	// MissesEvicted counts the misses whose key was evicted lately, and would not have expired or been cleared since.
+	// About twice the Config.Memory would have made them hits, unless the key was deleted or its tag invalidated.
+	// The key's owner counts them, so add up all nodes before you compare them with Misses.
 	MissesEvicted uint64 `json:"misses_evicted"`
+	// HitsUnusable are the hits whose value did not fit this replica's type or Codec, so that the call has loaded it again or missed.
+	HitsUnusable uint64 `json:"hits_unusable"`
 	// HitsBackup are those of HitsOwned that this node has as their backup.
 	HitsBackup uint64 `json:"hits_backup"`
 	// Hedged are reads for which this node has also asked the key's backup, because the owner was slow.
@@ -120,7 +123,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		OverloadedReads: c.OverloadedReads.Load(),
 		Postponed:       c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
 		RefreshFailures: c.RefreshFailures.Load(), RemovalsPending: int(c.RemovalsPending.Load()), RemovalsDropped: c.RemovalsDropped.Load(),
-		LoadTime: time.Duration(c.LoadTime.Load()), MissesEvicted: c.MissesEvicted.Load(),
+		LoadTime: time.Duration(c.LoadTime.Load()), MissesEvicted: c.MissesEvicted.Load(), HitsUnusable: c.HitsUnusable.Load(),
 		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
 		Incomplete: c.Incomplete.Load(), LoadsMarked: c.LoadsMarked.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),

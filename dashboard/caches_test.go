@@ -142,3 +142,58 @@ func TestLoaderIsKnownBeforeItRuns(t *testing.T) {
 		}
 	})
 }
+
+func TestMemoryDoesNotHelpKeysThatWouldHaveEnded(t *testing.T) {
+	for name, c := range map[string]struct {
+		between func(*cluster.Cache[[]byte]) error
+		helps   bool
+	}{
+		"alive":   {func(*cluster.Cache[[]byte]) error { time.Sleep(9 * time.Second); return nil }, true},
+		"expired": {func(*cluster.Cache[[]byte]) error { time.Sleep(11 * time.Second); return nil }, false},
+		"cleared": {func(c *cluster.Cache[[]byte]) error { return c.Clear(context.Background()) }, false},
+	} {
+		harness.Virtual(t, func(t *harness.Bubble) {
+			n := harness.StartNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 1<<20, 64<<10 })[0]
+			pages := open(t, n, "pages", cluster.Options[[]byte]{TTL: 10 * time.Second})
+			for _, filled := range []*cluster.Cache[[]byte]{pages, harness.OpenBytes(t, n, "others")} {
+				for i := range pagesPerMiB {
+					if err := filled.Set(t.Context(), fmt.Sprint(i), make([]byte, pageBytes)); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			if err := c.between(pages); err != nil {
+				t.Fatal(err)
+			}
+			for i := range pagesPerMiB {
+				_, _ = pages.Get(t.Context(), fmt.Sprint(i))
+			}
+			if got := pages.Stats().MissesEvicted; (got > 0) != c.helps {
+				t.Errorf("%s: %d misses are blamed on evictions", name, got)
+			}
+		})
+	}
+}
+
+// Two releases replace each other's values, so every read finds a value and loads all the same.
+func TestReadThatLoadsAgainIsNoHit(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes, all := start(t, 2, Options{})
+		older := open(t, nodes[0], "prices", cluster.Options[int]{Load: func(context.Context, string) (int, error) { return 1, nil }})
+		newer := open(t, nodes[1], "prices", cluster.Options[bool]{Load: func(context.Context, string) (bool, error) { return true, nil }})
+		const rounds = 10
+		for range rounds {
+			_, loaded := older.Get(t.Context(), "k")
+			_, hit := older.Get(t.Context(), "k")
+			_, loadedInBatch := newer.GetMany(t.Context(), []string{"k"})
+			_, hitInBatch := newer.GetMany(t.Context(), []string{"k"})
+			if err := errors.Join(loaded, hit, loadedInBatch, hitInBatch); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s := await(t, all[0], "all reads", func(s *state) bool { return s.row("prices").Hits+s.row("prices").Misses == 4*rounds })
+		if prices := s.row("prices"); *prices.HitRatio != 0.5 || prices.Loads != 2*rounds {
+			t.Errorf("want a hit ratio of 50 %%:\n%s", s)
+		}
+	})
+}

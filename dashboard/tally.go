@@ -39,8 +39,9 @@ const (
 
 func countsOf(s *cluster.CacheStats) counts {
 	hits := s.HitsOwned + s.HitsNear + s.HitsPeer
+	unusable := min(s.HitsUnusable, hits) // they are not read at one moment
 	c := counts{
-		allCalls: hits + s.Misses + s.FailedReads + s.Writes + s.Clears, found: hits, missed: s.Misses, evicted: s.Evictions,
+		allCalls: hits + s.Misses + s.FailedReads + s.Writes + s.Clears, found: hits - unusable, missed: s.Misses + unusable, evicted: s.Evictions,
 		refused: s.Refused, failed: s.FailedReads + s.FailedWrites, unconfirmed: s.Unconfirmed, inDoubt: s.RefusedInDoubt,
 		notDecoded: s.Undecodable, mismatched: s.Mismatched, notStored: s.NotStored, tagsForgotten: s.TagsForgotten,
 		loadFailed: s.LoadFailures, notExtended: s.PostponesFailed,

@@ -39,6 +39,8 @@ const (
 
 const goneForGood = "If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise this condition ends after a day."
 
+const changedType = "If the values' type or codec has changed, see docs/guide.md#changing-the-type-of-a-value. A new cache name needs several deploys, or changes will miss one of the caches."
+
 // table has the most urgent level first, and within a level a cause before its effects.
 var table = []rule{
 	{
@@ -278,13 +280,13 @@ var table = []rule{
 		name: valuesNotDecoded, level: Amber, noun: "value", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} not decoded",
 		means: "Values cannot be decoded, and count as misses.",
-		next:  "If the type of the values has changed, give the cache a new name. A switch to AllFields needs none.",
+		next:  changedType,
 	},
 	{
 		name: valuesMismatched, level: Amber, noun: "read", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} of a mismatched value",
 		means: "Values were written for another version of their type.",
-		next:  "If the type of the values has changed, give the cache a new name.",
+		next:  changedType,
 	},
 	{
 		name: droppedInDoubt, level: Amber, noun: "value", lasts: 15 * time.Minute,

@@ -308,7 +308,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Values cannot be decoded, and count as misses."
-          description: "If the type of the values has changed, give the cache a new name. A switch to AllFields needs none. The status and the log have the details."
+          description: "If the values' type or codec has changed, see docs/guide.md#changing-the-type-of-a-value. A new cache name needs several deploys, or changes will miss one of the caches. The status and the log have the details."
 
       - alert: PeercacheValuesMismatched
         expr: max by (job, cache, member) (peercache_condition{condition="values_mismatched"})
@@ -316,7 +316,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Values were written for another version of their type."
-          description: "If the type of the values has changed, give the cache a new name. The status and the log have the details."
+          description: "If the values' type or codec has changed, see docs/guide.md#changing-the-type-of-a-value. A new cache name needs several deploys, or changes will miss one of the caches. The status and the log have the details."
 
       - alert: PeercacheDroppedInDoubt
         expr: max by (job, cache, member) (peercache_condition{condition="dropped_in_doubt"})

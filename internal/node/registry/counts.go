@@ -30,6 +30,7 @@ type counters struct {
 
 	LoadTime      atomic.Int64  // nanoseconds
 	MissesEvicted atomic.Uint64 // as the owner
+	HitsUnusable  atomic.Uint64
 
 	WritesServed, LoadsServed atomic.Uint64 // for other nodes, as the owner
 	Local                     LocalUsage
@@ -44,9 +45,9 @@ type LocalUsage struct {
 	Evictions      atomic.Uint64
 }
 
-// NoteMiss counts a miss at the key's owner, if the key was evicted lately.
+// NoteMiss counts a miss at the key's owner, if an eviction has caused it.
 func (r *Registry) NoteMiss(ref cache.Ref) {
-	if r.store.EvictedLately(ref.Hash) {
+	if r.store.LostToEviction(ref) {
 		r.Numbered(ref.Cache).Counts.MissesEvicted.Add(1)
 	}
 }

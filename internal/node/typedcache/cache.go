@@ -35,6 +35,7 @@ type Cache[V any] struct {
 	told    sync.Once // that a value could not be decoded
 	toldTTL sync.Once // that the TTL of a call seems to lack its unit
 	toldAdd sync.Once // that Add runs no loader
+	toldTag sync.Once // that ForTags finds no tags on loaded values
 
 	refreshes *loading.Refreshes // nil without Options.Fresh
 	loads     atomic.Bool        // it has a loader, or was used with GetOrLoad

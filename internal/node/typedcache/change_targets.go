@@ -51,6 +51,12 @@ func (c *Cache[V]) ForKeys(keys ...string) Target {
 
 // ForTags is documented at cluster.Cache.ForTags.
 func (c *Cache[V]) ForTags(tags ...string) Target {
+	loadsHere := c.loader != nil || c.known().Counts.Loads.Load() > 0 // a program that only writes needs no tags
+	if loadsHere && c.o.Tags == nil {
+		c.toldTag.Do(func() {
+			c.parts.Log.Warn("cluster: ForTags cannot protect loaded values, because they have no tags: set Options.Tags, or use ForKeys or ForAll", "cache", c.Name())
+		})
+	}
 	t := Target{cache: c}
 	for _, tag := range tags {
 		if tag == "" {

@@ -60,11 +60,22 @@ func AllFields[V any]() Codec[V] { return allFields[V]{allfields.New()} }
 type allFields[V any] struct{ coder *allfields.Coder }
 
 func (c allFields[V]) Append(dst []byte, v V) ([]byte, error) {
-	dst, err := c.coder.Append(dst, &v)
+	return c.explain(c.coder.Append(dst, &v))
+}
+
+func (allFields[V]) explain(encoded []byte, err error) ([]byte, error) {
 	if err != nil {
 		err = fmt.Errorf("cluster: AllFields cannot keep a value of type %v: %w", reflect.TypeFor[V](), err)
 	}
-	return dst, err
+	return encoded, err
+}
+
+// encodeFromLoader lets AllFields keep more than for a Set, because a replica that cannot read the value loads it again.
+func (c *Cache[V]) encodeFromLoader(v V) ([]byte, error) {
+	if all, ok := c.codec.(allFields[V]); ok {
+		return all.explain(all.coder.AppendLoaded([]byte{}, &v))
+	}
+	return c.codec.Append([]byte{}, v)
 }
 
 // Decode refuses a value that lacks a field, so that a codec which wraps this one loses none.

@@ -74,6 +74,7 @@ func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *calls.Found) (
 	var v V
 	if calls.CountedUnless(true, ns, f, err) == nil {
 		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
+			c.countUnusable(f)
 			err = failure.ErrNotFound
 		} else if c.loader != nil && needsCompletion(f) {
 			stored := f.Version

@@ -108,6 +108,9 @@ func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loading.Loa
 // finish returns the value that was found. If the caller cannot use that, it counts as a miss.
 func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found) (V, error) {
 	v, err := c.value(hash, key, l, f)
+	if err != nil {
+		c.countUnusable(f)
+	}
 	if l != nil && needsCompletion(f) {
 		v = c.completeOne(ctx, hash, key, l, f, v)
 		if hasEnded(f, c.parts.Clock.Uptime()) {
@@ -164,6 +167,7 @@ func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys 
 		if v, err := c.value(r.Hashes[i], key, c.loader, &r.Got[i]); err == nil {
 			values[key] = v
 		} else {
+			c.countUnusable(&r.Got[i])
 			unusable = append(unusable, i)
 		}
 	}

@@ -95,6 +95,9 @@ func (c *Cache[V]) complete(ctx context.Context, l *loading.Loader, list []*lack
 			if isNew {
 				own = append(own, x)
 			}
+			if isNew && round == 0 {
+				c.countUnusable(&v.found)
+			}
 		}
 		c.parts.Loads.RunCompletions(ctx, &c.completions, l, own)
 		var left []*lacking[V]

@@ -97,7 +97,7 @@ func (c *Cache[V]) encodeLoaded(ctx context.Context, t *loading.Turn, v V, r *lo
 		r.Expires = now + ttl
 	}
 	r.Decoded = v
-	if r.Value, err = c.codec.Append([]byte{}, v); err != nil {
+	if r.Value, err = c.encodeFromLoader(v); err != nil {
 		return err
 	}
 	decoded, err := c.codec.Decode(r.Value)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/allfields"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
@@ -46,6 +47,9 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loading.Loader, f *calls.
 	_, isIncomplete := form.(incomplete[V])
 	if !isMismatched && !isIncomplete {
 		v, misfit, err := c.decode(f.Value)
+		if l != nil && errors.Is(err, allfields.ErrNotLearned) { // as after each start; the load teaches the type
+			return none, err
+		}
 		if err != nil {
 			ns.Counts.Undecodable.Add(1)
 			c.told.Do(func() {
@@ -70,6 +74,13 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loading.Loader, f *calls.
 		return none, errMismatch
 	}
 	return form.(mismatched[V]).value, nil
+}
+
+// countUnusable counts a hit whose value the call cannot return as it is.
+func (c *Cache[V]) countUnusable(f *calls.Found) {
+	if f.Source != calls.SourceLoaded { // that has counted as a miss
+		c.known().Counts.HitsUnusable.Add(1)
+	}
 }
 
 // decodedByOthers returns the decoded form that this node has of these bytes, or nil. So readers

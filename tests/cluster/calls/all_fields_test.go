@@ -3,6 +3,7 @@ package calls
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -129,5 +130,50 @@ func TestAllFieldsStoresNoPartOfAValue(t *testing.T) {
 		if err := r.Set(ctx, "ada", row); err == nil || !strings.Contains(err.Error(), "field hash") {
 			t.Errorf("Set: %v", err)
 		}
+	})
+}
+
+// amount is like the numeric that pgx puts into an any.
+type amount struct{ Cents int }
+
+func (a amount) String() string { return fmt.Sprint(a.Cents) }
+
+func TestAllFieldsLearnsATypeFromItsLoader(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		type invoice struct{ Total any }
+		nodes, row := harness.StartNodes(t, 2, nil), invoice{amount{150}}
+		first := deployRelease(t, nodes[0], cluster.AllFields[invoice](), row)
+		second := deployRelease(t, nodes[1], cluster.AllFields[invoice](), row)
+		for _, key := range []string{"a", "b", "c", "a"} {
+			for _, r := range []*release[invoice]{first, second} {
+				if got, err := r.Get(t.Context(), key); got != row || err != nil {
+					t.Fatalf("got %v, %v", got, err)
+				}
+			}
+		}
+		if a, b := first.Stats(), second.Stats(); a.Loads != 3 || b.Loads != 1 || a.NotStored+b.NotStored+b.Undecodable != 0 {
+			t.Errorf("want a load for each key, one more to learn the type, and no trouble:\n%+v\n%+v", a, b)
+		}
+		if err := first.Set(t.Context(), "d", row); err == nil {
+			t.Error("Set has stored a value that no loader could bring back")
+		}
+	})
+}
+
+func TestAllFieldsDeployLoadsOnlyWhatMayBeNull(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		type (
+			before struct{ Url, Note string }
+			after  struct {
+				URL  string
+				Note *string
+			}
+		)
+		nodes := harness.StartNodes(t, 2, nil)
+		older := deployRelease(t, nodes[0], cluster.AllFields[before](), before{Url: "/a"})
+		newer := deployRelease(t, nodes[1], cluster.AllFields[after](), after{URL: "/a"})
+		older.expect(t, before{Url: "/a"}, 1)
+		newer.expect(t, after{URL: "/a"}, 1)
+		older.expect(t, before{Url: "/a"}, 0)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	opaque "google.golang.org/protobuf/cmd/protoc-gen-go/testdata/nameclash/test_name_clash_opaque"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/dynamicpb"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
@@ -51,6 +52,19 @@ func TestDynamicProtobuf(t *testing.T) {
 	must(t, err)
 	must(t, messages.Set(t.Context(), "k", want))
 	if got, err := messages.Get(t.Context(), "k"); err != nil || !proto.Equal(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
+	}
+}
+
+func TestAllFieldsNamesTheCureForAOneof(t *testing.T) {
+	want := structpb.NewNumberValue(7)
+	if _, err := cluster.AllFields[*structpb.Value]().Append(nil, want); err == nil || !strings.Contains(err.Error(), "guide.md#protobuf") {
+		t.Errorf("error %v, want one that names the guide's codec", err)
+	}
+	var codec protoCodec[*structpb.Value]
+	encoded, err := codec.Append(nil, want)
+	must(t, err)
+	if got, err := codec.Decode(encoded); err != nil || !proto.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 }

@@ -131,3 +131,45 @@ func TestSavingACachedModelErasesNothing(t *testing.T) {
 		t.Errorf("after %d loads, the row is\n%s, want\n%s", loads, got, want)
 	}
 }
+
+type offer struct {
+	Price decimal.Decimal
+	Until time.Time
+}
+
+// loadsOf lets two replicas read a value twice, and returns how often they have loaded it.
+func loadsOf[V any](t *testing.T, want string, load func(context.Context, string) (V, error)) (loads uint64) {
+	for _, node := range clustertest.Start(t, 2) {
+		c, err := cluster.NewCache(node, "rows", cluster.Options[V]{Codec: cluster.AllFields[V](), Load: load})
+		check(t, err)
+		for range 2 {
+			v, err := c.Get(t.Context(), "1")
+			check(t, err)
+			if got, err := json.Marshal(v); string(got) != want {
+				t.Errorf("got %s, %v, want %s", got, err, want)
+			}
+		}
+		loads += c.Stats().Loads
+	}
+	return loads
+}
+
+func TestJSONTypeAndNumericInAnAnyAreCached(t *testing.T) {
+	conn, err := pgx.Connect(t.Context(), postgres.Start(t))
+	check(t, err)
+	defer conn.Close(t.Context())
+	loads := loadsOf(t, `{"Price":"1.5","Until":"2024-02-29T12:00:00Z"}`, func(ctx context.Context, _ string) (v datatypes.JSONType[offer], err error) {
+		err = conn.QueryRow(ctx, `SELECT '{"Price": 1.50, "Until": "2024-02-29T12:00:00+00:00"}'::jsonb`).Scan(&v)
+		return v, err
+	})
+	if loads != 1 {
+		t.Errorf("JSONType: %d loads", loads)
+	}
+	loads = loadsOf(t, `{"price":1.50}`, func(ctx context.Context, _ string) (map[string]any, error) {
+		rows, _ := conn.Query(ctx, "SELECT 1.50::numeric AS price")
+		return pgx.CollectOneRow(rows, pgx.RowToMap)
+	})
+	if loads != 2 {
+		t.Errorf("numeric: %d loads, want one for each replica", loads)
+	}
+}
