@@ -34,7 +34,7 @@ type Config struct {
 	Asks      *asks.Services
 }
 
-// Permits asks for and grants them for one node. All methods may be called from any goroutine.
+// Permits lets nodes that update one key take turns. All methods may be called from any goroutine.
 type Permits struct {
 	cfg Config
 }
