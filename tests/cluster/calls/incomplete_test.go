@@ -173,6 +173,9 @@ func TestAddedFieldWithoutLoaderIsCounted(t *testing.T) {
 			t.Errorf("%d incomplete and %d mismatched, want 3 and 0", s.Incomplete, s.Mismatched)
 		}
 		d.next.want(t, "0", "{[{1 5}]}", 1) // although the node has decoded it
+		if unusable := plain.Stats().HitsUnusable; unusable != 1 {
+			t.Errorf("%d hits were unusable, want only the one that was loaded again", unusable)
+		}
 	})
 }
 
