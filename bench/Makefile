@@ -1,13 +1,16 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-reads bench-redis bench-full bench-replay bench-hang bench-overload bench-quick one build node micro vet
+.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-overload bench-quick one build node micro vet
 
-bench: build node ## all published tables and charts, in 24 minutes at most, or 40 with TRACES; rewrites results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),40m -traces "$(TRACES)",23m30s) -node $(BIN)/peercache $(ARGS)
+bench: build node ## all published tables and charts, in 36 minutes at most, or 52 with TRACES; rewrites results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),52m -traces "$(TRACES)",35m30s) -node $(BIN)/peercache $(ARGS)
 
 bench-all: build ## everything, 5 rounds; writes results/all/
 	$(BIN)/bench -at-most 4h -out results/all $(ARGS)
+
+bench-database: build ## caches in front of PostgreSQL, and local hits, in 13 minutes at most; replaces their tables in results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -bench local,database,database12,changes,changes12 -at-most 12m50s -update $(ARGS)
 
 bench-reads: build ## sessions, delay and redis, 5 rounds; replaces their tables in results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,two,five,tenfold,delay,redis -time 400ms -update $(ARGS)

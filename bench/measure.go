@@ -23,8 +23,8 @@ const grace = 40 * time.Second
 // measure runs one benchmark after the other, and saves the results after each. A failure does not end it.
 func measure(ctx context.Context, o options, chosen []bench.Bench) error {
 	start, load, commit := time.Now(), report.Load(), report.Commit()
-	rivals := product.Versions()
-	fmt.Fprintf(os.Stderr, "%s; %s\n", commit, rivals)
+	rivals, database := product.Versions(), product.PostgresVersion()
+	fmt.Fprintf(os.Stderr, "%s; %s; %s\n", commit, rivals, database)
 	var all results
 	var measured []string
 	var errSave error
@@ -42,8 +42,8 @@ func measure(ctx context.Context, o options, chosen []bench.Bench) error {
 		all.rows = append(all.rows, r.Rows...)
 		all.notes = append(all.notes, r.Notes...)
 		all.failed = append(all.failed, r.Failed...)
-		all.head = fmt.Sprintf("%s; %s; load average before %s; %s; took %v. The rivals are %s.",
-			commit, report.Machine(), load, o.describeRounds(), since(start), rivals)
+		all.head = fmt.Sprintf("%s; %s; load average before %s; %s; took %v. The rivals are %s. The database is %s.",
+			commit, report.Machine(), load, o.describeRounds(), since(start), rivals, database)
 		errSave = all.save(o, measured)
 		if errSave != nil {
 			r.Log("saving: %v", errSave)

@@ -24,7 +24,6 @@ var workloads = []workload{
 
 var visitedSites = []workload{{"views", oneBackup, "3 replicas"}, {"views12", oneBackup, "12 replicas"}}
 
-// The project's README begins with the main job, a cache in front of a database.
 var headlineCatalogues = []workload{
 	{"catalogue", oneBackup, "A catalogue, 3 replicas"},
 	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
@@ -60,6 +59,10 @@ func Headline(readme string, rows []report.Row) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	readme, err = summary{"database", storefrontBenches, databaseHeadline}.rewrite(readme, rows)
+	if err != nil {
+		return "", err
+	}
 	return summary{"replay", []string{"replay"}, replayHeadline}.rewrite(readme, rows)
 }
 
@@ -70,7 +73,7 @@ func headlineTable(all results) *report.Table {
 		t.Add(label, cell(ours, figure), cell(redis, figure), cell(caching, figure), quotient(ours, redis, figure))
 	}
 	add := func(label, bench, figure string) { addCase(label, bench, oneBackup, figure) }
-	t.Add("**In front of a database, CPU µs a call**", "", "", "", "")
+	t.Add("**Warm, with a loader, CPU µs a call**", "", "", "", "")
 	for _, w := range headlineCatalogues {
 		addCase(w.label, w.bench, w.kase, cpuFigure)
 	}

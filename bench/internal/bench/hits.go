@@ -9,7 +9,12 @@ import (
 	"github.com/peercache/peercache/bench/internal/proc"
 )
 
-const localRole = "local"
+const (
+	localRole = "local"
+	hitFigure = "ns_per_get"
+)
+
+var hitCallers = []int{1, 2, 8}
 
 func newLocal() (map[string]proc.Handler, func()) { return local.New() }
 
@@ -43,14 +48,16 @@ func hits(ctx context.Context, r *Run) error {
 	whole := r.Time
 	r.Time /= 2
 	defer func() { r.Time = whole }()
-	callers := []int{1, 2, 8}
+	callers := hitCallers
 	if err := r.contest(ctx, field, callers); err != nil {
 		return err
 	}
 	for _, row := range rows(field, find(field, local.Base, "", false), callers) {
 		row.P50, row.P99, row.P999 = 0, 0, 0 // single gets are not timed
 		row.CPU, row.TLS = 0, nil            // there is nothing to encrypt
-		row.Figures = map[string]float64{"ns_per_get": 1e9 / row.Ops}
+		for _, m := range find(field, row.Product, "", false).got[row.Callers] {
+			row.Record(hitFigure, 1e9/m.PerSecond())
+		}
 		r.Add(row)
 	}
 	return nil

@@ -23,6 +23,11 @@ type Step struct {
 func Published() []Step {
 	const short, medium = 200 * time.Millisecond, 250 * time.Millisecond
 	return []Step{
+		{Name: "local", Takes: 20 * time.Second, only: "otter|peercache, local"},
+		{Name: "database", Takes: 215 * time.Second, turn: 1500 * time.Millisecond},
+		{Name: "database12", Takes: 275 * time.Second, turn: 1500 * time.Millisecond},
+		{Name: "changes", Takes: 75 * time.Second, turn: time.Second},
+		{Name: "changes12", Takes: 85 * time.Second, turn: time.Second},
 		{Name: "sessions", Takes: 105 * time.Second},
 		{Name: "sessions12", Takes: 50 * time.Second, turn: medium},
 		{Name: "sticky", Takes: 35 * time.Second, turn: short},

@@ -24,6 +24,9 @@ type summary struct {
 type shown struct{ head, figure string }
 
 var summaries = []summary{
+	{"database", storefrontBenches, databaseSummary},
+	{"changes", changesBenches, changesSummary},
+	{"hits", []string{"local"}, hitsSummary},
 	{"workloads", benchesOf(workloads), workloadsSummary},
 	{"views", benchesOf(visitedSites), viewsSummary},
 	listing("sessions", label, []shown{

@@ -9,8 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/peercache/peercache/bench/internal/local"
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
+	"github.com/peercache/peercache/bench/internal/storefront"
 )
 
 func recorded(bench, name, kase, figure string, rounds ...float64) report.Row {
@@ -54,12 +56,26 @@ func TestBothPagesDivideTheMediansThatTheyShow(t *testing.T) {
 }
 
 func TestHeadlineBeginsWithTheDatabase(t *testing.T) {
-	_, project := pagesWith(t,
-		recorded("catalogue", product.Peercache, oneBackup, cpuFigure, 2),
-		recorded("catalogue", plainRedis.name, "", cpuFigure, 8))
-	const endOfHead = "-: |\n"
-	wantIn(t, project, endOfHead+"| **In front of a database, CPU µs a call** | | | | |\n"+
-		"| A catalogue, 3 replicas | 2, n=1 | 8, n=1 | | 0.25 |")
+	benchmarks, project := pagesWith(t,
+		recorded("database", storefront.NoCache, smallCatalogue.name, cpuFigure, 400),
+		recorded("database", storefront.Redis, smallCatalogue.name, cpuFigure, 500),
+		recorded("database", storefront.Local, smallCatalogue.name, cpuFigure, 200),
+		recorded("database", storefront.Shared, smallCatalogue.name, cpuFigure, 600))
+	const times = "| A small catalogue, 3 replicas | 400, n=1 | 500, n=1 | | 200, n=1 | 600, n=1 | 0.50 | 0.40 |"
+	wantIn(t, benchmarks, times+" 1.50 | 1.20 |")
+	beforeSessions, _, _ := strings.Cut(project, "<!-- speed -->")
+	wantIn(t, beforeSessions, times)
+}
+
+func TestBenchmarksShowChangesAndHits(t *testing.T) {
+	kase := risingChanges()[0].name
+	ours, otter := recorded("local", local.LocalCache, "", hitFigure, 90), recorded("local", local.Otter, "", hitFigure, 60)
+	ours.Callers, otter.Callers = 2, 2
+	benchmarks, _ := pagesWith(t, ours, otter,
+		recorded("changes12", storefront.NoCache, kase, cpuFigure, 400),
+		recorded("changes12", storefront.Local, kase, cpuFigure, 500))
+	wantIn(t, benchmarks, kase+" | | | | 400, n=1 | 500, n=1 | 1.25 |")
+	wantIn(t, benchmarks, "2 at a time | 90, n=1 | 60, n=1 | | 1.50 |")
 }
 
 func TestBothPagesShowThePageViewsAtAFixedRate(t *testing.T) {

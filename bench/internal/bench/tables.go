@@ -68,12 +68,7 @@ func table(rows []report.Row) *report.Table {
 		{"p99 µs", func(r *report.Row) string { return number(r.P99) }},
 		{"p99.9 µs", func(r *report.Row) string { return number(r.P999) }},
 		{"CPU µs/op", func(r *report.Row) string { return number(r.CPU) }},
-		{"allocs/op", func(r *report.Row) string {
-			if r.Allocs == nil {
-				return ""
-			}
-			return fmt.Sprintf("%.1f", *r.Allocs)
-		}},
+		{"allocs/op", func(r *report.Row) string { return allocations(*r) }},
 	}
 	names := make(map[string]bool)
 	for _, r := range rows {
@@ -99,6 +94,13 @@ func table(rows []report.Row) *report.Table {
 		t.Add(cells...)
 	}
 	return t
+}
+
+func allocations(r report.Row) string {
+	if r.Allocs == nil {
+		return ""
+	}
+	return fmt.Sprintf("%.1f", *r.Allocs)
 }
 
 // number prints three digits that count, and thousands in groups. Zero is

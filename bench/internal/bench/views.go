@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/member"
 	"github.com/peercache/peercache/bench/internal/proc"
+	"github.com/peercache/peercache/bench/internal/product"
 )
 
 // viewsPerSecond go to all replicas together. They leave the processors mostly idle, so little is batched.
@@ -56,6 +57,12 @@ func (d *deployment) runFromOutside(ctx context.Context, t load.Task, call load.
 		return measured{}, err
 	}
 	m := measured{Outcome: load.Outcome{Ops: o.Ops, Took: o.Took, Hist: o.Hist}}
+	m.addUsage(before, after)
+	return m, nil
+}
+
+// addUsage adds what all processes of a deployment have used between two readings.
+func (m *measured) addUsage(before, after []product.Usage) {
 	for i, u := range after {
 		m.CPU += u.CPU - before[i].CPU
 		m.Allocs += u.Allocs - before[i].Allocs
@@ -63,5 +70,4 @@ func (d *deployment) runFromOutside(ctx context.Context, t load.Task, call load.
 		m.Garbage.Collections += u.Garbage.Collections - before[i].Garbage.Collections
 		m.RSS += u.RSS
 	}
-	return m, nil
 }

@@ -37,6 +37,13 @@ type store struct {
 // Base is what the others are compared with.
 const Base = "map + RWMutex"
 
+// The caches whose hits are published.
+const (
+	LocalCache   = "peercache, local"
+	Otter        = "otter v2"
+	OtterWithTTL = "otter v2 with a TTL"
+)
+
 var makers = []struct {
 	name string
 	open func(keys []string) (*store, error)
@@ -45,10 +52,12 @@ var makers = []struct {
 	{"peercache, owned", openOwned},
 	{"peercache, near", openNear},
 	{"peercache, typed", openTyped},
+	{LocalCache, openLocalCache},
 	{"golang-lru Cache", openLRU},
 	{"golang-lru 2Q", open2Q},
 	{"golang-lru expirable", openExpirable},
-	{"otter v2", openOtter},
+	{Otter, openOtter},
+	{OtterWithTTL, openExpiringOtter},
 	{"ristretto v2", openRistretto},
 }
 

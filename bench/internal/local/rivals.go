@@ -58,8 +58,14 @@ func openExpirable(keys []string) (*store, error) {
 	return &store{get: func(key string) bool { _, ok := c.Get(key); return ok }}, nil
 }
 
-func openOtter(keys []string) (*store, error) {
-	c, err := otter.New(&otter.Options[string, []byte]{MaximumSize: 2 * len(keys), InitialCapacity: len(keys)})
+func openOtter(keys []string) (*store, error) { return openOtterWith(keys, nil) }
+
+func openExpiringOtter(keys []string) (*store, error) {
+	return openOtterWith(keys, otter.ExpiryWriting[string, []byte](time.Hour))
+}
+
+func openOtterWith(keys []string, expiry otter.ExpiryCalculator[string, []byte]) (*store, error) {
+	c, err := otter.New(&otter.Options[string, []byte]{MaximumSize: 2 * len(keys), InitialCapacity: len(keys), ExpiryCalculator: expiry})
 	if err != nil {
 		return nil, err
 	}

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/alexedwards/scs/v2"
+	"github.com/redis/rueidis"
 
 	"github.com/peercache/peercache/bench/internal/load"
+	"github.com/peercache/peercache/cluster"
 )
 
 // Product is one way to keep values outside of the process that asks for them.
@@ -97,6 +99,9 @@ type Part struct {
 	Store scs.Store
 	// Bus opens publish and subscribe.
 	Bus func() *Bus
+	// Node and Rueidis are for a benchmark that makes its own calls.
+	Node    *cluster.Node
+	Rueidis rueidis.Client
 
 	// Remote tells whether a key is kept by another process. Nil: all are.
 	Remote func(key string) bool

@@ -25,12 +25,19 @@ type program struct {
 // startProgram starts a server on a port of its own and waits until it accepts
 // connections.
 func startProgram(port int, name string, args ...string) (*program, error) {
+	cmd := exec.Command(name, args...)
+	cmd.SysProcAttr = diesWithParent()
+	return startCommand(port, cmd)
+}
+
+// startCommand is startProgram for a command with its own folder or account.
+func startCommand(port int, cmd *exec.Cmd) (*program, error) {
+	name := cmd.Args[0]
 	p := &program{
-		cmd: exec.Command(name, args...), end: make(chan struct{}), done: make(chan struct{}), said: new(bytes.Buffer),
+		cmd: cmd, end: make(chan struct{}), done: make(chan struct{}), said: new(bytes.Buffer),
 		addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port)),
 	}
 	p.cmd.Stdout, p.cmd.Stderr = p.said, p.said
-	p.cmd.SysProcAttr = diesWithParent()
 	started := make(chan error, 1)
 	// Ends when the program does, which stop sees to. The system ends the program
 	// with the thread that has started it, so this one is kept.

@@ -23,6 +23,8 @@ const (
 	ForPages
 	// ForCatalogue is a typed cache with a loader.
 	ForCatalogue
+	// ForStorefront leaves the caches to package storefront.
+	ForStorefront
 )
 
 // openSessions sets the part's Sessions, and its Store if it has one. Without a Use, the cache has empty Options.
@@ -39,6 +41,8 @@ func (part *Part) openSessions(n *cluster.Node, p Place) error {
 		store, err := scsstore.New(n, scsstore.Options{Name: name, AlwaysWait: p.Use == ForSessions})
 		part.Store, part.Sessions = store, sessionsIn(store)
 		return err
+	case ForStorefront:
+		return nil
 	case ForCatalogue:
 		loader, err := loaderOf(p)
 		if err != nil {

@@ -15,6 +15,7 @@ var rivalModules = []struct{ name, path string }{
 	{"redigo", "github.com/gomodule/redigo"},
 	{"groupcache-go", "github.com/groupcache/groupcache-go/v3"},
 	{"Olric", "github.com/olric-data/olric"},
+	{"otter", "github.com/maypok86/otter/v2"},
 }
 
 // Versions names the redis-server in PATH, and the rivals' modules in this program.
@@ -28,9 +29,14 @@ func Versions() string {
 
 const unknownVersion = "of an unknown version"
 
-func redisVersion() string {
-	out, err := exec.Command(redisProgram, "--version").Output()
-	match := regexp.MustCompile(` v=(\S+)`).FindSubmatch(out)
+func redisVersion() string { return programVersion(redisProgram, ` v=(\S+)`) }
+
+// PostgresVersion names the server that StartPostgres starts.
+func PostgresVersion() string { return "PostgreSQL " + programVersion(postgresProgram(), `\) (\S+)`) }
+
+func programVersion(program, pattern string) string {
+	out, err := exec.Command(program, "--version").Output()
+	match := regexp.MustCompile(pattern).FindSubmatch(out)
 	if err != nil || match == nil {
 		return unknownVersion
 	}
