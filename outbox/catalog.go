@@ -129,12 +129,8 @@ func (p *postgres) inspect(ctx context.Context) (inspection, error) {
 		if jsonText(present) == jsonText(state.Known) {
 			continue
 		}
-		missed, err := p.mayHaveMissed(ctx, state.Known, present)
-		if err != nil {
-			return inspection{}, err
-		}
 		note := map[string]string{"rule": p.config.functionName(rule) + versionSuffix, "version": jsonText(present)}
-		if missed {
+		if p.mayHaveMissed(ctx, state.Known, present) {
 			note["clear"] = rule.Cache
 		}
 		notes = append(notes, note)
@@ -208,9 +204,9 @@ func (s ruleState) version() version {
 }
 
 // mayHaveMissed reports whether rows may have changed without a record between two versions.
-func (p *postgres) mayHaveMissed(ctx context.Context, old *version, present version) (missed bool, err error) {
+func (p *postgres) mayHaveMissed(ctx context.Context, old *version, present version) bool {
 	if old == nil || old.Timeline != present.Timeline || old.Columns != present.Columns || old.Labels != present.Labels {
-		return true, nil
+		return true
 	}
 	added := maps.Clone(present.Tables)
 	for id, before := range old.Tables {
@@ -219,18 +215,19 @@ func (p *postgres) mayHaveMissed(ctx context.Context, old *version, present vers
 			after.File = before.File
 		}
 		if !remains || after != before {
-			return true, nil
+			return true
 		}
 		delete(added, id)
 	}
 	if len(added) == 0 {
-		return false, nil
+		return false
 	}
-	err = p.read(ctx, "checking new partitions", &missed, `
-		SELECT to_json(count(*) FILTER (WHERE relkind <> 'f' AND pg_relation_size(oid) = 0) < $2)
+	var areEmpty bool
+	err := p.read(ctx, "checking new partitions", &areEmpty, `
+		SELECT to_json(count(*) FILTER (WHERE relkind <> 'f' AND pg_relation_size(oid) = 0) = $2)
 		FROM pg_class WHERE oid = ANY (ARRAY(SELECT json_object_keys($1::text::json)::oid))`,
 		jsonText(added), len(added))
-	return missed, err
+	return err != nil || !areEmpty // a partition may be locked for a long time
 }
 
 func jsonText(value any) string {

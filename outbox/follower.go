@@ -83,7 +83,7 @@ type Stats struct {
 	OldestRecord time.Duration // the age of the oldest record of its caches
 	SinceSuccess time.Duration // since a round had no failure; normally about a second at most
 	Outside      int           // followers outside this cluster, for which this one keeps records
-	Unfollowed   int           // records of caches that no replica follows
+	Unfollowed   int           // records of caches that no replica follows, up to 100,000
 	Applied      uint64        // records whose entries it has removed
 	Dropped      uint64        // records with an impossible key or tag
 	Clears       uint64        // of whole caches

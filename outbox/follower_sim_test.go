@@ -359,6 +359,9 @@ var stories = map[string]func(*world){
 		expect(inspectEvery, "outbox_incomplete", "orders_2")
 		w.db.locked(func() { w.db.warnings = nil })
 		expect(inspectEvery, "[]", "")
+		w.follow(w.alone("b"))
+		w.db.locked(func() { w.db.log = append(w.db.log, record{Cache: "rows", Kind: kindKey, Age: time.Minute}) })
+		expect(0, "outbox_behind", "outside this cluster: 1")
 	},
 	"a restart with data folders": func(w *world) {
 		replicas := restartWithFolders(w, func() { w.db.raise("0") })
