@@ -122,6 +122,7 @@ func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, 
 	database := &postgres{
 		db: db, config: config, follower: id, node: node.Name(),
 		caches: slices.Sorted(maps.Keys(byName)), running: make(chan struct{}, maxHanging),
+		costlyAt: time.Now(), // there may be a backlog
 	}
 	return start(ctx, node, database, id, byName, cmp.Or(config.Logger, slog.Default()))
 }

@@ -3,10 +3,8 @@ package outbox
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -67,7 +65,10 @@ type postgres struct {
 	follower, node string
 	caches         []string
 	running        chan struct{} // has an element for each statement that the driver has not finished
-	lastRead       []record      // belongs to the goroutine that calls records
+
+	// These belong to the goroutine that calls records.
+	lastRead []record
+	costlyAt time.Time // when a read last was slow, or failed
 }
 
 func (p *postgres) register(ctx context.Context, lifetime time.Duration) error {
@@ -83,7 +84,7 @@ func (p *postgres) confirm(ctx context.Context, registration int64) error {
 }
 
 func (p *postgres) registrations(ctx context.Context) (list []registration, err error) {
-	err = p.read(ctx, "reading the registrations", &list, `
+	err = p.readQuickly(ctx, "reading the registrations", &list, `
 		SELECT json_agg(f ORDER BY id) FROM (
 			SELECT id, follower, node, caches, expires <= now() AS expired, confirmed IS NOT NULL AS confirmed,
 				confirmed > now() - make_interval(secs => $2) AS healthy, `+timelineSQL+` AS timeline
@@ -112,13 +113,21 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 		New        []record
 		Begun, Now time.Time
 	}
-	err = p.read(ctx, "reading the records", &answer, `
+	read := p.readQuickly
+	if time.Since(p.costlyAt) < inspectEvery { // the planner may need the settings
+		read = p.read
+	}
+	err = read(ctx, "reading the records", &answer, `
 		SELECT json_build_object('known', count(*) FILTER (WHERE known), 'new', json_agg(r) FILTER (WHERE NOT known),
 			'begun', statement_timestamp(), 'now', clock_timestamp())
 		FROM json_array_elements_text($1::text::json) followed, LATERAL (
 			SELECT id, created, cache, kind, name, id <@ (SELECT $3::text::int8multirange) AND created <= $4::timestamptz AS known
 			FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`,
 		jsonText(p.caches), maxBacklog+1, idRanges(known), newest)
+	took := answer.Now.Sub(answer.Begun)
+	if err != nil || took > freeOverhead {
+		p.costlyAt = time.Now()
+	}
 	if err != nil {
 		return nil, 0, err
 	}
@@ -133,7 +142,7 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 	if len(list) > maxReread {
 		p.lastRead = list
 	}
-	return list, answer.Now.Sub(answer.Begun) - time.Duration(len(answer.New))*recordCost, nil
+	return list, took - time.Duration(len(answer.New))*recordCost, nil
 }
 
 // idRanges returns the IDs of records as a multirange.
@@ -182,78 +191,4 @@ func (p *postgres) unfollowed(ctx context.Context) (counts map[string]int, err e
 		WHERE NOT EXISTS (SELECT FROM {schema}.followers WHERE caches @> to_jsonb(cache) AND expires > now())`,
 		maxCompaction)
 	return counts, err
-}
-
-// settingsSQL holds for one transaction. The table of records is empty at one moment and huge at the next, so its
-// statistics mislead the planner. The server ends what the follower has given up, also while the follower is paused.
-const settingsSQL = `SET LOCAL jit = off; SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;
-	SET LOCAL statement_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = '5s';`
-
-// read runs a query that returns the JSON of result, or NULL. Like write, it sets its own isolation level:
-// a serializable transaction would make the server abort those of the application.
-func (p *postgres) read(ctx context.Context, what string, result any, query string, args ...any) error {
-	query = strings.ReplaceAll(query, "{schema}", p.config.quotedSchema())
-	var answer []byte
-	err := p.awaitDriver(ctx, func(ctx context.Context) error {
-		tx, err := p.db.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
-		if err != nil {
-			return err
-		}
-		defer tx.Rollback()
-		if _, err := tx.ExecContext(ctx, settingsSQL); err != nil {
-			return err
-		}
-		if err := tx.QueryRowContext(ctx, query, args...).Scan(&answer); err != nil {
-			return err
-		}
-		return tx.Commit()
-	})
-	if err == nil && answer != nil {
-		err = json.Unmarshal(answer, result)
-	}
-	if err != nil {
-		return fmt.Errorf("outbox: %s: %w", what, err)
-	}
-	return nil
-}
-
-// write sends a whole transaction in one message, so that no lock waits for the follower.
-// Such a message can have no parameters, so the arguments become quoted literals.
-func (p *postgres) write(ctx context.Context, what, statement string, args ...any) error {
-	pairs := []string{"{schema}", p.config.quotedSchema()}
-	for i, arg := range args {
-		pairs = append(pairs, "$"+strconv.Itoa(i+1), quoteText(fmt.Sprint(arg)))
-	}
-	script := "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; " + settingsSQL + strings.NewReplacer(pairs...).Replace(statement)
-	err := p.awaitDriver(ctx, func(ctx context.Context) error {
-		_, err := p.db.ExecContext(ctx, script)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("outbox: %s: %w", what, err)
-	}
-	return nil
-}
-
-// awaitDriver returns when ctx ends or after stepTimeout, even if the call does not. After a failover, lib/pq waits for the
-// old host until TCP gives up, and the next statement must not wait for that.
-func (p *postgres) awaitDriver(ctx context.Context, call func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	select {
-	case p.running <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	done := make(chan error, 1)
-	go func() { // ends with the call
-		done <- call(ctx)
-		<-p.running
-	}()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
