@@ -21,7 +21,7 @@ type record[V any] struct {
 	value     V
 	names     []journal.Name // by which a change ends it; nil: no change could name it
 	weight    int64
-	used      uint64 // lru.clock at its last use; guarded by its shard's lock
+	used      uint64 // lru.clock when it last moved to the front; guarded by its shard's lock
 }
 
 const (
@@ -39,7 +39,9 @@ type lru[K comparable, V any] struct {
 	isWeighed bool
 	usage     *registry.LocalUsage
 	clock     atomic.Uint64 // rises with each new record
-	weight    int64         // of all records; guarded by Cache.mu, which add and remove need
+	recent    atomic.Uint64 // the clock before about a sixteenth of the records were added
+
+	weight, entries int64 // of all records; guarded by Cache.mu, which add and remove need
 }
 
 type shard[K comparable, V any] struct {
@@ -60,11 +62,13 @@ func (l *lru[K, V]) shardOf(key K) *shard[K, V] {
 	return &l.shards[maphash.Comparable(l.seed, key)%shardCount]
 }
 
+// get leaves a record in its place if that is among the newest, because moving it costs more than finding it.
 func (l *lru[K, V]) get(key K) *record[V] {
 	s := l.shardOf(key)
 	s.mu.Lock()
-	r, found := s.records.Get(key)
-	if found {
+	r, found := s.records.Peek(key)
+	if found && r.used < l.recent.Load() {
+		s.records.Get(key)
 		r.used = l.clock.Load()
 	}
 	s.mu.Unlock()
@@ -98,6 +102,7 @@ func (l *lru[K, V]) add(key K, r *record[V]) bool {
 	defer s.mu.Unlock()
 	s.records.Add(key, r)
 	l.count(r, 1)
+	l.recent.Store(l.clock.Load() - uint64(l.entries/8))
 	return true
 }
 
@@ -119,6 +124,7 @@ func (l *lru[K, V]) evict() {
 
 func (l *lru[K, V]) count(r *record[V], sign int64) {
 	l.weight += sign * r.weight
+	l.entries += sign
 	l.usage.Entries.Add(sign)
 	if l.isWeighed {
 		l.usage.Bytes.Add(sign * r.weight)
