@@ -193,6 +193,10 @@ func testLooseKeys(db *database) {
 		db.expectRecords(`INSERT INTO orders VALUES ('bob')`, "rows/all/")
 		db.expectStart(ordersConfig, "<nil>", "[{orders no_keys}]")
 	}
+	db.run(`CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+		CREATE TABLE users (name text COLLATE caseless)`)
+	db.migrate(outbox.Config{Rules: []outbox.Rule{{Table: "users", Key: "name", Cache: "users"}}})
+	db.expectRecords(`INSERT INTO users VALUES ('bob')`, "users/all/")
 }
 
 func testReplicaRole(db *database) {

@@ -3,12 +3,18 @@
 package outbox_test
 
 import (
+	"database/sql"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/lib/pq"
 )
 
 const addOutsider = `INSERT INTO peercache_outbox.followers (follower, node, caches, expires) VALUES ('f', 'n', '["rows"]', 'infinity')`
@@ -88,28 +94,59 @@ func testSlowReads(db *database) {
 	}
 }
 
-// The check of the tables reads each row of the catalog a few times, and not once for each partition.
+// explained returns another pool, and the plans that its statements with a certain word have run.
+func (d *database) explained(word string) (_ *database, plans func() []string) {
+	connector, err := pq.NewConnector(d.Address + ` options='-c session_preload_libraries=auto_explain -c auto_explain.log_min_duration=0
+		-c auto_explain.log_nested_statements=on -c auto_explain.log_analyze=on -c auto_explain.log_level=notice -c jit_above_cost=100'`)
+	must(d.t, err)
+	var mu sync.Mutex // guards list
+	var list []string
+	db := sql.OpenDB(pq.ConnectorWithNoticeHandler(connector, func(notice *pq.Error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if strings.Contains(notice.Message, word) {
+			list = append(list, notice.Message)
+		}
+	}))
+	d.t.Cleanup(func() { _ = db.Close() })
+	return &database{db, d.t, d.Server}, func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Clone(list)
+	}
+}
+
+// A connection keeps the plans of its first update. They must have no large hash table, and no JIT.
+func TestPlansDoNotGrow(t *testing.T) {
+	db := startDatabase(t)
+	db.run(`INSERT INTO products SELECT generate_series(1, 20000)`)
+	db.migrate(rowsOnly)
+	writer, plans := db.explained("old_rows")
+	writer.run(`UPDATE products SET price = 0; UPDATE products SET price = 1 WHERE id = 1`)
+	if plan := plans()[1]; regexp.MustCompile(`HashAggregate +\(cost=\S+ rows=\d{4}|JIT`).MatchString(plan) {
+		t.Errorf("the plan for one row is\n%s", plan)
+	}
+}
+
+// The check of the tables handles each partition a few times, and not once for each other partition.
 func TestCheckOfPartitionsIsLinear(t *testing.T) {
-	const partitions = 100
+	const partitions = 200
 	db := startDatabase(t)
 	db.addPartitions(partitions)
 	db.migrate(ordersConfig)
-	read := func() int {
-		await(t, "the other connections have reported", func() bool {
-			return db.text(`SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'`) == "1"
-		})
-		count, err := strconv.Atoi(db.text(`SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_sys_tables WHERE relname IN ('pg_inherits', 'pg_trigger')`))
-		must(t, err)
-		return count
+	own, plans := db.explained("pg_inherits")
+	own.followAsItIs(ordersConfig)
+	plan := plans()[0]
+	var work, loops float64
+	for _, match := range regexp.MustCompile(`rows=([\d.]+) loops=(\d+)|Rows Removed by [^:]+: (\d+)`).FindAllStringSubmatch(plan, -1) {
+		if match[2] != "" {
+			loops, _ = strconv.ParseFloat(match[2], 64)
+		}
+		rows, _ := strconv.ParseFloat(match[1]+match[3], 64)
+		work += rows * loops
 	}
-	db.SetMaxIdleConns(0)
-	before := read()
-	own := db.with(driver, "")
-	follower, _ := own.followAsItIs(ordersConfig)
-	must(t, follower.Close(t.Context()))
-	must(t, own.Close())
-	if rows := read() - before; rows < 4*partitions || rows > 60*partitions {
-		t.Errorf("a start has read %d rows for %d partitions", rows, partitions)
+	if work < 4*partitions || work > 50*partitions || strings.Contains(plan, "JIT") {
+		t.Errorf("the check has handled %v rows for %d partitions:\n%s", work, partitions, plan)
 	}
 }
 

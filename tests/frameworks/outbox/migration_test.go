@@ -3,14 +3,10 @@
 package outbox_test
 
 import (
-	"database/sql"
-	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 	"testing/fstest"
 
-	"github.com/lib/pq"
 	"github.com/pressly/goose/v3"
 
 	"github.com/peercache/peercache/outbox"
@@ -107,28 +103,5 @@ func TestMigrationYields(t *testing.T) {
 			wait()
 		}
 		db.expectRecords(`UPDATE products SET price = 0 WHERE id = 1`, "rows/key/1")
-	}
-}
-
-// A connection keeps the plans of its first update. They must have no large hash table, and no JIT.
-func TestPlansDoNotGrow(t *testing.T) {
-	db := startDatabase(t)
-	db.run(`INSERT INTO products SELECT generate_series(1, 20000)`)
-	db.migrate(rowsOnly)
-	connector, err := pq.NewConnector(db.Address)
-	must(t, err)
-	var plans strings.Builder
-	explained := sql.OpenDB(pq.ConnectorWithNoticeHandler(connector, func(notice *pq.Error) {
-		if strings.Contains(notice.Message, "old_rows") {
-			plans.WriteString(notice.Message)
-		}
-	}))
-	defer explained.Close()
-	_, err = explained.Exec(`LOAD 'auto_explain'; SET auto_explain.log_nested_statements = on; SET auto_explain.log_level = notice;
-		SET jit_above_cost = 100; UPDATE products SET price = 0;
-		SET auto_explain.log_min_duration = 0; UPDATE products SET price = 1 WHERE id = 1`)
-	must(t, err)
-	if !regexp.MustCompile(`HashAggregate .* rows=\d{1,3} `).MatchString(plans.String()) || strings.Contains(plans.String(), "JIT") {
-		t.Errorf("the plan for one row is\n%s", &plans)
 	}
 }
