@@ -128,6 +128,7 @@ func (r *runner) makeChange(w *world, st step) {
 		r.local(w, x, falls, uint32(barredEnds), func(n *node) {
 			n.slot.table = r.sc.tableOf(x, int(n.at), false)
 			n.clears.table = n.slot.table
+			n.slot.takeAnew(now, &r.out) // as the next Tick would
 		})
 	case waitEnds:
 		r.local(w, x, falls, uint32(waitEnds), func(n *node) { n.outwait(&r.out) })

@@ -178,7 +178,7 @@ func sortedUnion(some, more []Ancestor) []Ancestor {
 }
 
 // descendsFrom reports whether g's copy was made from another one. An owner's copy does not stand for those of its
-// backups: it may have confirmed a write with one of them, after it had dropped the member that made g's copy.
+// backups: an owner of v0.7.0 may have confirmed a write with one of them, after it had dropped the member that made g's copy.
 func (g *grant) descendsFrom(a Ancestor) bool { return slices.Contains(g.Ancestors, a) }
 
 func newestFirst(a, b Ancestor) int {

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -275,5 +276,18 @@ func TestOfferIsNotQuestionedWhileItIsOnItsWay(t *testing.T) {
 			t.Errorf("onItsWay is %t, and the backup asks %d times, want %d", onItsWay, got, want)
 		}
 		onItsWay = false
+	}
+}
+
+// A known limit, which docs/internals/protocol.md names. B takes the slot before A's Accept arrives, and A has evicted
+// the write by then. B's copy has A's term, so A's floor does not count against it.
+func TestOfferThatIsEvictedDuringAHandoffMayBeStale(t *testing.T) {
+	sc := scenarioNamed(t, "leave, backup, backups read and offer")
+	sc.start.nearCopies, sc.config.noNearCopies = 0, true
+	sc.calls.writers, sc.calls.reads = inB, 0
+	sc.faults.evictions, sc.faults.evictAt = 1, inA
+	sc.want, sc.search.skipsLiveness = promises{}, true
+	if res := search(sc, 100_000, 1); !strings.HasPrefix(res.why, staleHit) {
+		t.Errorf("after %d states: %q, want a stale hit; if the limit is gone, remove it from the manual", res.states, res.why)
 	}
 }

@@ -55,7 +55,7 @@ func (s *Slot) Forget(out *Out) {
 			}
 		}
 	}
-	if s.sync != nil && s.sync.nonce == 0 { // writes of this term may have been confirmed without a backup
+	if s.sync != nil && s.sync.nonce == 0 { // a backup that was removed may have a confirmed write only as an offer
 		s.drop()
 	} else {
 		s.dropApart(Ancestor{s.term, s.shared.Self})

@@ -1,10 +1,5 @@
 package protocol
 
-import (
-	"strings"
-	"testing"
-)
-
 // The invariant of these cases: a paused member's return removes no entry that is its key's latest confirmed write, if
 // the others serve it from a copy that descends from that member's own. Its earlier deletions still hold.
 //
@@ -68,6 +63,7 @@ func returnCases() (cases []scenario) {
 		sc.apart.paused, sc.faults.evictions, sc.faults.evictAt = 0, 1, inA
 	}, ownAB, bcBC, aloneC, tableSpec{members: inAC, owner: nodeC})
 	cases = append(cases, cutOffBackupCases()...)
+	cases = append(cases, droppedBackupCases()...)
 	// Only B lists A's copy, until C hears that the take is over.
 	settled := []need{nothing, isSettled}
 	return append(cases, scenario{
@@ -109,13 +105,29 @@ func cutOffBackupCases() []scenario {
 	return []scenario{cutOff("del, the other evicts", doDelete), cutOff("set, the other evicts", doSet), paused}
 }
 
-// A known limit, which docs/internals/protocol.md names. If B has not gone on alone, both copies are of one term,
-// so C's floor does not count against B's.
-func TestCutOffBackupOfTheSameTermMayBeStale(t *testing.T) {
-	sc := scenarioNamed(t, "one of two backups is cut off, crash of the owner, del, the other evicts")
-	sc.tableOrder[nodeB] = []int{0, 3}
-	sc.switchAfter[nodeB] = []need{hasCrashed}
-	if res := search(sc, 100_000, 1); !strings.HasPrefix(res.why, staleHit) {
-		t.Errorf("after %d states: %q, want a stale hit; if the limit is gone, remove it from the manual", res.states, res.why)
+// In droppedBackupCases, A drops its backup B while a write may wait for it. Then A crashes, and B is back with the copy
+// that it had. If the write was confirmed, C must have it in a term that outdates B's.
+func droppedBackupCases() (cases []scenario) {
+	crashed := []need{nothing, hasCrashed}
+	add := func(name string, first tableSpec, evictions uint8) {
+		sc := scenario{
+			name:        "a dropped backup is back after the owner's crash, " + name,
+			tables:      []tableSpec{first, acAC, bcBC},
+			tableOrder:  [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{crashed, {hasCrashed}, crashed},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doDelete}, writers: inA},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA},
+			apart:       partition{secondSide: inB, meetAgain: inBC},
+			faults:      budget{evictions: evictions, evictAt: inC},
+			search:      method{skipsLiveness: true},
+		}
+		fenced := sc
+		fenced.name, fenced.config.fence = sc.name+", fence", 2
+		cases = append(cases, sc, fenced)
 	}
+	add("del", ownAB, 0)
+	add("del, a second backup evicts", ownABC, 1)
+	return cases
 }

@@ -203,6 +203,19 @@ func (s *Slot) onHeld(from Member, m *Message, now time.Duration, out *Out) {
 	s.sendDone([]Member{from}, out)
 }
 
+// takeAnew makes the owner take its own slot, if a write waits for a dropped backup. That backup may return with its
+// copy, and this node may fail. So the write is confirmed only at the end of the take, when the new backups have it in
+// a later term. Reads of the write's key wait for the take, so it begins only when it need not wait for a lease.
+func (s *Slot) takeAnew(now time.Duration, out *Out) {
+	if !s.active || !s.waitsForDropped() || now < s.barred() {
+		return
+	}
+	s.deactivate(out)
+	s.freeze()
+	s.forgetBackups(now, out)
+	s.startTake(now, out)
+}
+
 // retake starts again, because a member has a copy that this node has not seen.
 func (s *Slot) retake(now time.Duration, out *Out) {
 	if s.active {

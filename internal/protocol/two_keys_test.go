@@ -82,14 +82,21 @@ func (c *storeCluster) see(m Member, backups int, stranger bool, members ...Memb
 	c.do(m, func(s *Slot, out *Out) { s.Switch(table, stranger, c.now, out) })
 }
 
-// 2 confirms a write without its backup 4. Another write delays the next term, and then 2 loses the
+// offer returns an offer of a backup, which the owner will accept. The backup's copy lacks that write.
+func (c *storeCluster) offer(backup, owner Member) Offer {
+	n := c.nodes[owner]
+	n.slot.validates = true
+	return Offer{From: backup, Term: n.slot.term, Version: n.clock.last + 1}
+}
+
+// 2 confirms an offer of its backup 4, and drops 4. Another write delays the next term, and then 2 loses the
 // slot. 4's older value must not count, although 2 and 3 have evicted the newer one.
 func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	const write, read = 1, 2
 	c := newStoreCluster(t)
 	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
-	set := func(call Call, ref cache.Ref, value string) {
-		w := WriteCall{Call: call, Ref: ref, Value: []byte(value), Deadline: never}
+	set := func(call Call, ref cache.Ref, value string, offer Offer) {
+		w := WriteCall{Call: call, Ref: ref, Value: []byte(value), Offer: offer, Deadline: never}
 		c.do(2, func(s *Slot, out *Out) { s.Write(w, c.now, out) })
 	}
 	for m := Member(2); m <= 4; m++ {
@@ -97,13 +104,12 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	}
 	c.settle()
 	c.nodes[2].slot.oldLeasesEnd = 0
-	set(0, key, "old")
+	set(0, key, "old", Offer{})
 	c.settle()
 
-	set(write, key, "new")
-	c.messages = c.messages[:1] // to 3
+	set(write, key, "new", c.offer(4, 2))
 	c.settle()
-	set(0, other, "other")
+	set(0, other, "other", c.offer(4, 2))
 	c.see(2, 2, false, 2, 3)
 	c.messages = nil
 	for m := Member(2); m <= 3; m++ {
@@ -122,7 +128,7 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	}
 }
 
-// 2 confirms a deletion without its backup 3, and is paused before the next term. 3's copy has the
+// 2 confirms a deletion that its backup 3 has offered, drops 3, and is paused before the next term. 3's copy has the
 // term of the copy that 2 drops, but it lacks the deletion.
 func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
 	const deletion, read = 1, 2
@@ -140,10 +146,9 @@ func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
 	write(WriteCall{Ref: key, Value: []byte("old")})
 	c.settle()
 
-	write(WriteCall{Call: deletion, Ref: key, Op: OpDelete})
-	c.messages = c.messages[:1] // to 4
+	write(WriteCall{Call: deletion, Ref: key, Op: OpDelete, Offer: c.offer(3, 2)})
 	c.settle()
-	write(WriteCall{Ref: other, Value: []byte("other")})
+	write(WriteCall{Ref: other, Value: []byte("other"), Offer: c.offer(3, 2)})
 	c.see(2, 2, false, 2, 4)
 	c.messages = nil
 	c.do(2, (*Slot).Forget)
