@@ -70,7 +70,7 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 		{"change/update-waits-again", func(x *story) { countCosts(x, false) }, "starves"},
 		{"change/key-tags-beside-tags", ownTagEndsAMiss, behind},
 		{"change/key-tags-to-older", keyTagsBesideAnOlderMember, "the owner is old"},
-		{"protocol/miss-ignores-own-tags", watchersOfMissesSpareTheSource, "the source has .*, and the watcher"},
+		{"change/miss-ignores-own-tags", watchersOfMissesSpareTheSource, "the source has .*, and the watcher"},
 		{"change/watch-reports-each-removal", watchersOfMissesSpareTheSource, "made .* queries"},
 		{"change/watch-outwaits-failures", markDelaysAWatcherBriefly, "the source has .*, and the watcher"},
 		{"change/wait-forgets-the-read", insertWakesAWait, "Wait returns"},
