@@ -32,7 +32,7 @@ func fits(e *cache.Entry, delta int64) bool {
 }
 
 // join adds up an Add and those that wait behind it. The number keeps its expiry and its tags.
-func (s *Slot) join(k *key, w *write, old *cache.Entry) {
+func (s *writer) join(k *key, w *write, old *cache.Entry) {
 	c, sum := &w.call, *old
 	count := func(delta int64) []byte {
 		sum.Value = strconv.AppendInt(nil, numberOf(&sum)+delta, 10)

@@ -4,14 +4,6 @@ package protocol
 // takes no version from the clock, but the next free one after the value's. That is still above all earlier writes
 // of the key, and below all later ones. Of two sides of a partition, a Set then wins against such a Touch.
 
-const (
-	// touchMark is added to the version of a touched value, unless that has loaderMark. No Set, Delete or offer has
-	// it, so a Touch cannot take the version of a write that its copy has missed.
-	touchMark = VersionStep - 2
-	// sameAgeWithin is one millisecond, as a difference of versions.
-	sameAgeWithin = 1 << markShift
-)
-
 // touched returns the version that follows after a Touch that keeps the age.
 func touched(version uint64) uint64 {
 	if ByLoader(version) {

@@ -128,7 +128,7 @@ func (r *runner) makeChange(w *world, st step) {
 		r.local(w, x, falls, uint32(barredEnds), func(n *node) {
 			n.slot.table = r.sc.tableOf(x, int(n.at), false)
 			n.clears.table = n.slot.table
-			n.slot.takeAnew(now, &r.out) // as the next Tick would
+			n.slot.taker.takeAnew(now, &r.out) // as the next Tick would
 		})
 	case waitEnds:
 		r.local(w, x, falls, uint32(waitEnds), func(n *node) { n.outwait(&r.out) })
@@ -248,7 +248,7 @@ func (r *runner) fallDue(w *world, st step) {
 		r.endNear(w, st.y)
 		r.endOnTheWay(w, st.y, func(*packet) bool { return true })
 	case oldLeasesEnd:
-		term := w.nodes[st.x].slot.term
+		term := w.nodes[st.x].slot.history.term
 		for h := range uint8(4) {
 			if w.nodes[h].alive && w.nodes[h].lent != term {
 				r.endNear(w, h)
@@ -273,7 +273,7 @@ func (r *runner) due1(n *node, st step) {
 	case lentEnds:
 		for i := range k.leases {
 			if k.leases[i].holder == member(st.y) {
-				k.leases[i], s.look = nearLease{lease: lease{member(st.y), now}}, now
+				k.leases[i], s.server.look = nearLease{lease: lease{member(st.y), now}}, now
 			}
 		}
 		if k.write != nil && !k.write.versioned() {
@@ -286,7 +286,7 @@ func (r *runner) due1(n *node, st step) {
 	case plainLeaseEnds, needsRoom, cancelsExtension:
 		r.extensionDue(s, st)
 	case oldLeasesEnd:
-		s.oldLeasesEnd = now
+		s.lender.oldLeasesEnd = now
 		if k == nil || k.write == nil || !k.write.waits(0) {
 			return
 		}
@@ -299,7 +299,7 @@ func (r *runner) due1(n *node, st step) {
 		for _, l := range k.loads {
 			l.until = now
 		}
-		s.look = now
+		s.server.look = now
 	case deadline:
 		s.setDeadline(writeCall(st.y))
 		for _, x := range n.clears.open {
@@ -308,18 +308,18 @@ func (r *runner) due1(n *node, st step) {
 			}
 		}
 	case turnsUnsure:
-		s.pending.loseHope()
+		s.backup.pending.loseHope()
 	case resend:
-		s.pending.loseHope()
-		if s.take != nil {
-			s.take.resend.at = now
+		s.backup.pending.loseHope()
+		if s.taker.take != nil {
+			s.taker.take.resend.at = now
 		}
 		if k != nil && k.write != nil {
 			k.write.resend.at = now
 		}
-		s.asking.at = now
-		if s.sync != nil {
-			s.sync.resend.at = now
+		s.giver.asking.at = now
+		if s.syncer.sync != nil {
+			s.syncer.sync.resend.at = now
 		}
 		for _, x := range n.clears.open {
 			x.resend.at = now
@@ -330,14 +330,14 @@ func (r *runner) due1(n *node, st step) {
 }
 
 func (s *Slot) setDeadline(c Call) {
-	for i := range s.parked {
-		if s.parked[i].call == c {
-			s.parked[i].deadline = now
+	for i := range s.server.parked {
+		if s.server.parked[i].call == c {
+			s.server.parked[i].deadline = now
 		}
 	}
-	for i := range s.deferredWrites {
-		if s.deferredWrites[i].has(c) {
-			s.deferredWrites[i].call.Deadline = now
+	for i := range s.writer.deferredWrites {
+		if s.writer.deferredWrites[i].has(c) {
+			s.writer.deferredWrites[i].call.Deadline = now
 		}
 	}
 	if k := s.keys.get(ref); k != nil {

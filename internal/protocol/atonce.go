@@ -8,7 +8,7 @@ import (
 
 // SetAtOnce does all that Write would do for a plain Set that has to wait for nobody, and returns its
 // version. For any other write it does nothing, and returns 0.
-func (s *Slot) SetAtOnce(c *WriteCall, now time.Duration) uint64 {
+func (s *writer) SetAtOnce(c *WriteCall, now time.Duration) uint64 {
 	if c.Op != OpSet || !c.plain() || c.Offer.Version != 0 {
 		return 0
 	}
@@ -17,20 +17,20 @@ func (s *Slot) SetAtOnce(c *WriteCall, now time.Duration) uint64 {
 	}
 	sh := s.shared
 	old, _ := sh.Memory.Peek(c.Ref, cache.Owned)
-	version, ok := sh.Clock.Next(s.newest(&old))
+	version, ok := sh.Clock.Next(s.history.newest(&old))
 	if !ok || !sh.mayWrite() {
 		return 0
 	}
-	s.put(c.Ref, s.entryOf(c, &old, version, sh.Generations.Of(c.Ref.Cache).Count, now))
+	s.history.put(c.Ref, s.history.entryOf(c, &old, version, sh.Generations.Of(c.Ref.Cache).Count, now))
 	return version
 }
 
 // alone reports whether this node serves the slot, and no other member has or gets a copy of it, apart from
 // near copies that this node has lent.
-func (s *Slot) alone(now time.Duration) bool {
-	if !s.Safe() || len(s.backups) > 0 || len(s.stagers) > 0 {
+func (s *writer) alone(now time.Duration) bool {
+	if !s.server.Safe() || len(s.backups) > 0 || len(s.server.stagers) > 0 {
 		return false
 	}
-	lent := s.oldLeasesEnd > now && (len(s.table.Reach) > 1 || s.shared.Fenced)
-	return !lent && s.shared.readUntil(s.former, nil) <= now
+	lent := s.lender.oldLeasesEnd > now && (len(s.table.Reach) > 1 || s.shared.Fenced)
+	return !lent && s.shared.readUntil(s.lender.former, nil) <= now
 }

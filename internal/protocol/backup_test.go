@@ -32,7 +32,7 @@ func withBackup(t *testing.T, backups uint8, limits func(*Shared)) *node {
 	if !n.slot.Active() {
 		t.Fatal("the slot is not active, and its backups have it")
 	}
-	n.slot.oldLeasesEnd = 0
+	n.slot.lender.oldLeasesEnd = 0
 	return n
 }
 
@@ -193,7 +193,7 @@ func TestRefusedWriteIsDeferred(t *testing.T) {
 	done := &Message{Kind: Done, Digest: sc.built[1].Digest, Term: Term{9, member(2)}}
 	late := &Message{Kind: Done, Digest: done.Digest, Term: Term{8, member(2)}}
 	n.slot.Handle(member(2), late, now, &out)
-	n.slot.Handle(member(2), &Message{Kind: Sync, Digest: done.Digest, Term: done.Term, Merged: []Copy{{member(0), n.slot.term, 0}}}, now, &out)
+	n.slot.Handle(member(2), &Message{Kind: Sync, Digest: done.Digest, Term: done.Term, Merged: []Copy{{member(0), n.slot.history.term, 0}}}, now, &out)
 	n.slot.Handle(member(2), late, now, &out)
 	wantStatus(t, &out, nil) // B may still have a copy without the write
 	if n.slot.Holds() || !n.slot.Lost() {
@@ -219,7 +219,7 @@ func TestDeadBackupIsForgotten(t *testing.T) {
 		t.Error("the slot is not granted")
 	}
 	wantStatus(t, &out, nil) // B may come back with an older value in the same term
-	next := Message{Kind: Sync, Digest: sc.built[1].Digest, Term: Term{9, member(2)}, Have: n.slot.copy().Have, Merged: []Copy{{member(0), n.slot.term, 0}}}
+	next := Message{Kind: Sync, Digest: sc.built[1].Digest, Term: Term{9, member(2)}, Have: n.slot.giver.copy().Have, Merged: []Copy{{member(0), n.slot.history.term, 0}}}
 	n.slot.Handle(member(2), &next, now, &out)
 	n.slot.Handle(member(2), &Message{Kind: Done, Digest: next.Digest, Term: next.Term}, now, &out)
 	wantStatus(t, &out, map[Call]Status{1: Written})
@@ -254,7 +254,7 @@ func TestValueIsNotRepeatedWhileItIsOnItsWay(t *testing.T) {
 		}
 	}
 	n.slot.Write(set(1, 1, never), now, &out)
-	n.slot.forgetBackups(now+1, &out)
+	n.slot.writer.forgetBackups(now+1, &out)
 	wantCopies(1, "after a new table")
 	n.slot.Tick(now+100, &out)
 	wantCopies(1, "after a long wait")

@@ -9,40 +9,40 @@ import (
 
 // A step of the search changes a copy of the node. The copies share everything that never
 // changes: tables, contents and values.
-func cloneSlot(s *Slot, sh *Shared) Slot {
-	c := *s
+func cloneSlot(c, s *Slot, sh *Shared) {
+	*c = *s
+	c.link()
 	c.shared = sh
 	c.keys = keys{}
 	for k := range s.keys.all {
 		*c.keys.add(k.ref) = *cloneKey(k)
 	}
-	c.parked = slices.Clone(s.parked)
-	for i := range c.parked {
-		p := &c.parked[i]
+	c.server.parked = slices.Clone(s.server.parked)
+	for i := range c.server.parked {
+		p := &c.server.parked[i]
 		p.get, p.write = copyOf(p.get), copyOf(p.write)
 	}
-	if s.take != nil {
-		t := *s.take
+	if s.taker.take != nil {
+		t := *s.taker.take
 		t.waiting = slices.Clone(t.waiting)
 		t.grants = slices.Clone(t.grants)
 		t.fetching = slices.Clone(t.fetching)
 		t.newestEntries = maps.Clone(t.newestEntries)
-		c.take = &t
+		c.taker.take = &t
 	}
-	c.former = slices.Clone(s.former)
-	c.pending = s.pending.clone()
-	c.askers = slices.Clone(s.askers)
-	c.stagers = slices.Clone(s.stagers)
-	c.holders = slices.Clone(s.holders)
-	c.deferredWrites = slices.Clone(s.deferredWrites)
-	c.open = slices.Clone(s.open)
-	c.window.seen = slices.Clone(s.window.seen)
-	if s.sync != nil {
-		y := *s.sync
+	c.lender.former = slices.Clone(s.lender.former)
+	c.backup.pending = s.backup.pending.clone()
+	c.giver.askers = slices.Clone(s.giver.askers)
+	c.server.stagers = slices.Clone(s.server.stagers)
+	c.syncer.holders = slices.Clone(s.syncer.holders)
+	c.writer.deferredWrites = slices.Clone(s.writer.deferredWrites)
+	c.writer.open = slices.Clone(s.writer.open)
+	c.backup.window.seen = slices.Clone(s.backup.window.seen)
+	if s.syncer.sync != nil {
+		y := *s.syncer.sync
 		y.waiting = slices.Clone(y.waiting)
-		c.sync = &y
+		c.syncer.sync = &y
 	}
-	return c
 }
 
 func cloneKey(k *key) *key {
@@ -95,11 +95,21 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained readable validates unmerged merging expectsExtra take sync frozen term writes origin merged ancestors freed covered known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers gaps oldLeasesEnd activated leases writing look replicasDue nonces asking unseenUpTo repeatedUpTo endedOffers keys parked",
+	"Slot":          "parts",
+	"parts":         "table owner backups num shared nonces keys borrower taker syncer giver server writer lender history backup",
+	"server":        "parts state frozen parked stagers taken activated look",
+	"writer":        "parts open drained replicasDue writing deferredWrites repeatedUpTo",
+	"lender":        "parts leases oldLeasesEnd former",
+	"borrower":      "parts epoch",
+	"backup":        "parts readable expectsExtra incoming pending window granted storedOffers",
+	"taker":         "parts take",
+	"syncer":        "parts sync holders",
+	"giver":         "parts askers asking",
+	"history":       "parts term known writes origin validates endedOffers unmerged merging whole evictions gaps unseenUpTo merged ancestors freed covered",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"nearLease":     "lease extendedUntil revokeNonce cancelAt",
-	"write":         "call revokeNonce load result repairs value joined buried offeredBy answered entry replicateNonce wait revoking resend cost",
+	"write":         "call revokeNonce kind value joined buried offeredBy answered entry replicateNonce wait revoking resend cost",
 	"waitFor":       "member until",
 	"joined":        "call op value",
 	"pending":       "marks offers reads asked",
@@ -108,7 +118,7 @@ var known = map[string]string{
 	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry KeepsAge Bounded Reports Expires refreshes Pinned Reserve Stamp Offer Keep Deadline ends",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
-	"take":          "nonce waiting grants resend after collecting oneHistory origin granted fetching newestEntries",
+	"take":          "phase nonce waiting grants resend after oneHistory origin granted fetching newestEntries",
 	"grant":         "Message from bit shrunk ofOwner fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
@@ -116,7 +126,7 @@ var known = map[string]string{
 	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp tag",
 	"Message":       "Kind Urgent Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Freed Ancestors Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait Left",
 	"repeat":        "at wait",
-	"syncing":       "nonce waiting freeing urgent resend",
+	"syncing":       "phase nonce waiting urgent resend",
 	"deferredWrite": "write given",
 	"window":        "low seen",
 	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Pinned Tags",
@@ -130,6 +140,16 @@ var known = map[string]string{
 func TestCloneKnowsAllFields(t *testing.T) {
 	types := []any{
 		Slot{},
+		parts{},
+		server{},
+		writer{},
+		lender{},
+		borrower{},
+		backup{},
+		taker{},
+		syncer{},
+		giver{},
+		history{},
 		key{},
 		lease{},
 		nearLease{},

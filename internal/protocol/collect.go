@@ -8,11 +8,11 @@ import (
 )
 
 // collect builds this node's copy from the copies that count. It fetches the missing entries.
-func (s *Slot) collect(out *Out) {
+func (s *taker) collect(out *Out) {
 	t, mem := s.take, s.shared.Memory
 	own := t.giver(s.shared.Self)
 	if len(t.grants) == 1 {
-		if own == nil && !s.has(t.grants[0].Have) {
+		if own == nil && !s.history.has(t.grants[0].Have) {
 			s.fetch(&t.grants[0], out)
 		}
 		return
@@ -41,37 +41,34 @@ func (s *Slot) collect(out *Out) {
 }
 
 // collected continues a take when this node has all entries that count.
-func (s *Slot) collected(now time.Duration, out *Out) {
+func (s *taker) collected(now time.Duration, out *Out) {
 	if len(s.take.fetching) == 0 {
 		s.deleteEnded(now)
 		s.dropDoubted(now)
-		s.merged, s.origin = s.take.granted, s.take.origin
-		s.coverGivers()
-		s.inherit(s.take.grants)
-		s.noteLostOwner(s.term)
-		s.unmerged = false
+		s.history.descendFromGrants(s.take)
+		s.take.phase = takeSyncs
 		early := s.servesDuringSync()
-		if !s.Frozen() && s.copiesAgree() && s.hasWholeCopy() {
-			s.freeze()
+		if !s.server.Frozen() && s.copiesAgree() && s.hasWholeCopy() {
+			s.server.freeze()
 		}
-		s.beginSync(now, out)
+		s.syncer.beginSync(now, out)
 		if early {
-			s.activate(now)
+			s.server.activate(now)
 		}
-		if early || s.Frozen() {
-			s.replayParked(now, out)
+		if early || s.server.Frozen() {
+			s.server.replayParked(now, out)
 		}
 	}
 }
 
 // hasWholeCopy reports whether a take of one copy has kept all its entries. If not, the giver may still answer with the others.
-func (s *Slot) hasWholeCopy() bool {
+func (s *taker) hasWholeCopy() bool {
 	return s.shared.Memory.Digest(s.num, cache.OwnedOnly) == s.take.grants[0].Have
 }
 
 // has reports whether this node has all entries of another copy, either owned or staged. It
 // promotes staged ones.
-func (s *Slot) has(want cache.Digest) bool {
+func (s *history) has(want cache.Digest) bool {
 	mem := s.shared.Memory
 	if want == mem.Digest(s.num, cache.OwnedOnly) {
 		return true
@@ -86,7 +83,7 @@ func (s *Slot) has(want cache.Digest) bool {
 
 // promote replaces this node's copy with the staged entries. Some of those that the giver has listed may not have
 // fit, or have ended. Each of them raises its cache's floor. The giver's own floor covers what it has not listed.
-func (s *Slot) promote(want cache.Digest, listed []Item) {
+func (s *history) promote(want cache.Digest, listed []Item) {
 	mem := s.shared.Memory
 	mem.DropSlot(s.num, cache.OwnedOnly)
 	mem.Promote(s.num)
@@ -100,54 +97,53 @@ func (s *Slot) promote(want cache.Digest, listed []Item) {
 			s.raiseFloor(it.Ref.Cache, it.Version)
 		}
 	}
-	s.unseenUpTo = max(s.unseenUpTo, s.shared.Clock.Now())
-	if s.take != nil && got.Count < want.Count && s.shared.Lacks != nil {
+	s.mayLackUpTo(s.shared.Clock.Now())
+	if s.taker.take != nil && got.Count < want.Count && s.shared.Lacks != nil {
 		s.shared.Lacks(want.Count - got.Count)
 	}
 }
 
-func (s *Slot) fetch(g *grant, out *Out) {
+func (s *taker) fetch(g *grant, out *Out) {
 	s.take.fetching = append(s.take.fetching, g.from)
 	out.Fetches = append(out.Fetches, s.fetchOf(g))
 }
 
-func (s *Slot) fetchOf(g *grant) Fetch {
+func (s *taker) fetchOf(g *grant) Fetch {
 	return Fetch{Slot: s.num, From: g.from, Nonce: s.take.nonce, Term: g.Term, All: len(s.take.grants) > 1}
 }
 
 // partlyCollected reports whether an unfinished merge has replaced the entries of this node's copy.
-func (s *Slot) partlyCollected() bool {
+func (s *taker) partlyCollected() bool {
 	t := s.take
 	return t != nil && len(t.fetching) > 0 && len(t.grants) > 1 && t.giver(s.shared.Self) == nil
 }
 
 // Replaced reports whether this node has dropped or replaced its copy of that term. Such a copy
 // never comes back, so a giver may ask after it has listed the entries for a Fetch.
-func (s *Slot) Replaced(term Term) bool {
-	return s.term != term || s.partlyCollected()
+func (s *giver) Replaced(term Term) bool {
+	return s.history.term != term || s.taker.partlyCollected()
 }
 
 // abandonFetch ends a fetch whose copy is gone. A backup waits for the next Sync. A taker asks for
 // new grants, because its own table may never change.
-func (s *Slot) abandonFetch(now time.Duration, out *Out) {
+func (s *taker) abandonFetch(now time.Duration, out *Out) {
 	if s.take == nil {
-		s.incoming = nil
-		s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
+		s.backup.dropIncoming()
 		return
 	}
 	if s.partlyCollected() {
-		s.drop()
+		s.history.drop()
 	}
 	s.startTake(now, out)
 }
 
 // Wants reports whether the result of a Fetch is still needed.
-func (s *Slot) Wants(f Fetch) bool { return s.describes(f) != nil }
+func (s *taker) Wants(f Fetch) bool { return s.describes(f) != nil }
 
 // describes returns the Grant or the Sync whose entries a Fetch gets, or nil if they are no longer
 // needed.
-func (s *Slot) describes(f Fetch) *Message {
-	if y := s.incoming; y != nil && !f.All && f.Nonce == y.Nonce && f.From == y.Term.Raiser {
+func (s *taker) describes(f Fetch) *Message {
+	if y := s.backup.incoming; y != nil && !f.All && f.Nonce == y.Nonce && f.From == y.Term.Raiser {
 		return y
 	}
 	if t := s.take; t != nil && f.All == (len(t.grants) > 1) && f.Nonce == t.nonce && slices.Contains(t.fetching, f.From) {
@@ -159,7 +155,7 @@ func (s *Slot) describes(f Fetch) *Message {
 // Fetched applies a piece of a giver's content. The piece carries the giver's current floor,
 // because the giver may have evicted entries since its grant. Fetched returns false if the fetch is
 // no longer needed.
-func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
+func (s *taker) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 	m, t := s.describes(f), s.take
 	if m == nil {
 		return false
@@ -175,7 +171,7 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 		g := t.giver(f.From)
 		g.shrunk = g.tally(p) || risen || g.shrunk
 		if g.shrunk { // the lost entry may be a write that only this giver had
-			s.unseenUpTo = max(s.unseenUpTo, s.shared.Clock.Now())
+			s.history.mayLackUpTo(s.shared.Clock.Now())
 		}
 		s.merge(g, p.Items, now)
 	} else {
@@ -189,10 +185,10 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 		return true
 	}
 	if !f.All {
-		s.promote(m.Have, slices.Concat(p.Earlier, p.Items))
+		s.history.promote(m.Have, slices.Concat(p.Earlier, p.Items))
 	}
 	if t == nil {
-		s.adopt(out)
+		s.backup.adopt(out)
 		return true
 	}
 	t.fetching = without(t.fetching, f.From)
@@ -203,21 +199,21 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 // merge adds a giver's items to this node's copy. For each key the highest version stays. A
 // value that a clear has removed leaves a tombstone, because a member that missed the clear
 // may have an older value.
-func (s *Slot) merge(g *grant, items []Item, now time.Duration) {
+func (s *taker) merge(g *grant, items []Item, now time.Duration) {
 	for i := range items {
 		it := &items[i]
 		s.take.noteEntry(g, it.Ref, it.Version, it.Tombstone)
 		if !it.Deletion() && it.Count < s.shared.Generations.Of(it.Ref.Cache).Count {
-			s.leaveTombstone(it.Ref, it.Version, now)
+			s.history.leaveTombstone(it.Ref, it.Version, now)
 		} else if it.Deletion() || s.admits(it) {
-			s.put(it.Ref, it.entry(cache.Owned, now))
+			s.history.put(it.Ref, it.entry(cache.Owned, now))
 		}
 	}
 }
 
 // put adds an entry to this node's copy, and reports whether it is there now. If it does not fit
 // or has expired, no older value may stay, and the floor keeps out those of other members.
-func (s *Slot) put(ref cache.Ref, e cache.Entry) bool {
+func (s *history) put(ref cache.Ref, e cache.Entry) bool {
 	mem := s.shared.Memory
 	res, err := mem.Put(ref, e)
 	if err == nil && res == cache.Stored {
@@ -233,6 +229,6 @@ func (s *Slot) put(ref cache.Ref, e cache.Entry) bool {
 
 // leaveTombstone replaces a dropped entry. The entry may have overwritten an older one that
 // another lineage still has.
-func (s *Slot) leaveTombstone(ref cache.Ref, version uint64, now time.Duration) {
+func (s *history) leaveTombstone(ref cache.Ref, version uint64, now time.Duration) {
 	s.put(ref, cache.Entry{Kind: cache.Owned, Tombstone: true, Version: version, Expires: now + s.shared.Tombstone})
 }

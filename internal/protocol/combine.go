@@ -15,7 +15,7 @@ func (c *WriteCall) plain() bool {
 	return c.Op <= OpDelete && c.If.Kind == Always && c.Keep == 0 && c.Stamp.Version == 0 && !c.Reports && !c.Pinned && !c.Expires && !c.Bounded
 }
 
-func (w *write) plain() bool { return !w.load && !w.result && !w.answered && w.call.plain() }
+func (w *write) plain() bool { return w.kind == callersWrite && !w.answered && w.call.plain() }
 
 // burial is the tombstone of a Delete that a later Set has overwritten at once. The zero burial is none.
 type burial struct {
@@ -39,7 +39,7 @@ func (k *key) combinable() (count int, buries bool) {
 }
 
 // combine lets the key's write stand for so many behind it. It takes on the call of the last.
-func (s *Slot) combine(k *key, count int) {
+func (s *writer) combine(k *key, count int) {
 	w := k.write
 	for _, next := range k.queue[:count] {
 		w.joined = append(w.joined, joined{call: w.call.Call, op: w.call.Op})
@@ -61,7 +61,7 @@ func (w *write) tombstone() cache.Entry {
 }
 
 // store puts a write into this node's copy, and reports whether it is there now.
-func (s *Slot) store(w *write) bool {
+func (s *history) store(w *write) bool {
 	if w.buried.version != 0 {
 		s.put(w.call.Ref, w.tombstone())
 	}

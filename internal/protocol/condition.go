@@ -44,8 +44,8 @@ func UnchangedSince(read Basis) Condition {
 
 // missing answers a read of a key without a value. Later writes of the key have higher
 // versions than the answer. So do the writes and loads in flight, which are not visible yet.
-func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
-	newest := max(s.shared.Clock.Now(), s.newest(e))
+func (s *server) missing(g *Get, e *cache.Entry) Answer {
+	newest := max(s.shared.Clock.Now(), s.history.newest(e))
 	if k := s.keys.get(g.Ref); k != nil {
 		if k.write != nil && k.write.versioned() {
 			newest = min(newest, k.write.entry.Version-1)
@@ -57,7 +57,7 @@ func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 		}
 	}
 	status := Missing
-	if s.isUnknown(e) {
+	if s.history.isUnknown(e) {
 		status = Unknown
 	}
 	return Answer{
@@ -66,22 +66,19 @@ func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 	}
 }
 
-// isDeletion reports whether an entry is the tombstone of a Delete.
-func isDeletion(e *cache.Entry) bool { return e.Tombstone && !e.Negative && e.RaisesFloor }
-
 // Missing answers a read of a key in a cache that this node has never heard of.
-func (s *Slot) Missing(ref cache.Ref) Answer { return s.missing(&Get{Ref: ref}, &cache.Entry{}) }
+func (s *server) Missing(ref cache.Ref) Answer { return s.missing(&Get{Ref: ref}, &cache.Entry{}) }
 
 // newest returns the highest version that a key may ever have had on this node. The caller must
 // read the entry e first, so that an entry evicted in between counts as forgotten.
-func (s *Slot) newest(e *cache.Entry) uint64 {
+func (s *history) newest(e *cache.Entry) uint64 {
 	return max(e.Version, s.shared.Memory.Forgotten(s.num))
 }
 
 // refusal returns why a write must not take effect, or 0. No other write of the key is in flight. A
 // write that depends on a miss needs the same owner, take and generation as the miss. The slot must
 // also have forgotten nothing newer, because that may have been a value of this key.
-func (s *Slot) refusal(c *WriteCall) Status {
+func (s *writer) refusal(c *WriteCall) Status {
 	if c.If.Kind == Always && c.Keep == 0 && c.Op <= OpDelete && c.Stamp.Version == 0 {
 		return 0
 	}
@@ -111,13 +108,13 @@ func (s *Slot) refusal(c *WriteCall) Status {
 	case found && c.If.Kind != Always:
 		return Changed
 	case c.If.Kind == IfUnchanged:
-		if read.Owner != sh.Self || read.Taken != s.taken || read.Count != cleared || s.newest(&e) > read.Newest || s.invalidated(c) {
+		if read.Owner != sh.Self || read.Taken != s.server.taken || read.Count != cleared || s.history.newest(&e) > read.Newest || s.invalidated(c) {
 			return Changed
 		}
 		return 0
 	}
 	if c.Keep > 0 && c.Op != OpDelete && c.Op != OpTouch {
-		if refused, _ := s.deleted(c); refused {
+		if refused, _ := s.history.deleted(c); refused {
 			return Deleted
 		}
 	}
@@ -125,13 +122,13 @@ func (s *Slot) refusal(c *WriteCall) Status {
 }
 
 // explain adds to a refusal what the owner knows of its cause.
-func (s *Slot) explain(c *WriteCall, a *Answer) {
+func (s *writer) explain(c *WriteCall, a *Answer) {
 	e, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)
 	switch {
 	case a.Status == Deleted:
-		_, a.DeletionKnown = s.deleted(c)
+		_, a.DeletionKnown = s.history.deleted(c)
 	case a.Status == Missing && c.If.Kind == IfPresent:
-		refused, certain := s.deleted(c)
+		refused, certain := s.history.deleted(c)
 		a.DeletionPossible = c.Keep > 0 && refused && !certain
 		a.DeletionKnown = isDeletion(&e) && !a.DeletionPossible
 	case a.Status == Changed && c.If.Kind == IfAbsent && c.Stamp.Version != 0: // the value may be that of an earlier attempt
@@ -141,6 +138,6 @@ func (s *Slot) explain(c *WriteCall, a *Answer) {
 
 // invalidated reports whether a tag of a new value was invalidated since the read that the write
 // depends on.
-func (s *Slot) invalidated(c *WriteCall) bool {
+func (s *writer) invalidated(c *WriteCall) bool {
 	return s.shared.Memory.InvalidatedIn(c.Ref.Cache, c.Tags, c.If.Read.Newest+1)
 }

@@ -14,21 +14,23 @@ import (
 //   - Listings and counts need all slots, so they look at the copies where these are (Keeper).
 
 // servesDuringSync reports whether a take that has collected its copy starts to serve now.
-func (s *Slot) servesDuringSync() bool {
+func (s *taker) servesDuringSync() bool {
 	return s.copiesAgree() && s.take.grants[0].Have.Count > 0 && slices.ContainsFunc(s.backups, s.differs) // otherwise the sync has nothing to copy
 }
 
 // differs reports whether another member lacks the entries that a take has collected.
-func (s *Slot) differs(m Member) bool { return m != s.shared.Self && !slices.Contains(s.holders, m) }
+func (s *taker) differs(m Member) bool {
+	return m != s.shared.Self && !slices.Contains(s.syncer.holders, m)
+}
 
 // copiesAgree reports whether readers may see what a take has collected. If the new owner crashes during the sync, no
 // other copy may undo what a reader has seen.
-func (s *Slot) copiesAgree() bool {
+func (s *taker) copiesAgree() bool {
 	t := s.take
 	if len(t.grants) != 1 {
 		return false
 	}
-	if s.Pending() {
+	if s.backup.Pending() {
 		return false // the last owner may lack these writes, and may come back
 	}
 	for _, c := range t.granted {
@@ -40,23 +42,23 @@ func (s *Slot) copiesAgree() bool {
 }
 
 // hasOneHistory reports whether all granted copies have all confirmed writes. They may differ in what they have evicted.
-func (s *Slot) hasOneHistory() bool {
+func (s *taker) hasOneHistory() bool {
 	t := s.take
-	if len(t.grants) == 0 || s.merging { // a member that was away may not know of a clear yet
+	if len(t.grants) == 0 || s.history.merging { // a member that was away may not know of a clear yet
 		return false
 	}
-	outdated := func(c Copy) bool { return c.Term != t.grants[0].Term && !slices.Contains(s.holders, c.Holder) }
+	outdated := func(c Copy) bool { return c.Term != t.grants[0].Term && !slices.Contains(s.syncer.holders, c.Holder) }
 	return !slices.ContainsFunc(t.granted, outdated)
 }
 
 // Keeper returns a member that has the keys of a slot which this node still takes. That is this node, once it has
 // them. The result is 0 if the copies cannot be listed yet: one may have a deleted key, or a silent member further keys.
-func (s *Slot) Keeper() Member {
+func (s *taker) Keeper() Member {
 	t := s.take
-	if t == nil || !t.oneHistory || s.awaitsHoldersOf(t.origin) {
+	if t == nil || !t.oneHistory || s.history.awaitsHoldersOf(t.origin) {
 		return 0
 	}
-	if len(s.pending.offers) > 0 {
+	if len(s.backup.pending.offers) > 0 {
 		return 0 // listings leave these keys out
 	}
 	if len(t.fetching) == 0 || t.giver(s.shared.Self) != nil {
@@ -66,8 +68,8 @@ func (s *Slot) Keeper() Member {
 }
 
 // hurry asks that the slot be copied first, if a call or an unfinished write waits for that.
-func (s *Slot) hurry(now time.Duration, out *Out) {
-	if len(s.parked) == 0 && s.writing == 0 && !s.Pending() {
+func (s *taker) hurry(now time.Duration, out *Out) {
+	if len(s.server.parked) == 0 && s.writer.writing == 0 && !s.backup.Pending() {
 		return
 	}
 	if s.take != nil {
@@ -75,7 +77,12 @@ func (s *Slot) hurry(now time.Duration, out *Out) {
 			out.Urgent = append(out.Urgent, s.fetchOf(s.take.giver(from)))
 		}
 	}
-	if y := s.sync; y != nil && y.nonce != 0 && !y.freeing && !y.urgent {
+	s.syncer.hurrySync(now, out)
+}
+
+// hurrySync tells the backups once that a call waits for their copies.
+func (s *syncer) hurrySync(now time.Duration, out *Out) {
+	if y := s.sync; y != nil && y.phase == syncCopies && !y.urgent {
 		y.urgent = true
 		s.sendSync(now, out)
 	}

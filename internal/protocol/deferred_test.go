@@ -123,16 +123,16 @@ func TestDeferredWriteIsEvictedWhileMerging(t *testing.T) {
 func TestDeferredWriteIsCleared(t *testing.T) {
 	for _, clears := range []int{0, 1} {
 		n := backupB(t)
-		n.slot.term = ourTerm
-		n.slot.deferredWrites = []deferredWrite{{write{call: set(writeCall(1), 1, noEnd), entry: cache.Entry{Version: 5}}, true}}
+		n.slot.history.term = ourTerm
+		n.slot.writer.deferredWrites = []deferredWrite{{write{call: set(writeCall(1), 1, noEnd), entry: cache.Entry{Version: 5}}, true}}
 		want := Unavailable
 		for range clears {
 			n.shared.Generations.Raise(Scope{Cache: ref.Cache}, Generation{})
 			want = Written
 		}
 		var out Out
-		n.slot.noteGranted()
-		n.slot.answerDeferred(&out)
+		n.slot.writer.noteGranted()
+		n.slot.writer.answerDeferred(&out)
 		if len(out.Answers) != 1 || out.Answers[0].Status != want {
 			t.Errorf("after %d clears: %+v, want %v", clears, out.Answers, want)
 		}

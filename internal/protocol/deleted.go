@@ -42,7 +42,7 @@ func (o Origin) LostUntil() uint64 {
 //
 // The copy with the oldest history knows what a younger one has lost. But a member may remember a
 // history that is older still, and have dropped its copy of it.
-func (s *Slot) originOf(granted []grant) Origin {
+func (s *taker) originOf(granted []grant) Origin {
 	var o Origin
 	held := false
 	for i := range granted {
@@ -54,7 +54,7 @@ func (s *Slot) originOf(granted []grant) Origin {
 		}
 	}
 	switch {
-	case !held && s.known > 0: // all copies are lost
+	case !held && s.history.known > 0: // all copies are lost
 		return Origin{Since: max(s.shared.Clock.Present(), 1) + 1, Lost: true}
 	case !held:
 		return Origin{Since: max(s.shared.Clock.Present(), 1)}
@@ -69,7 +69,7 @@ func (s *Slot) originOf(granted []grant) Origin {
 }
 
 // deleted reports whether a write comes too soon after a deletion, and whether that is certain.
-func (s *Slot) deleted(c *WriteCall) (refused, certain bool) {
+func (s *history) deleted(c *WriteCall) (refused, certain bool) {
 	sh := s.shared
 	d := sh.Memory.Deletions(c.Ref, c.Tags, s.origin.LostUntil())
 	if sh.Clock.Age(d.Known) < c.Keep {
@@ -86,7 +86,7 @@ func (c *WriteCall) overrulesKeep() bool {
 
 // afterDelete reports whether a key may have been deleted within that time. Its next value is marked
 // then, so that late writes are still refused when the tombstone is gone.
-func (s *Slot) afterDelete(ref cache.Ref, within time.Duration) bool {
+func (s *history) afterDelete(ref cache.Ref, within time.Duration) bool {
 	d := s.shared.Memory.Deletions(ref, nil, s.origin.LostUntil())
 	return s.shared.Clock.Age(max(d.Known, d.Possible)) < within
 }

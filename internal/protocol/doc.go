@@ -1,17 +1,52 @@
 // Package protocol keeps the copies of a slot coherent. It decides which node may answer
 // for a slot, which nodes hold a copy of it, and when a write becomes visible.
 //
-// The package is a plain state machine. A call, a message, a table or the time goes in.
-// Messages, answers and requests to the surrounding node come out. It starts no goroutines,
-// reads no clock, opens no sockets and takes no locks. The node locks a group of slots
-// while it calls in. The search in this package's tests runs the same code through every
-// interleaving of small cases.
+// # The simple design
 //
-// # The life of a slot
+// A Table is made from the member list alone, and names each slot's owner and its backups. The owner answers reads, and
+// lends near copies under leases. It carries out one write of a key at a time: it revokes the leases, gives the write a
+// version, sends it to every backup, and only then shows it. A new owner takes the slot. It asks all members for their
+// copies, merges these, syncs its backups and frees all other copies. Each sync begins a new term.
 //
-// A Slot is one node's view of one slot. A Table is made from the member list alone, and
-// names each slot's owner and its backups.
+// A Slot is one node's view of one slot, and a plain state machine. A call, a message, a table or the time goes in.
+// Messages, answers and requests to the surrounding node come out. It starts no goroutines, reads no clock, opens no
+// sockets and takes no locks. Its roles are types that own their fields, and roles.go has their states and invariants.
+// The search in this package's tests runs the same code through every interleaving of small cases.
 //
+// The further rules exist because nodes evict, because a member that was dropped may be alive, and because calls
+// should not wait for a take. hidden.go explains the facts that travel inside other fields.
+//
+// # When is a write confirmed?
+//
+// When no near copy of the old value is left, and every backup has the write in the owner's term. A backup that has sent
+// the write itself has it as an offer. No write gets a version during a sync, or while a former backup may still read.
+//
+// If a backup is dropped or the slot moves while a write waits, the write is confirmed at the end of the next take, which
+// brings it to the new backups. An owner without any backup in its table confirms alone. After a pause, a node confirms
+// none of the writes that were in flight.
+//
+// # When may a backup answer?
+//
+// While it has a backup lease from every member of its table, and the slot's holders have not changed since. It holds a
+// key back from the arrival of a write until the owner says that the write is visible. It answers with a miss only if it
+// has the key's tombstone, or has lost nothing since its last sync.
+//
+// # Which copy wins a merge?
+//
+// An owner confirms no write while another member of its table has an old copy. So only a partition or a pause can
+// leave a copy that misses a confirmed write. Crashes cannot.
+//
+// Every copy has a term, and the owner that raised it is its raiser. A new owner ignores a copy that is superseded: the
+// same raiser has made a later one, or an interrupted take has merged it. The remaining copies have the same term, or
+// come from owners that did not know each other, such as the two sides of a partition. Each such history is a lineage.
+//
+// Among these, no copy wins as a whole. For each key the highest version wins, and a tombstone beats a value of the same
+// version. The winner is dropped too if another lineage lacks it and may have deleted it, because its floor is as high.
+//
+// # The files
+//
+//   - slot.go, api.go, roles.go: The slot passes each event to its roles.
+//   - server.go, history.go: A node starts and stops serving. Its copy gets a term, or is dropped.
 //   - take.go, grant.go: A new owner takes the slot. It asks every member. A member (a giver)
 //     grants the slot when it has the same table and has stopped serving the slot.
 //   - count.go, collect.go, merge.go: The new owner finds out which of the granted copies
@@ -51,17 +86,6 @@
 //   - stage.go: The next owner of a slot copies it ahead of time. Then it fetches only the
 //     latest changes.
 //   - park.go: Calls that arrive before the owner serves the slot wait here.
-//
-// # Which copies count
-//
-// An owner confirms no write while another member of its table has an old copy. So only a split can
-// leave a copy that misses a confirmed write. Crashes cannot.
-//
-// Every copy has a term, which rises with every sync. The owner that raised it is its raiser. A
-// new owner ignores a copy that is superseded: the same raiser has made a later one, or an interrupted take has
-// merged it. The remaining copies have the same term, or come from owners that did not know each
-// other, such as the two sides of a split. Each such history is a lineage. merge.go drops every entry
-// that another lineage may have deleted.
 //
 // # What it relies on
 //

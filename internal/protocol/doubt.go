@@ -6,11 +6,11 @@ import "github.com/peercache/peercache/cache"
 // back with their entries. So while they are awaited, the new copy says nothing about a key that was not written since.
 
 // AwaitsHolders reports whether this copy has begun empty for the silence of members that are still awaited.
-func (s *Slot) AwaitsHolders() bool {
+func (s *history) AwaitsHolders() bool {
 	return s.awaitsHoldersOf(s.origin)
 }
 
-func (s *Slot) awaitsHoldersOf(origin Origin) bool {
+func (s *history) awaitsHoldersOf(origin Origin) bool {
 	if !origin.Lost || s.shared.AwaitsSince == nil {
 		return false
 	}
@@ -19,7 +19,7 @@ func (s *Slot) awaitsHoldersOf(origin Origin) bool {
 }
 
 // isUnknown reports whether a silent member may have a value of the key whose entry here is e.
-func (s *Slot) isUnknown(e *cache.Entry) bool { return e.Version == 0 && s.AwaitsHolders() }
+func (s *history) isUnknown(e *cache.Entry) bool { return e.Version == 0 && s.AwaitsHolders() }
 
 // actsOnMiss reports whether the outcome of a write depends on the key having no value here. A write that depends on
 // the read of a miss does not count, because its caller has accepted the doubt of that read.
@@ -34,19 +34,16 @@ func (c *WriteCall) actsOnMiss() bool {
 }
 
 // awaitsValue reports whether a write has to wait for silent members. A new value that Keep refuses anyway does not.
-func (s *Slot) awaitsValue(c *WriteCall, e *cache.Entry) bool {
-	if !s.isUnknown(e) || !c.actsOnMiss() {
+func (s *writer) awaitsValue(c *WriteCall, e *cache.Entry) bool {
+	if !s.history.isUnknown(e) || !c.actsOnMiss() {
 		return false
 	}
 	if c.If.Kind != IfAbsent || c.Op != OpSet || c.Keep == 0 {
 		return true
 	}
-	refused, _ := s.deleted(c)
+	refused, _ := s.history.deleted(c)
 	return !refused
 }
-
-// unknownReport is the report of a Delete whose key is unknown. An older caller reads it as "no value".
-const unknownReport = 2
 
 // RemovedUnknown reports whether a Delete has taken effect, and only silent members know whether there was a value.
 func (a *Answer) RemovedUnknown() bool {

@@ -25,6 +25,9 @@ func TestTickBeforeDueDoesNothing(t *testing.T) {
 				}
 				w = r.apply(w, steps[rng.IntN(len(steps))])
 				for x, n := range w.nodes {
+					if !n.alive {
+						continue
+					}
 					due := n.slot.Due()
 					for _, at := range []time.Duration{now, now + time.Millisecond, now + time.Second, now + time.Hour} {
 						if at >= due {

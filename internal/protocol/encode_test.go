@@ -133,43 +133,43 @@ func (e *encoder) items(list []Item) {
 }
 
 func (e *encoder) slot(s *Slot) {
-	e.bit(s.active)
-	e.bit(s.unmerged)
-	e.bit(s.merging)
+	e.bit(s.Active())
+	e.bit(s.history.unmerged)
+	e.bit(s.history.merging)
 	e.frozen(s)
-	e.term(s.term)
-	e.num(s.writes)
-	e.origin(s.origin)
-	e.copies(s.merged)
-	e.freed(s.ancestors, s.freed)
-	e.freed(s.covered, nil)
-	e.num(s.taken)
+	e.term(s.history.term)
+	e.num(s.history.writes)
+	e.origin(s.history.origin)
+	e.copies(s.history.merged)
+	e.freed(s.history.ancestors, s.history.freed)
+	e.freed(s.history.covered, nil)
+	e.num(s.server.taken)
 	if e.stamps {
-		e.num(s.unseenUpTo)
-		e.num(s.repeatedUpTo)
+		e.num(s.history.unseenUpTo)
+		e.num(s.writer.repeatedUpTo)
 	}
-	e.num(s.known)
-	e.set(s.holders)
-	e.bit(s.sync != nil)
-	if y := s.sync; y != nil {
+	e.num(s.history.known)
+	e.set(s.syncer.holders)
+	e.bit(s.syncer.sync != nil)
+	if y := s.syncer.sync; y != nil {
 		e.num(y.nonce)
 		e.set(y.waiting)
-		e.bit(y.freeing)
+		e.u8(uint8(y.phase))
 		e.bit(y.urgent)
 	}
-	e.bit(s.incoming != nil)
-	if s.incoming != nil {
-		e.message(s.incoming)
+	e.bit(s.backup.incoming != nil)
+	if s.backup.incoming != nil {
+		e.message(s.backup.incoming)
 	}
-	if s.backup {
-		e.num(s.window.low)
-		e.num(uint64(len(s.window.seen)))
-		for _, n := range s.window.seen {
+	if s.backsUp() {
+		e.num(s.backup.window.low)
+		e.num(uint64(len(s.backup.window.seen)))
+		for _, n := range s.backup.window.seen {
 			e.num(n)
 		}
 	}
-	e.num(uint64(len(s.deferredWrites)))
-	for _, h := range s.deferredWrites {
+	e.num(uint64(len(s.writer.deferredWrites)))
+	for _, h := range s.writer.deferredWrites {
 		e.call(h.call.Call)
 		e.value(h.value)
 		e.joined(h.joined)
@@ -177,14 +177,14 @@ func (e *encoder) slot(s *Slot) {
 		e.num(h.entry.Generation)
 		e.bit(h.given)
 	}
-	e.bit(s.oldLeasesEnd > now)
+	e.bit(s.lender.oldLeasesEnd > now)
 	e.num(s.nonces)
 	e.num(uint64(len(slices.Collect(s.keys.all))))
 	if k := s.keys.get(ref); k != nil {
 		e.key(k)
 	}
-	e.num(uint64(len(s.parked)))
-	for _, p := range s.parked {
+	e.num(uint64(len(s.server.parked)))
+	for _, p := range s.server.parked {
 		if p.get != nil {
 			e.u8(1)
 			e.get(p.get)
@@ -193,17 +193,17 @@ func (e *encoder) slot(s *Slot) {
 			e.writeCall(p.write)
 		}
 	}
-	e.bit(s.take != nil)
-	if s.take != nil {
-		e.take(s.take)
+	e.bit(s.taker.take != nil)
+	if s.taker.take != nil {
+		e.take(s.taker.take)
 	}
-	e.num(uint64(len(s.askers)))
-	slices.SortFunc(s.askers, func(a, b asker) int { return int(a.member) - int(b.member) })
-	for i := range s.askers {
-		e.num(uint64(s.askers[i].member))
-		e.message(&s.askers[i].msg)
+	e.num(uint64(len(s.giver.askers)))
+	slices.SortFunc(s.giver.askers, func(a, b asker) int { return int(a.member) - int(b.member) })
+	for i := range s.giver.askers {
+		e.num(uint64(s.giver.askers[i].member))
+		e.message(&s.giver.askers[i].msg)
 	}
-	e.set(s.stagers)
+	e.set(s.server.stagers)
 }
 
 func (e *encoder) key(k *key) {
@@ -272,10 +272,8 @@ func (e *encoder) basis(b Basis) {
 func (e *encoder) write(w *write) {
 	e.writeCall(&w.call)
 	e.num(w.revokeNonce)
-	e.bit(w.load)
+	e.u8(uint8(w.kind))
 	e.bit(w.answered)
-	e.bit(w.result)
-	e.bit(w.repairs)
 	e.num(w.entry.Version)
 	e.num(w.replicateNonce)
 	if w.versioned() {
@@ -304,7 +302,7 @@ func (e *encoder) write(w *write) {
 func (e *encoder) take(t *take) {
 	e.num(t.nonce)
 	e.set(t.waiting)
-	e.bit(t.collecting)
+	e.u8(uint8(t.phase))
 	e.bit(t.oneHistory)
 	e.bit(t.after > now)
 	if x, ok := t.newestEntries[ref.Hash]; ok {

@@ -22,11 +22,11 @@ type Ends interface {
 	Forgotten() (upTo, at uint64)
 }
 
-func (s *Slot) knowsEnds() bool { return s.shared.Ends != nil && !s.shared.Ends.Empty() }
+func (s *taker) knowsEnds() bool { return s.shared.Ends != nil && !s.shared.Ends.Empty() }
 
 // deleteEnded deletes the ended sessions in the copy that a take has collected. Each gets the tombstone that a Delete
 // would have left at its end, so a slow request cannot store it again.
-func (s *Slot) deleteEnded(now time.Duration) {
+func (s *taker) deleteEnded(now time.Duration) {
 	if !s.knowsEnds() {
 		return
 	}
@@ -39,19 +39,19 @@ func (s *Slot) deleteEnded(now time.Duration) {
 		covered := len(e.Tags) > 0 && loggedInBy(e) <= end
 		if covered || s.escapedEnd(it.Ref, e.Tags, e.Version, end) {
 			s.shared.Memory.Drop(it.Ref, cache.OwnedOnly)
-			s.put(it.Ref, s.entryOf(&WriteCall{Op: OpDelete}, e, max(end, e.Version), e.Generation, now))
+			s.history.put(it.Ref, s.history.entryOf(&WriteCall{Op: OpDelete}, e, max(end, e.Version), e.Generation, now))
 		}
 	}
 	upTo, at := s.shared.Ends.Forgotten()
 	if s.take.origin.Since <= at { // the copy may come from a member that had not forgotten them yet
-		s.ForgetEnds(upTo)
+		s.history.ForgetEnds(upTo)
 	}
 }
 
 // escapedEnd reports whether a session has ended although its tags and its version do not say so. That is possible only
 // if a side lacks it. A session without a tag may be anybody's. And a session that one side has deleted is no later
 // login, even if another side has saved it since.
-func (s *Slot) escapedEnd(ref cache.Ref, tags []uint64, version, end uint64) bool {
+func (s *taker) escapedEnd(ref cache.Ref, tags []uint64, version, end uint64) bool {
 	if end == 0 || !s.take.oneSideLacks(ref.Hash) {
 		return false
 	}
@@ -63,7 +63,7 @@ func (s *Slot) escapedEnd(ref cache.Ref, tags []uint64, version, end uint64) boo
 
 // mayHaveEnded reports whether a fetched value must stay out of this node's copy because of escapedEnd. After an
 // interrupted merge, it would seem that both sides have had it.
-func (s *Slot) mayHaveEnded(it *Item) bool {
+func (s *taker) mayHaveEnded(it *Item) bool {
 	return s.knowsEnds() && s.escapedEnd(it.Ref, it.Tags, it.Version, s.shared.Ends.EndedAt(it.Ref, it.Tags))
 }
 
@@ -77,8 +77,8 @@ func (t *take) oneSideLacks(hash uint64) bool {
 
 // ForgetEnds says that the node forgets ends up to a version. As for a forgotten tombstone, the floor then keeps out
 // the older entries that this copy lacks.
-func (s *Slot) ForgetEnds(upTo uint64) {
-	if s.term.held() || s.take != nil {
+func (s *history) ForgetEnds(upTo uint64) {
+	if s.term.held() || s.taker.take != nil {
 		s.raiseFloor(cache.AnyCache, upTo)
 	}
 }

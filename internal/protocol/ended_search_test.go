@@ -135,7 +135,7 @@ func searchEnds() (why, where string) {
 			n := holding(slotCopy{term: c.copies[0].term})
 			n.shared.Ends, n.mem.tracks = oneEnd{}, true
 			for _, it := range c.piece(member(0)).Items {
-				n.slot.put(ref, it.entry(cache.Owned, now))
+				n.slot.history.put(ref, it.entry(cache.Owned, now))
 			}
 			if why := c.take(n, 2); why != "" {
 				return why, fmt.Sprintf("%+v", c)
@@ -155,7 +155,7 @@ func TestSearchEnds(t *testing.T) {
 func TestTakeAfterForgottenEnds(t *testing.T) {
 	for since, want := range map[uint64]uint64{beforeEnd: endVersion, afterEnd: 0} {
 		n := holding(slotCopy{term: ourTerm})
-		n.shared.Ends, n.slot.origin.Since = oneEnd{forgotten: endVersion}, since
+		n.shared.Ends, n.slot.history.origin.Since = oneEnd{forgotten: endVersion}, since
 		retake(n, slotCopy{}, slotCopy{}, true, nil)
 		if n.mem.floor != want {
 			t.Errorf("a copy since %d has the floor %d, want %d", since, n.mem.floor, want)

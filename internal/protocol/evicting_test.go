@@ -21,7 +21,7 @@ func TestTombstoneIsEvictedByThePiece(t *testing.T) {
 	}
 	defer store.Close()
 	n.shared.Memory = store
-	n.slot.term = Term{1, member(1)}
+	n.slot.history.term = Term{1, member(1)}
 	deleted := cache.Ref{Hash: 1 << 32, Cache: 1, Key: "deleted"}
 	large := cache.Ref{Hash: 2 << 32, Cache: 1, Key: "large"}
 	if _, err := store.Put(deleted, cache.Entry{Kind: cache.Owned, Tombstone: true, Version: 10, Expires: now + later}); err != nil {
@@ -73,7 +73,7 @@ func TestTombstoneIsEvictedDuringAGrant(t *testing.T) {
 	sc.prepare()
 	n := newNode(member(1), sc.limits(), false)
 	n.slot.Switch(sc.built[0], false, now, &Out{})
-	n.slot.term = Term{1, member(1)}
+	n.slot.history.term = Term{1, member(1)}
 	_, _ = n.mem.Put(ref, cache.Entry{Kind: cache.Owned, Tombstone: true, Version: 10})
 	n.shared.Memory = &evicting{memory: &n.mem, beforeDigest: n.mem.evict}
 	var out Out
@@ -87,7 +87,7 @@ func TestTombstoneIsEvictedDuringAGrant(t *testing.T) {
 // the deleted entry.
 func TestTombstoneIsEvictedAtTheTaker(t *testing.T) {
 	n, takes := taking(t, nil)
-	n.slot.term = Term{1, member(1)}
+	n.slot.history.term = Term{1, member(1)}
 	_, _ = n.mem.Put(ref, cache.Entry{Kind: cache.Owned, Tombstone: true, Version: 10})
 	mem := &evicting{memory: &n.mem}
 	n.shared.Memory = mem

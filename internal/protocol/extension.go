@@ -43,7 +43,7 @@ type nearLease struct {
 func (l *nearLease) end() time.Duration { return max(l.until, l.extendedUntil) }
 
 // lendFound lends the value of an answer, with an extended lease if possible.
-func (s *Slot) lendFound(g Get, a *Answer, now time.Duration, out *Out) {
+func (s *lender) lendFound(g Get, a *Answer, now time.Duration, out *Out) {
 	a.Lease = s.lend(g, now)
 	if s.shared.Extensions == nil || s.takesNoLease(g) {
 		return
@@ -83,7 +83,7 @@ func (k *key) leaseOf(m Member) *nearLease {
 
 // makeRoomToExtend reports whether one more lease may be extended. The last quarter of the records is left to plain
 // leases, so that lending goes on while old leases come back.
-func (s *Slot) makeRoomToExtend(now time.Duration, out *Out) bool {
+func (s *lender) makeRoomToExtend(now time.Duration, out *Out) bool {
 	all := s.shared.Leases
 	nodeHasRoom := all == nil || all.load() <= all.most-all.most/4
 	if nodeHasRoom && s.leases <= s.shared.MaxLeases-s.shared.MaxLeases/4 {
@@ -97,7 +97,7 @@ func (s *Slot) makeRoomToExtend(now time.Duration, out *Out) bool {
 }
 
 // revokeOldest revokes one of the oldest leases that have been extended since a time, and reports whether there was one.
-func (s *Slot) revokeOldest(since, now time.Duration, out *Out) bool {
+func (s *lender) revokeOldest(since, now time.Duration, out *Out) bool {
 	var oldest *nearLease
 	var oldestKey *key
 	left := leaseSample
@@ -125,7 +125,7 @@ func (l *nearLease) isRevocable(now time.Duration) bool {
 
 // revokeIfLost revokes a key's extended leases if its value is gone, as after an eviction. A caller that is told
 // so may conclude that there is nothing to change or to delete.
-func (s *Slot) revokeIfLost(ref cache.Ref, now time.Duration, out *Out) {
+func (s *lender) revokeIfLost(ref cache.Ref, now time.Duration, out *Out) {
 	k := s.keys.get(ref)
 	if k == nil || len(k.leases) == 0 {
 		return
@@ -142,38 +142,38 @@ func (s *Slot) revokeIfLost(ref cache.Ref, now time.Duration, out *Out) {
 }
 
 // revokeExtended revokes a lease without a write. The record stays until the holder confirms.
-func (s *Slot) revokeExtended(k *key, l *nearLease, now time.Duration, out *Out) {
+func (s *lender) revokeExtended(k *key, l *nearLease, now time.Duration, out *Out) {
 	s.nonces++
 	s.noteRevoke(l, s.nonces, now)
 	out.send(l.holder, Message{Kind: Revoke, Slot: s.num, Ref: k.ref, Nonce: s.nonces})
 }
 
 // noteRevoke notes which confirmation ends an extended lease.
-func (s *Slot) noteRevoke(l *nearLease, nonce uint64, now time.Duration) {
+func (s *lender) noteRevoke(l *nearLease, nonce uint64, now time.Duration) {
 	if l.extendedUntil <= now {
 		return
 	}
 	l.revokeNonce = nonce
 	if s.shared.Extensions.Until(l.holder) <= now {
 		l.extendedUntil = 0
-		s.lookAt(now)
+		s.server.lookAt(now)
 	}
 }
 
 // demandConfirmation starts the time in which the holder of an extended lease must confirm. It runs on if the write gives up.
 // A revoke that only makes room demands none, because the copy is still current.
-func (s *Slot) demandConfirmation(l *nearLease, now time.Duration) {
+func (s *lender) demandConfirmation(l *nearLease, now time.Duration) {
 	if l.extendedUntil <= now {
 		return
 	}
 	if l.cancelAt == 0 {
 		l.cancelAt = now + timing.ConfirmWithin
-		s.lookAt(l.cancelAt)
+		s.server.lookAt(l.cancelAt)
 	}
 }
 
 // dropConfirmed drops the extended lease whose revoke a holder has confirmed, also if no write waits for that.
-func (s *Slot) dropConfirmed(from Member, m *Message) {
+func (s *lender) dropConfirmed(from Member, m *Message) {
 	k := s.keys.get(m.Ref)
 	if k == nil || m.Nonce == 0 {
 		return
@@ -183,14 +183,14 @@ func (s *Slot) dropConfirmed(from Member, m *Message) {
 }
 
 // cancelUnconfirmed turns the extended leases whose holders have not confirmed in time into plain ones.
-func (s *Slot) cancelUnconfirmed(k *key, now time.Duration) {
+func (s *lender) cancelUnconfirmed(k *key, now time.Duration) {
 	for i := range k.leases {
 		l := &k.leases[i]
 		if l.cancelAt == 0 {
 			continue
 		}
 		if now < l.cancelAt {
-			s.lookAt(l.cancelAt)
+			s.server.lookAt(l.cancelAt)
 			continue
 		}
 		l.until = max(l.until, s.shared.Extensions.Cancel(l.holder))

@@ -38,12 +38,12 @@ func (r *runner) nextExtensions(x uint8, k *key) {
 // extensionDue makes such a step, up to its Tick.
 func (r *runner) extensionDue(s *Slot, st step) {
 	l := s.keys.get(ref).leaseOf(member(st.y))
-	s.look = now
+	s.server.look = now
 	switch st.kind {
 	case plainLeaseEnds:
 		l.until = now
 	case needsRoom:
-		s.revokeOldest(now, now, &r.out)
+		s.lender.revokeOldest(now, now, &r.out)
 	case cancelsExtension:
 		l.cancelAt = now
 	}
@@ -154,7 +154,7 @@ func TestLostRevokeForRoomCancelsNoExtension(t *testing.T) {
 		},
 	} {
 		n := lendingToB(t, never)
-		if !n.slot.revokeOldest(at, at, new(Out)) {
+		if !n.slot.lender.revokeOldest(at, at, new(Out)) {
 			t.Fatal("no lease makes room")
 		}
 		var out Out
@@ -187,7 +187,7 @@ func TestLongKeyTakesTheRoomOfSeveralLeases(t *testing.T) {
 	n := serving(t, func(sh *Shared) { sh.Leases = all })
 	g := read(1, 1, nearFor)
 	g.Ref.Key = strings.Repeat("k", 3*keyBytesPerLease)
-	if !n.slot.lend(g, now) || !all.full() || all.Used() != 1 {
+	if !n.slot.lender.lend(g, now) || !all.full() || all.Used() != 1 {
 		t.Errorf("%d leases weigh %d, want 1 and 4", all.Used(), all.load())
 	}
 	n.slot.Tick(time.Minute, new(Out))

@@ -1,9 +1,6 @@
 package protocol
 
-import (
-	"slices"
-	"testing"
-)
+import "testing"
 
 func TestWhichCopiesAreExtra(t *testing.T) {
 	const self, owner, other Member = 1, 2, 3
@@ -22,11 +19,11 @@ func TestWhichCopiesAreExtra(t *testing.T) {
 		"copied ahead as a plain one":  {[]Member{other}, 0, false, false},
 		"a copy that is not yet freed": {[]Member{other}, other, true, false},
 	} {
-		s := NewSlot(&Shared{Self: self}, 0)
+		var s Slot
+		s.Init(&Shared{Self: self}, 0)
 		s.table, s.owner, s.backups = &Table{ExtraAt: 2}, owner, c.backups
-		s.backup = slices.Contains(c.backups, self)
 		if c.raiser != 0 {
-			s.term = Term{1, c.raiser}
+			s.history.term = Term{1, c.raiser}
 		}
 		s.ExpectExtra(c.expects)
 		if s.IsExtra() != c.want {
@@ -48,9 +45,10 @@ func TestWhichCopiesStayExtra(t *testing.T) {
 		"this node is the owner now":      {all, []Member{self, raiser}, false},
 		"its owner is gone":               {[]Member{self, other}, []Member{other}, false},
 	} {
-		s := NewSlot(&Shared{Self: self}, 0)
+		var s Slot
+		s.Init(&Shared{Self: self}, 0)
 		s.table, s.owner, s.backups = &Table{ExtraAt: 2, Members: c.members}, c.holders[0], c.holders[1:]
-		s.backup, s.term = slices.Contains(s.backups, self), Term{1, raiser}
+		s.history.term = Term{1, raiser}
 		if s.StaysExtra() != c.want {
 			t.Errorf("%s: StaysExtra is %v", name, !c.want)
 		}

@@ -48,7 +48,7 @@ func TestBackupForgets(t *testing.T) {
 	event(b, func(out *Out) {
 		version := b.mem.entries[0].Version
 		b.slot.Forget(out)
-		if got := b.slot.freed; len(got) != 1 || got[0].Floor.Highest() != version { // a later entry of another member must stay
+		if got := b.slot.history.freed; len(got) != 1 || got[0].Floor.Highest() != version { // a later entry of another member must stay
 			t.Errorf("the floors are %v, and the newest entry had version %d", got, version)
 		}
 		b.slot.Switch(sc.built[0], true, now, out)

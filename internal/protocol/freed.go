@@ -57,7 +57,7 @@ func (m *Message) HighestFloor() uint64 {
 }
 
 // dropApart drops this node's copy, and keeps its floor apart.
-func (s *Slot) dropApart(except Ancestor) {
+func (s *history) dropApart(except Ancestor) {
 	held := s.term.held()
 	s.drop()
 	if held {
@@ -69,7 +69,7 @@ func (s *Slot) dropApart(except Ancestor) {
 
 // addFreed adds floors of dropped copies to those of this slot. A floor becomes a part of the slot's
 // own floor once this node's copy is made from the dropped one, or from another of its term.
-func (s *Slot) addFreed(more []FreedFloor) {
+func (s *history) addFreed(more []FreedFloor) {
 	if len(s.freed)+len(more) == 0 {
 		return
 	}
@@ -91,7 +91,7 @@ func (s *Slot) addFreed(more []FreedFloor) {
 }
 
 // inherit gives the copy that a take has made the ancestors and the freed floors of the merged copies.
-func (s *Slot) inherit(merged []grant) {
+func (s *history) inherit(merged []grant) {
 	var ancestors []Ancestor
 	var freed []FreedFloor
 	for i := range merged {
@@ -104,7 +104,7 @@ func (s *Slot) inherit(merged []grant) {
 }
 
 // coverBackups notes that the owner's copy has all that its backups will get in this term.
-func (s *Slot) coverBackups() {
+func (s *history) coverBackups() {
 	var copies []Ancestor
 	for _, m := range s.backups {
 		copies = append(copies, Ancestor{s.term, m})
@@ -114,7 +114,7 @@ func (s *Slot) coverBackups() {
 
 // coverGivers notes the copies that a take has merged, if their owner has granted too. Any other copy may
 // still accept writes.
-func (s *Slot) coverGivers() {
+func (s *history) coverGivers() {
 	var copies []Ancestor
 	for _, c := range s.merged {
 		ofItsOwner := func(o Copy) bool { return o.Holder == c.Term.Raiser && o.Term == c.Term }
@@ -125,8 +125,11 @@ func (s *Slot) coverGivers() {
 	s.covered = newestOf(s.covered, copies)
 }
 
+// uncover is called when the covered copies are replaced or freed.
+func (s *history) uncover() { s.covered = nil }
+
 // noteLostHolders lists the covered copies of members that a new table has taken out.
-func (s *Slot) noteLostHolders() {
+func (s *history) noteLostHolders() {
 	for _, c := range s.covered {
 		if !slices.Contains(s.table.Members, c.Holder) {
 			s.addAncestors(c)
@@ -136,14 +139,14 @@ func (s *Slot) noteLostHolders() {
 
 // noteLostOwner lists the copy of a term's owner, if that was taken out. A backup of the term must have given up its
 // copy for this one: until then it may accept more writes of the old owner.
-func (s *Slot) noteLostOwner(term Term) {
+func (s *history) noteLostOwner(term Term) {
 	if term.held() && !slices.Contains(s.table.Members, term.Raiser) {
 		s.addAncestors(Ancestor{term, term.Raiser})
 	}
 }
 
 // endMerge is called at every member when a take is over. All givers have given up their copies by then.
-func (s *Slot) endMerge() {
+func (s *history) endMerge() {
 	if s.term.held() {
 		for _, c := range s.merged {
 			s.noteLostOwner(c.Term)
@@ -155,7 +158,7 @@ func (s *Slot) endMerge() {
 
 // addAncestors makes room by forgetting the oldest ancestors. Those of members that may return stay longer, because the
 // slot may change its holders any number of times during a pause.
-func (s *Slot) addAncestors(more ...Ancestor) {
+func (s *history) addAncestors(more ...Ancestor) {
 	all := sortedUnion(s.ancestors, more)
 	for i := len(all) - 1; i >= recentAncestors && len(all) > MaxAncestors; i-- {
 		if !slices.Contains(s.table.MayReturn, all[i].Holder) {

@@ -10,17 +10,17 @@ import (
 func TestFreedFloorsAreBounded(t *testing.T) {
 	n := newNode(1, new(scenario).limits(), false)
 	for i := range uint64(MaxFreed + 2) {
-		n.slot.addFreed([]FreedFloor{{Floor: floorOf(i + 1), Except: Ancestor{Term: Term{i + 1, 2}}}})
+		n.slot.history.addFreed([]FreedFloor{{Floor: floorOf(i + 1), Except: Ancestor{Term: Term{i + 1, 2}}}})
 	}
-	if len(n.slot.freed) != MaxFreed || n.mem.floor != 2 {
-		t.Errorf("%d floors are apart and the slot's is %d, want %d and 2", len(n.slot.freed), n.mem.floor, MaxFreed)
+	if len(n.slot.history.freed) != MaxFreed || n.mem.floor != 2 {
+		t.Errorf("%d floors are apart and the slot's is %d, want %d and 2", len(n.slot.history.freed), n.mem.floor, MaxFreed)
 	}
 
 	n.slot.table = new(Table)
 	for i := range uint64(MaxAncestors + 2) {
-		n.slot.addAncestors(Ancestor{Term: Term{i + 1, 2}})
+		n.slot.history.addAncestors(Ancestor{Term: Term{i + 1, 2}})
 	}
-	if got := n.slot.ancestors; len(got) != MaxAncestors || got[0].Term.Count != MaxAncestors+2 {
+	if got := n.slot.history.ancestors; len(got) != MaxAncestors || got[0].Term.Count != MaxAncestors+2 {
 		t.Errorf("the ancestors are %v, want the newest %d", got, MaxAncestors)
 	}
 }
@@ -32,7 +32,7 @@ func TestFreedFloorIsNotSaved(t *testing.T) {
 	key := cache.Ref{Hash: cache.Slots, Key: "key"}
 	c.place(1)
 	c.settle()
-	c.nodes[1].slot.oldLeasesEnd = 0
+	c.nodes[1].slot.lender.oldLeasesEnd = 0
 	c.do(1, func(s *Slot, out *Out) { s.Write(WriteCall{Ref: key, Value: []byte("v"), Deadline: never}, c.now, out) })
 	c.nodes[1].shared.Memory.RaiseFloors(0, floorOf(c.nodes[1].clock.Now()))
 	c.place(2)
@@ -74,7 +74,7 @@ func TestFloorEndsApartWithTheNextCopy(t *testing.T) {
 		c.see(m, 1, true, 1, 2, 3)
 	}
 	c.settle()
-	if floor := backup.shared.Memory.Floors(0).Highest(); floor != 7 || len(backup.slot.freed) > 0 {
-		t.Errorf("the floor is %d and %v are apart, want 7 and none", floor, backup.slot.freed)
+	if floor := backup.shared.Memory.Floors(0).Highest(); floor != 7 || len(backup.slot.history.freed) > 0 {
+		t.Errorf("the floor is %d and %v are apart, want 7 and none", floor, backup.slot.history.freed)
 	}
 }

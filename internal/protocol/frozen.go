@@ -22,9 +22,10 @@ type frozen struct {
 }
 
 // Frozen reports whether this node answers reads of a slot that it does not serve, as its last or its next owner.
-func (s *Slot) Frozen() bool { return s.frozen != nil }
+func (s *server) Frozen() bool { return s.state == servesFrozen }
 
-func (s *Slot) freeze() {
+func (s *server) freeze() {
+	s.state = servesFrozen
 	s.frozen = &frozen{evictions: s.shared.Memory.Evictions(s.num)}
 	for k := range s.keys.all {
 		if k.write != nil && k.write.versioned() {
@@ -34,12 +35,16 @@ func (s *Slot) freeze() {
 }
 
 // Thaw ends the reads of a frozen copy. A node calls it before its goodbye, after which nobody waits for it.
-func (s *Slot) Thaw() { s.frozen = nil }
+func (s *server) Thaw() {
+	if s.Frozen() {
+		s.state, s.frozen = servesNothing, nil
+	}
+}
 
 // switchFrozen is called under a new table. served says that this node has served the slot under the old one.
 // A stranger may have a newer copy, as after a partition or a pause.
-func (s *Slot) switchFrozen(served, stranger bool) {
-	if served && !s.active {
+func (s *server) switchFrozen(served, stranger bool) {
+	if served && !s.Active() {
 		s.freeze()
 	}
 	if s.Frozen() && (stranger || !s.willBeFreed()) {
@@ -48,12 +53,12 @@ func (s *Slot) switchFrozen(served, stranger bool) {
 }
 
 // willBeFreed reports whether the table has an owner that waits for this node.
-func (s *Slot) willBeFreed() bool {
+func (s *server) willBeFreed() bool {
 	return s.owner != 0 && slices.Contains(s.table.Members, s.shared.Self)
 }
 
 // readFrozen answers a read from a frozen copy, if it can. It gives no lease and no turn, and its miss has no version.
-func (s *Slot) readFrozen(g *Get, now time.Duration) (a Answer, ok bool) {
+func (s *server) readFrozen(g *Get, now time.Duration) (a Answer, ok bool) {
 	needsOwner := g.Near == NoLease || g.Over != 0
 	if !s.Frozen() || needsOwner || slices.Contains(s.frozen.writing, g.Ref.Hash) {
 		return a, false
@@ -63,5 +68,5 @@ func (s *Slot) readFrozen(g *Get, now time.Duration) (a Answer, ok bool) {
 		return s.found(g.Call, g.Ref, e, now), true
 	}
 	evicted := s.shared.Memory.Evictions(s.num) != s.frozen.evictions // the next owner may have the entry
-	return Answer{Call: g.Call, Status: Missing}, g.Bare && !evicted && !s.isUnknown(&e)
+	return Answer{Call: g.Call, Status: Missing}, g.Bare && !evicted && !s.history.isUnknown(&e)
 }

@@ -18,7 +18,7 @@ func (n *node) asFrozen() (value uint8, misses bool) {
 	if !n.alive || !n.slot.Frozen() {
 		return 0, false
 	}
-	a, ok := n.clone().slot.readFrozen(&Get{Ref: ref, Bare: true}, now) // a read buries cleared entries
+	a, ok := n.clone().slot.server.readFrozen(&Get{Ref: ref, Bare: true}, now) // a read buries cleared entries
 	if a.Status == Found {
 		return writesIn(a.Value), false
 	}
@@ -44,7 +44,7 @@ func (r *runner) readFrozen(w *world, x uint8) {
 // checkFrozen reports an error if x's frozen copy gives a wrong answer.
 func (r *runner) checkFrozen(w *world, x uint8) {
 	n := w.nodes[x]
-	if r.sc.want.readsGoOn && w.ops[1].state == acked && !slices.ContainsFunc(w.nodes[:], func(o *node) bool { return o.slot.active || o.slot.Frozen() }) {
+	if r.sc.want.readsGoOn && w.ops[1].state == acked && !slices.ContainsFunc(w.nodes[:], func(o *node) bool { return o.slot.Active() || o.slot.Frozen() }) {
 		w.why = readsWait
 	}
 	if !n.slot.Frozen() || !r.mayAnswer(w, x) {
@@ -79,7 +79,7 @@ func (r *runner) checkFrozenMiss(w *world, x uint8) {
 	}
 	for _, o := range w.nodes {
 		sameClears := o.gen.now.Count >= n.gen.now.Count && o.mem.tag >= n.mem.tag
-		if o.served|o.frozen != 0 && sameClears && o.slot.term.Count > n.slot.term.Count {
+		if o.served|o.frozen != 0 && sameClears && o.slot.history.term.Count > n.slot.history.term.Count {
 			w.why = frozenMiss
 		}
 	}
@@ -88,8 +88,8 @@ func (r *runner) checkFrozenMiss(w *world, x uint8) {
 func (e *encoder) frozen(s *Slot) {
 	e.bit(s.Frozen())
 	if s.Frozen() {
-		e.num(uint64(len(s.frozen.writing)))
-		e.bit(s.frozen.evictions == s.shared.Memory.Evictions(0))
+		e.num(uint64(len(s.server.frozen.writing)))
+		e.bit(s.server.frozen.evictions == s.shared.Memory.Evictions(0))
 	}
 }
 
@@ -188,7 +188,7 @@ func TestFrozenCopyAnswersOnlyPlainReads(t *testing.T) {
 func TestFrozenCopyMissesNothingWhileHoldersAreAwaited(t *testing.T) {
 	n, out := handingOver(t), new(Out)
 	n.mem.has[0] = false
-	n.slot.origin = Origin{Since: 1, Lost: true}
+	n.slot.history.origin = Origin{Since: 1, Lost: true}
 	n.shared.AwaitsSince = func() uint64 { return 1 }
 	n.slot.Get(Get{Call: 1, Ref: ref, Bare: true}, now, out)
 	wantStatus(t, out, map[Call]Status{1: NotMine})

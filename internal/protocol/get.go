@@ -24,7 +24,7 @@ type Get struct {
 }
 
 // Get reads a key as its owner, or in a frozen copy.
-func (s *Slot) Get(g Get, now time.Duration, out *Out) {
+func (s *server) Get(g Get, now time.Duration, out *Out) {
 	if a, ok := s.readFrozen(&g, now); ok {
 		out.answer(a)
 		return
@@ -33,7 +33,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 		out.answer(Answer{Call: g.Call, Status: NotMine})
 		return
 	}
-	if !s.active || s.HoldsBack(g.Ref) {
+	if !s.Active() || s.HoldsBack(g.Ref) {
 		s.parkRead(g, out)
 		return
 	}
@@ -50,7 +50,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 			s.shared.Used(g.Ref)
 		}
 		a := s.found(g.Call, g.Ref, e, now)
-		s.lendFound(g, &a, now, out)
+		s.lender.lendFound(g, &a, now, out)
 		out.answer(a)
 		return
 	}
@@ -62,7 +62,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 		s.load(g, now, out)
 		return
 	}
-	s.revokeIfLost(g.Ref, now, out)
+	s.lender.revokeIfLost(g.Ref, now, out)
 	a := s.missing(&g, &e)
 	a.Loaded = ok && e.Negative
 	a.AtBackup = g.Near == NoLease && s.mayBeAtBackup(g.Ref)
@@ -80,7 +80,7 @@ func LastRemoval(m Memory, ref cache.Ref, tags []uint64) uint64 {
 
 // renews reports whether a write waits for backups that has found the key's value, and leaves one. If the old
 // value expires meanwhile, a miss would be wrong.
-func (s *Slot) renews(ref cache.Ref) bool {
+func (s *server) renews(ref cache.Ref) bool {
 	k := s.keys.get(ref)
 	if k == nil || k.write == nil || !k.write.versioned() || k.write.entry.Tombstone {
 		return false
@@ -89,7 +89,7 @@ func (s *Slot) renews(ref cache.Ref) bool {
 	return c.Op == OpTouch || c.If.Kind == IfPresent || c.If.Read.Entry != 0
 }
 
-func (s *Slot) found(call Call, ref cache.Ref, e cache.Entry, now time.Duration) Answer {
+func (s *parts) found(call Call, ref cache.Ref, e cache.Entry, now time.Duration) Answer {
 	return Answer{
 		Call: call, Status: Found, Value: e.Value, Version: e.Version, Count: e.Generation,
 		Left: left(e.Expires, now), Tags: e.Tags, Generation: s.shared.Generations.Of(ref.Cache),

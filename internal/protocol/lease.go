@@ -13,13 +13,9 @@ type lease struct {
 	until  time.Duration
 }
 
-// NoLease is the Get.Near of a reader that wants a value with its tags, and no lease. Without any
-// Near, an owner may leave out the tags. An owner of protocol 5.0 gives a lease that ends at once.
-const NoLease = time.Microsecond
-
 // lend gives the reader a lease and reports whether it did. There is none while the key is
 // being written, for a member that is not active, or when too many leases are out.
-func (s *Slot) lend(g Get, now time.Duration) bool {
+func (s *lender) lend(g Get, now time.Duration) bool {
 	if s.takesNoLease(g) || s.leases >= s.shared.MaxLeases {
 		return false
 	}
@@ -35,14 +31,17 @@ func (s *Slot) lend(g Get, now time.Duration) bool {
 		s.keys.tidy(k)
 		return false
 	}
-	s.lookAt(now + max(g.Near, pruneEvery))
+	s.server.lookAt(now + max(g.Near, pruneEvery))
 	k.leases = append(k.leases, nearLease{lease: lease{g.From, now + g.Near}})
 	s.countLeases(k, 1)
 	return true
 }
 
+// awaitOldLeases is called when this node begins to serve. It does not know what the last owner has lent.
+func (s *lender) awaitOldLeases(now time.Duration) { s.oldLeasesEnd = now + s.table.MaxNear }
+
 // takesNoLease reports whether a reader wants no lease, or may have none.
-func (s *Slot) takesNoLease(g Get) bool {
+func (s *lender) takesNoLease(g Get) bool {
 	return g.Near <= 0 || g.Near == NoLease || g.From == s.shared.Self || !slices.Contains(s.table.Active, g.From)
 }
 
@@ -50,13 +49,13 @@ func (s *Slot) takesNoLease(g Get) bool {
 const keyBytesPerLease = 128
 
 // countLeases notes a change in the number of a key's leases.
-func (s *Slot) countLeases(k *key, change int) {
+func (s *lender) countLeases(k *key, change int) {
 	s.leases += change
 	s.shared.Leases.charge(change)
 	s.shared.Leases.chargeExtra(change * (len(k.ref.Key) / keyBytesPerLease))
 }
 
-func (s *Slot) dropLeases(k *key, which func(nearLease) bool) {
+func (s *lender) dropLeases(k *key, which func(nearLease) bool) {
 	before := len(k.leases)
 	k.leases = slices.DeleteFunc(k.leases, which)
 	s.countLeases(k, len(k.leases)-before)
@@ -68,11 +67,11 @@ func (s *Slot) dropLeases(k *key, which func(nearLease) bool) {
 const pruneEvery = 4 * time.Second
 
 // pruneLeases drops a key's ended leases.
-func (s *Slot) pruneLeases(k *key, now time.Duration) {
+func (s *lender) pruneLeases(k *key, now time.Duration) {
 	s.cancelUnconfirmed(k, now)
 	s.dropLeases(k, func(l nearLease) bool {
 		if l.end() > now {
-			s.lookAt(max(l.end(), now+pruneEvery))
+			s.server.lookAt(max(l.end(), now+pruneEvery))
 		}
 		return l.end() <= now
 	})

@@ -56,8 +56,8 @@ func TestLend(t *testing.T) {
 				}
 				return
 			}
-			if n.slot.leases != tt.records {
-				t.Errorf("%d leases are recorded, want %d", n.slot.leases, tt.records)
+			if n.slot.lender.leases != tt.records {
+				t.Errorf("%d leases are recorded, want %d", n.slot.lender.leases, tt.records)
 			}
 		})
 	}
@@ -79,8 +79,8 @@ func TestLeaseEndsByItself(t *testing.T) {
 	n.slot.Tick(now+nearFor, &out)
 	wantStatus(t, &out, map[Call]Status{3: Written})
 	n.slot.Tick(now+nearFor+pruneEvery, &out)
-	if n.slot.leases != 0 || n.slot.Busy() {
-		t.Errorf("%d leases are left, busy: %t", n.slot.leases, n.slot.Busy())
+	if n.slot.lender.leases != 0 || n.slot.Busy() {
+		t.Errorf("%d leases are left, busy: %t", n.slot.lender.leases, n.slot.Busy())
 	}
 }
 

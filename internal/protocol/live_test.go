@@ -183,7 +183,7 @@ func (r *runner) unsettled(w *world) string {
 			continue
 		}
 		s := &w.sides[x]
-		if owner := n.slot.Owner(); owner == member(uint8(x)) && (!n.slot.active || len(n.slot.parked) > 0 || n.slot.sync != nil) {
+		if owner := n.slot.Owner(); owner == member(uint8(x)) && (!n.slot.Active() || len(n.slot.server.parked) > 0 || n.slot.syncer.sync != nil) {
 			return stuck
 		}
 		if s.get.open || s.load.turn != 0 {

@@ -49,7 +49,7 @@ type Loaded struct {
 }
 
 // outdatesMiss reports whether a loader's miss with that version may be wrong by now.
-func (s *Slot) outdatesMiss(ref cache.Ref, tags []uint64, version uint64) bool {
+func (s *parts) outdatesMiss(ref cache.Ref, tags []uint64, version uint64) bool {
 	return lastInvalidation(s.shared.Memory, ref.Cache, tags) >= version
 }
 
@@ -66,12 +66,12 @@ func lastInvalidation(m Memory, cacheNumber uint32, tags []uint64) (last uint64)
 
 // remembersMiss reports whether an entry is a loader's miss that still counts. An outdated one stays as a
 // tombstone, because it may keep an older value out.
-func (s *Slot) remembersMiss(ref cache.Ref, e *cache.Entry) bool {
+func (s *parts) remembersMiss(ref cache.Ref, e *cache.Entry) bool {
 	return e.Negative && !s.outdatesMiss(ref, e.Tags, e.Version)
 }
 
 // loading tells a reader that another one loads. It names the turn only if the reader may share that turn's miss.
-func (s *Slot) loading(g *Get, l *load) Answer {
+func (s *server) loading(g *Get, l *load) Answer {
 	if l.version != 0 && s.outdatesMiss(g.Ref, nil, l.version) {
 		return Answer{Call: g.Call, Status: Loading}
 	}
@@ -80,7 +80,7 @@ func (s *Slot) loading(g *Get, l *load) Answer {
 
 // load lets g wait for the key. It joins the load in flight, unless the key was written or
 // its cache cleared since that began.
-func (s *Slot) load(g Get, now time.Duration, out *Out) {
+func (s *server) load(g Get, now time.Duration, out *Out) {
 	k := s.keys.add(g.Ref)
 	if n := len(k.loads); n > 0 {
 		l := k.loads[n-1]
@@ -108,11 +108,11 @@ func (s *Slot) load(g Get, now time.Duration, out *Out) {
 	g.late = false
 	k.loads = append(k.loads, &load{turn: s.nonces, waiters: []Get{g}})
 	s.lookAt(g.Deadline)
-	s.enqueue(&write{call: WriteCall{Ref: g.Ref, Deadline: noEnd}, revokeNonce: s.nonces, load: true}, now, out)
+	s.writer.enqueue(&write{call: WriteCall{Ref: g.Ref, Deadline: noEnd}, revokeNonce: s.nonces, kind: loadStart}, now, out)
 }
 
 // refresh gives g the turn to replace a value, unless another reader has it.
-func (s *Slot) refresh(g Get, now time.Duration, out *Out) {
+func (s *server) refresh(g Get, now time.Duration, out *Out) {
 	k := s.keys.add(g.Ref)
 	if slices.ContainsFunc(k.loads, func(l *load) bool { return l.over == g.Over }) {
 		out.answer(Answer{Call: g.Call, Status: Loading})
@@ -127,7 +127,7 @@ func (s *Slot) refresh(g Get, now time.Duration, out *Out) {
 
 // startLoad gives a reader the turn, now that no near copy of the key is left. If the key was
 // written or loaded while the load waited, the readers get that value.
-func (s *Slot) startLoad(w *write, k *key, now time.Duration, out *Out) {
+func (s *server) startLoad(w *write, k *key, now time.Duration, out *Out) {
 	l := k.findLoad(w.revokeNonce, 0)
 	if l == nil {
 		return
@@ -156,7 +156,7 @@ func (s *Slot) startLoad(w *write, k *key, now time.Duration, out *Out) {
 // time and the key was not written. The readers that wait get it anyway. But if one of its tags was
 // invalidated, readers that joined the running load start a new one. They may have arrived
 // after the invalidation. The result of a refresh is a write that depends on the old value.
-func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
+func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 	refused := Answer{Call: r.Call, Status: Changed}
 	k := s.keys.get(r.Ref)
 	l := k.findLoad(r.Turn, r.From)
@@ -170,11 +170,11 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 		if r.Missing {
 			c.Op, c.Value, c.Expires, c.TTL = OpDelete, nil, true, r.Recall
 		}
-		s.Write(c, now, out)
+		s.writer.Write(c, now, out)
 		return
 	}
 	k.dropLoad(l)
-	if !s.storeLoaded(k, l, r, now, out) {
+	if !s.writer.storeLoaded(k, l, r, now, out) {
 		out.answer(refused)
 	}
 	none, _ := s.shared.Memory.Peek(r.Ref, cache.Owned)
@@ -201,8 +201,8 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 }
 
 // storeLoaded writes a loader's result, if it may be kept.
-func (s *Slot) storeLoaded(k *key, l *load, r *Loaded, now time.Duration, out *Out) bool {
-	if r.Err != nil || s.sync != nil || l.dirty || k.write != nil || r.Missing && r.Recall <= 0 || r.Ended {
+func (s *writer) storeLoaded(k *key, l *load, r *Loaded, now time.Duration, out *Out) bool {
+	if r.Err != nil || s.syncer.sync != nil || l.dirty || k.write != nil || r.Missing && r.Recall <= 0 || r.Ended {
 		return false
 	}
 	e := cache.Entry{Kind: cache.Owned, Version: l.version, Generation: l.generation, Value: r.Value, Tags: r.Tags, Expires: until(r.TTL, now)}
@@ -210,8 +210,8 @@ func (s *Slot) storeLoaded(k *key, l *load, r *Loaded, now time.Duration, out *O
 		e.Tombstone, e.Negative, e.Value, e.Expires = true, true, nil, now+r.Recall
 	}
 	old, _ := s.shared.Memory.Peek(r.Ref, cache.Owned)
-	e.RaisesFloor, e.AfterDelete = outlives(&old, &e), s.afterDelete(r.Ref, MaxKeep)
-	w := &write{call: WriteCall{Call: r.Call, Ref: r.Ref, Deadline: r.Deadline}, revokeNonce: l.turn, result: true, entry: e}
+	e.RaisesFloor, e.AfterDelete = outlives(&old, &e), s.history.afterDelete(r.Ref, MaxKeep)
+	w := &write{call: WriteCall{Call: r.Call, Ref: r.Ref, Deadline: r.Deadline}, revokeNonce: l.turn, kind: loadResult, entry: e}
 	s.setWrite(k, w)
 	s.replicate(r.Ref, w, now, out)
 	s.step(k, now, out)
@@ -219,7 +219,7 @@ func (s *Slot) storeLoaded(k *key, l *load, r *Loaded, now time.Duration, out *O
 }
 
 // onStillLoading lets a loader keep its turn.
-func (s *Slot) onStillLoading(from Member, m *Message, now time.Duration) {
+func (s *server) onStillLoading(from Member, m *Message, now time.Duration) {
 	if l := s.keys.get(m.Ref).findLoad(m.Nonce, from); l != nil {
 		l.until = now + turnFor
 	}
@@ -227,7 +227,7 @@ func (s *Slot) onStillLoading(from Member, m *Message, now time.Duration) {
 
 // tickLoads answers readers that have waited long enough, and ends the turns of silent
 // loaders.
-func (s *Slot) tickLoads(k *key, now time.Duration, out *Out) {
+func (s *server) tickLoads(k *key, now time.Duration, out *Out) {
 	for _, l := range slices.Clone(k.loads) {
 		l.waiters = slices.DeleteFunc(l.waiters, func(g Get) bool {
 			if now < g.Deadline {
@@ -253,7 +253,7 @@ func (s *Slot) tickLoads(k *key, now time.Duration, out *Out) {
 
 // passTurn ends the turn of a loader that is silent or gone. The readers that wait start
 // another load. That has a new version, so the old result is not stored if it still comes.
-func (s *Slot) passTurn(k *key, l *load, now time.Duration, out *Out) {
+func (s *server) passTurn(k *key, l *load, now time.Duration, out *Out) {
 	k.dropLoad(l)
 	for _, g := range l.waiters {
 		s.load(g, now, out)
@@ -272,8 +272,8 @@ func (k *key) dropLoads(out *Out) {
 }
 
 // AppendLoading appends the keys of a cache for which a loader runs, or whose loaded value is not visible yet.
-func (s *Slot) AppendLoading(keys []string, cacheNumber uint32) []string {
-	loaded := func(w *write) bool { return w != nil && (w.result || w.call.refreshes) }
+func (s *server) AppendLoading(keys []string, cacheNumber uint32) []string {
+	loaded := func(w *write) bool { return w != nil && (w.kind == loadResult || w.call.refreshes) }
 	for k := range s.keys.all {
 		if k.ref.Cache == cacheNumber && (len(k.loads) > 0 || loaded(k.write) || slices.ContainsFunc(k.queue, loaded)) {
 			keys = append(keys, k.ref.Key)

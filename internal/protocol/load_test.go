@@ -228,7 +228,7 @@ func TestLoadRefusesTooManyReaders(t *testing.T) {
 func TestLoadBehindAFullQueue(t *testing.T) {
 	n := serving(t, func(sh *Shared) { sh.MaxQueued = 1 })
 	const soon = now + 5
-	n.slot.oldLeasesEnd = now + nearFor // so a write waits for all members
+	n.slot.lender.oldLeasesEnd = now + nearFor // so a write waits for all members
 	var out Out
 	n.slot.Write(del(1, soon), now, &out)
 	n.slot.Write(set(2, 2, soon), now, &out)

@@ -9,14 +9,10 @@ import (
 // The other side of a partition may end a user's sessions while this side goes on saving one of them. That session then
 // has a later version than the end, just like a new login. To tell the two apart, such a save keeps the time of the session's
 // first version, as a second tag. A tag passes through backups, older members and data folders, and nobody invalidates this one.
-//
-// The mark is the user's tag, XOR the time. So another second tag passes for a mark once in ten million times.
-
-// markShift leaves out the counter of a version, so a mark counts milliseconds.
-const markShift = 20
+// hidden.go has its form.
 
 // withLoginMark returns the tags of a value that replaces old.
-func (s *Slot) withLoginMark(c *WriteCall, old *cache.Entry) []uint64 {
+func (s *history) withLoginMark(c *WriteCall, old *cache.Entry) []uint64 {
 	mayBeSession := c.Keep > 0 || c.If.Kind != Always // no store saves in a way that could undo a logout
 	getsFirstTag := hasValue(old) && len(old.Tags) == 0
 	savesAgain := mayBeSession && len(c.Tags) == 1 && (getsFirstTag || slices.Contains(old.Tags, c.Tags[0]))

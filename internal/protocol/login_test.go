@@ -36,7 +36,7 @@ func searchSaves() (why, where string) {
 			for i := range saves {
 				user := []uint64{ada, bob}[users>>i&1]
 				c := WriteCall{Op: OpSet, Ref: ref, Tags: []uint64{user}, Keep: 1}
-				e = n.slot.entryOf(&c, &e, at(2*i+1), 0, now)
+				e = n.slot.history.entryOf(&c, &e, at(2*i+1), 0, now)
 				hasEnded = user == ada && (i < savesBeforeEnd || hasEnded)
 				if !hasTags(&e, c.Tags) {
 					return "a repeated Set is not confirmed", ""

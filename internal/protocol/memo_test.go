@@ -154,10 +154,10 @@ func (r *runner) work(n *node, x uint8, f func(n *node)) *effect {
 	r.extra, r.hit = r.extra[:0], false
 	f(c)
 	eff := &effect{
-		again: len(r.out.Again) > 0, moved: c.slot.epoch != n.slot.epoch, took: c.slot.active && !n.slot.active, hit: r.hit,
+		again: len(r.out.Again) > 0, moved: c.slot.borrower.epoch != n.slot.borrower.epoch, took: c.slot.Active() && !n.slot.Active(), hit: r.hit,
 	}
 	if eff.took && c.shared.Fenced {
-		c.slot.activated = placeOf(int(c.at))
+		c.slot.server.activated = placeOf(int(c.at))
 	}
 	eff.made, c.clock.made = c.clock.made, 0
 	eff.node = r.settle(c)
@@ -175,7 +175,7 @@ func (r *runner) work(n *node, x uint8, f func(n *node)) *effect {
 		eff.sends = append(eff.sends, r.packet(packet{from: x, to: index(f.From), kind: aFetch, nonce: f.Nonce, term: f.Term, all: f.All, items: staged(c)}))
 	}
 	for i := range r.out.Answers {
-		a := answering{Answer: r.out.Answers[i], lent: c.slot.term, known: r.sc.sides(c, x)}
+		a := answering{Answer: r.out.Answers[i], lent: c.slot.history.term, known: r.sc.sides(c, x)}
 		a.Unconfirmed = nil
 		eff.answers = append(eff.answers, a)
 	}
@@ -199,6 +199,9 @@ func (r *runner) settle(n *node) *node {
 	}
 	if n.alive {
 		n.wrong = n.slot.miscounts()
+	}
+	if n.alive && n.wrong == "" && r.sc.search.violation == "" { // a mistake must lead to more than a broken invariant
+		n.wrong = n.slot.brokenInvariant()
 	}
 	if n.differs {
 		n.wrong = twoWays

@@ -56,7 +56,7 @@ func (g *grant) tally(p *Piece) (fewer bool) {
 // dropDoubted drops the entries that another lineage may have deleted. It also drops an
 // entry if a newer one of its key was evicted during the merge.
 // A tombstone replaces it, and keeps out older entries of a third copy.
-func (s *Slot) dropDoubted(now time.Duration) {
+func (s *taker) dropDoubted(now time.Duration) {
 	t, mem := s.take, s.shared.Memory
 	if len(t.newestEntries) > 0 {
 		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
@@ -67,7 +67,7 @@ func (s *Slot) dropDoubted(now time.Duration) {
 			overtaken := e.Version < x.version || e.Tombstone != x.tombstone
 			if overtaken || slices.ContainsFunc(t.grants, func(g grant) bool { return t.doubts(&g, it.Ref.Cache, &x) }) {
 				mem.Drop(it.Ref, cache.OwnedOnly)
-				s.leaveTombstone(it.Ref, x.version, now)
+				s.history.leaveTombstone(it.Ref, x.version, now)
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func (s *Slot) dropDoubted(now time.Duration) {
 // next take then treats each of its entries as proof that this term did not delete the key. So an
 // entry stays out if it is overtaken, or if a copy of this term doubts it. The doubt ends only when
 // a copy of this term sends the same entry, and that one is admitted.
-func (s *Slot) admits(it *Item) bool {
+func (s *taker) admits(it *Item) bool {
 	t := s.take
 	own, x := t.giver(s.shared.Self), t.newestEntries[it.Ref.Hash]
 	if own == nil {
@@ -112,6 +112,6 @@ func (t *take) doubts(g *grant, cacheNumber uint32, x *newestEntry) bool {
 }
 
 // raiseFloor notes that this node's copy lacks an entry of a cache, or of cache.AnyCache.
-func (s *Slot) raiseFloor(cacheNumber uint32, version uint64) {
+func (s *history) raiseFloor(cacheNumber uint32, version uint64) {
 	s.shared.Memory.RaiseFloors(s.num, cache.FloorIn(cacheNumber, version))
 }

@@ -24,9 +24,9 @@ func (c slotCopy) piece(last bool) *Piece {
 // holding returns A with a copy and without a table.
 func holding(c slotCopy) *node {
 	n := newNode(member(0), new(scenario).limits(), false)
-	n.slot.term, n.mem.floor = c.term, c.floor
+	n.slot.history.term, n.mem.floor = c.term, c.floor
 	for _, it := range c.piece(true).Items {
-		n.slot.put(ref, it.entry(cache.Owned, now))
+		n.slot.history.put(ref, it.entry(cache.Owned, now))
 	}
 	return n
 }
@@ -116,7 +116,7 @@ func TestGiverIsReplacedWhileMerging(t *testing.T) {
 		t.Error("the unfinished merge passes for the old copy")
 	}
 	var out Out
-	n.slot.Fetched(Fetch{From: member(1), Nonce: n.slot.take.nonce, All: true}, &Piece{Replaced: true}, now, &out)
+	n.slot.Fetched(Fetch{From: member(1), Nonce: n.slot.taker.take.nonce, All: true}, &Piece{Replaced: true}, now, &out)
 	if n.mem.has[cache.Owned] || len(sent(&out, Take)) != 2 {
 		t.Errorf("entry kept: %v, messages %v, want no entry and two takes", n.mem.has[cache.Owned], out.Messages)
 	}
@@ -128,7 +128,7 @@ func TestBackupWithGapsCastsNoDoubtOnItsOwner(t *testing.T) {
 	n := holding(slotCopy{term, 3, 0})
 	retake(n, slotCopy{term, 1, 0}, slotCopy{}, false, nil)
 	var out Out
-	n.slot.Fetched(Fetch{From: member(1), Nonce: n.slot.take.nonce, All: true}, &Piece{Floor: floorOf(5), Last: true}, now, &out)
+	n.slot.Fetched(Fetch{From: member(1), Nonce: n.slot.taker.take.nonce, All: true}, &Piece{Floor: floorOf(5), Last: true}, now, &out)
 	confirmSyncs(n, &out)
 	wantServed(t, n, 3)
 }

@@ -13,7 +13,7 @@ import (
 // NotMine if only the owner knows. wait says that the key is held back, and that AwaitCopy may soon know more.
 //
 // A miss without DeletionKnown may be due to an expiry here. The caller knows how much later that may be at the owner.
-func (s *Slot) ReadCopy(ref cache.Ref, now time.Duration) (a Answer, wait bool) {
+func (s *backup) ReadCopy(ref cache.Ref, now time.Duration) (a Answer, wait bool) {
 	a.Status = NotMine
 	if !s.readable {
 		return a, false
@@ -25,22 +25,22 @@ func (s *Slot) ReadCopy(ref cache.Ref, now time.Duration) (a Answer, wait bool) 
 	switch {
 	case ok && !e.Tombstone:
 		a = s.found(0, ref, e, now)
-	case !s.validates:
-	case ok && !s.hidesValue(&e):
+	case !s.history.validates:
+	case ok && !s.history.hidesValue(&e):
 		a.Status, a.DeletionKnown = Missing, isDeletion(&e)
-	case s.isUnknown(&e):
-	case s.isWhole():
+	case s.history.isUnknown(&e):
+	case s.history.isWhole():
 		a.Status = Missing
 	}
 	return a, false
 }
 
 // noteWhole is called when a backup's copy should have the owner's entries.
-func (s *Slot) noteWhole(want cache.Digest) {
+func (s *history) noteWhole(want cache.Digest) {
 	mem := s.shared.Memory
 	s.evictions = mem.Evictions(s.num) // first, so that an eviction in between shows in one of the two
 	s.whole = mem.Digest(s.num, cache.OwnedOnly) == want
 }
 
 // isWhole reports whether this backup has every entry that the owner has. Ask after looking for the entry.
-func (s *Slot) isWhole() bool { return s.whole && s.shared.Memory.Evictions(s.num) == s.evictions }
+func (s *history) isWhole() bool { return s.whole && s.shared.Memory.Evictions(s.num) == s.evictions }

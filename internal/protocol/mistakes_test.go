@@ -290,7 +290,9 @@ func TestRulesNeeded(t *testing.T) {
 // fits reports whether the trace still leads to its error.
 func (r *recording) fits(t *testing.T) bool {
 	return r.why == making(r.mistake, func() string {
-		_, why := replay(scenarioNamed(t, r.scenario), r.trace)
+		sc := scenarioNamed(t, r.scenario)
+		sc.search.violation = r.why
+		_, why := replay(sc, r.trace)
 		return why
 	})
 }
@@ -317,6 +319,29 @@ func (r *recording) search(t *testing.T, long bool) bool {
 		t.Logf("the mistake %s has a new trace. To keep it, run: %s", r.mistake, recordCommand)
 	}
 	return res.why != ""
+}
+
+// The invariants can fail: each of these mistakes breaks one on the way to its violation.
+func TestInvariantsNoticeMistakes(t *testing.T) {
+	recorded := readRecordings(t)
+	for mistake, want := range map[string]string{
+		"serves-lost-slot":          "another node than the owner serves",
+		"load-after-loss":           "a node that does not serve has a lease, a load or a new write",
+		"writes-between-backups":    "a sync runs beside a write, or waits for none",
+		"freed-copy-stays-unmerged": "a node describes a copy that it does not have",
+	} {
+		i := slices.IndexFunc(recorded, func(r recording) bool { return r.mistake == mistake })
+		if i < 0 {
+			t.Fatalf("the mistake %s has no trace", mistake)
+		}
+		why := making(mistake, func() string {
+			_, why := replay(scenarioNamed(t, recorded[i].scenario), recorded[i].trace)
+			return why
+		})
+		if why != "invariant: "+want {
+			t.Errorf("the trace of %s ends with %q, want the invariant %q", mistake, why, want)
+		}
+	}
 }
 
 // The events that the search leaves out hide no mistake.

@@ -114,7 +114,7 @@ func TestNoCopyFromAFormerOwner(t *testing.T) {
 	r := newRunner(scenarioNamed(t, "lapse, backups read"))
 	for from, kept := range map[Member]bool{member(0): true, member(2): false} {
 		n := r.begin().nodes[1].clone()
-		n.slot.dropNear()
+		n.slot.borrower.dropNear()
 		f := n.slot.Begin(ref, from, nearFor, now)
 		hit := n.slot.End(&f, &Answer{Status: Found, Value: values[1], Version: 1, Lease: true}, now)
 		if !hit || n.hasNear() != kept {

@@ -57,7 +57,7 @@ func newNode(id Member, limits Shared, sweeps bool) *node {
 	n.shared.Serving = func(int, bool) {}
 	n.gen.self = id
 	n.wire()
-	n.slot = NewSlot(&n.shared, 0)
+	n.slot.Init(&n.shared, 0)
 	n.clears = *NewClears(&n.shared)
 	return n
 }
@@ -77,14 +77,14 @@ func (n *node) wire() {
 func (n *node) clone() *node {
 	c := *n
 	c.wire()
-	c.slot = cloneSlot(&n.slot, &c.shared)
+	cloneSlot(&c.slot, &n.slot, &c.shared)
 	c.clears = cloneClears(&n.clears, &c.shared)
 	return &c
 }
 
 // readable returns the value that a read finds here without asking the owner.
 func (n *node) readable(kind cache.Kind) (w uint8, ok bool) {
-	if kind == cache.Owned && (!n.slot.active || n.slot.HoldsBack(ref)) || !n.alive {
+	if kind == cache.Owned && (!n.slot.Active() || n.slot.HoldsBack(ref)) || !n.alive {
 		return 0, false
 	}
 	e := &n.mem.entries[kind]
@@ -118,6 +118,6 @@ func (e *encoder) node(n *node) {
 	}
 	if n.shared.Fenced && n.slot.table != nil {
 		e.bit(n.slot.table.Barred > now)
-		e.num(uint64(n.slot.activated))
+		e.num(uint64(n.slot.server.activated))
 	}
 }

@@ -41,10 +41,6 @@ type offer struct {
 	since      time.Duration
 }
 
-// VersionStep is the distance between two versions of a Clock, at least. The versions in between are for the
-// offers of the first, the second and each further backup. So two writes of a key never have the same version.
-const VersionStep = 8
-
 // maxOffers bounds the offers of a slot, and maxOffered the value of each. Other writes are sent without one.
 const (
 	maxOffers  = 4
@@ -53,7 +49,7 @@ const (
 
 // Offer keeps a write that this node is about to send to the owner, if it is a backup that may do so. The
 // result belongs into that write. Withdraw must follow if the write is certainly not executed.
-func (s *Slot) Offer(c *WriteCall, now time.Duration) Offer {
+func (s *backup) Offer(c *WriteCall, now time.Duration) Offer {
 	if !c.plain() || len(c.Value) > maxOffered || !s.mayOffer(c.Ref, now) {
 		return Offer{}
 	}
@@ -70,12 +66,12 @@ func (s *Slot) Offer(c *WriteCall, now time.Duration) Offer {
 		o.value = bytes.Clone(c.Value)
 	}
 	s.pending.offers = append(s.pending.offers, o)
-	return Offer{From: s.shared.Self, Term: s.term, Version: version}
+	return Offer{From: s.shared.Self, Term: s.history.term, Version: version}
 }
 
 // mayOffer is false if the owner seems to hang, because the key would be held back until the failover.
-func (s *Slot) mayOffer(ref cache.Ref, now time.Duration) bool {
-	if !s.backup || !s.readable || len(s.table.Older) > 0 || s.shared.Readers.Silent(s.owner, now) {
+func (s *backup) mayOffer(ref cache.Ref, now time.Duration) bool {
+	if !s.backsUp() || !s.readable || len(s.table.Older) > 0 || s.shared.Readers.Silent(s.owner, now) {
 		return false
 	}
 	return len(s.pending.offers) < maxOffers && !s.Withholds(ref.Hash)
@@ -83,7 +79,7 @@ func (s *Slot) mayOffer(ref cache.Ref, now time.Duration) bool {
 
 // Withdraw ends an offer that the owner has not accepted, and never will. It returns false if the write
 // may have taken effect all the same, because this node has dropped that owner.
-func (s *Slot) Withdraw(x Offer, now time.Duration, out *Out) (undone bool) {
+func (s *backup) Withdraw(x Offer, now time.Duration, out *Out) (undone bool) {
 	if i := s.pending.findOffer(x.Version); i >= 0 {
 		s.pending.removeOffer(i)
 		s.resumeReads(now, out)
@@ -92,7 +88,7 @@ func (s *Slot) Withdraw(x Offer, now time.Duration, out *Out) (undone bool) {
 }
 
 // Offered returns the hashes of the keys with an offer. This node's copy may lack a confirmed write of them.
-func (s *Slot) Offered() (hashes []uint64) {
+func (s *backup) Offered() (hashes []uint64) {
 	for i := range s.pending.offers {
 		hashes = append(hashes, s.pending.offers[i].ref.Hash)
 	}
@@ -108,33 +104,33 @@ func (p *pending) removeOffer(i int) { p.offers = shrunk(slices.Delete(p.offers,
 
 // accepts reports whether the caller of a write needs no Replicate. old is the key's entry. The write's version
 // is above the offer's, unless the caller's clock is too far ahead to follow.
-func (s *Slot) accepts(x Offer, old *cache.Entry, version uint64) bool {
-	if x.Term != s.term || !s.validates || !slices.Contains(s.backups, x.From) {
+func (s *writer) accepts(x Offer, old *cache.Entry, version uint64) bool {
+	if x.Term != s.history.term || !s.history.validates || !slices.Contains(s.backups, x.From) {
 		return false
 	}
-	return max(old.Version, s.endedOffers) < x.Version && x.Version < version
+	return max(old.Version, s.history.endedOffers) < x.Version && x.Version < version
 }
 
 // endOffer is called when a Replicate of a key has arrived.
-func (s *Slot) endOffer(ref cache.Ref) {
+func (s *backup) endOffer(ref cache.Ref) {
 	if i := slices.IndexFunc(s.pending.offers, func(o offer) bool { return o.ref == ref }); i >= 0 {
-		s.endedOffers = max(s.endedOffers, s.pending.offers[i].version)
+		s.history.noteEndedOffers(s.pending.offers[i].version)
 		s.pending.removeOffer(i)
 	}
 }
 
 // acceptance returns the Accept for a write that is visible.
-func (s *Slot) acceptance(w *write, now time.Duration) Message {
+func (s *writer) acceptance(w *write, now time.Duration) Message {
 	return Message{
-		Kind: Accept, Slot: s.num, Nonce: w.call.Offer.Version, Term: s.term,
+		Kind: Accept, Slot: s.num, Nonce: w.call.Offer.Version, Term: s.history.term,
 		Version: w.entry.Version, Generation: Generation{Count: w.entry.Generation}, Left: left(w.entry.Expires, now),
 	}
 }
 
 // onAccept stores an offer. As with a Replicate, a copy that may have been granted does not change.
-func (s *Slot) onAccept(from Member, m *Message, now time.Duration, out *Out) {
+func (s *backup) onAccept(from Member, m *Message, now time.Duration, out *Out) {
 	i := s.pending.findOffer(m.Nonce)
-	if i < 0 || s.owner != from || s.term != m.Term {
+	if i < 0 || s.owner != from || s.history.term != m.Term {
 		return
 	}
 	s.shared.Clock.Observe(m.Version)
@@ -146,12 +142,12 @@ func (s *Slot) onAccept(from Member, m *Message, now time.Duration, out *Out) {
 // storeOffers is called when no Accept will come. The keys stay held back, because other backups may lack the writes.
 //
 // An older member that has joined meanwhile keeps its near copies. Then neither value may stay.
-func (s *Slot) storeOffers(besideOlder bool) {
+func (s *backup) storeOffers(besideOlder bool) {
 	for i := range s.pending.offers {
 		o := &s.pending.offers[i]
 		s.withhold(mark{hash: o.ref.Hash, since: o.since})
 		if besideOlder {
-			s.leaveTombstone(o.ref, o.version, o.since)
+			s.history.leaveTombstone(o.ref, o.version, o.since)
 		} else {
 			s.storeOffer(o, o.version, o.generation, o.ttl, o.since)
 		}
@@ -160,9 +156,9 @@ func (s *Slot) storeOffers(besideOlder bool) {
 	s.pending.offers = nil
 }
 
-func (s *Slot) storeOffer(o *offer, version, generation uint64, ttl, from time.Duration) {
+func (s *backup) storeOffer(o *offer, version, generation uint64, ttl, from time.Duration) {
 	old, _ := s.shared.Memory.Peek(o.ref, cache.Owned)
 	c := WriteCall{Op: o.op, Ref: o.ref, Value: o.value, Tags: o.tags, TTL: ttl}
-	s.writes++
-	s.put(o.ref, s.entryOf(&c, &old, version, generation, from))
+	s.history.countWrite()
+	s.history.put(o.ref, s.history.entryOf(&c, &old, version, generation, from))
 }

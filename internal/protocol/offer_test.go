@@ -24,7 +24,7 @@ func (r *runner) offer(w *world, x, id uint8) {
 		n.slot.Offer(&c, now)
 	})
 	if n := w.nodes[x]; n.clock.last > before {
-		w.ops[id].offer = Offer{From: member(x), Term: n.slot.term, Version: n.clock.last}
+		w.ops[id].offer = Offer{From: member(x), Term: n.slot.history.term, Version: n.clock.last}
 	}
 }
 
@@ -205,7 +205,7 @@ func TestOfferFromAClockFarAhead(t *testing.T) {
 	owner := w.nodes[0].clone()
 	owner.shared.Clock = deaf{&owner.clock}
 	c := set(1, 2, never)
-	c.Offer = Offer{From: member(1), Term: owner.slot.term, Version: 1000}
+	c.Offer = Offer{From: member(1), Term: owner.slot.history.term, Version: 1000}
 	var out Out
 	owner.slot.Write(c, now, &out)
 	if got := len(sent(&out, Replicate)); got != 2 {
@@ -254,7 +254,7 @@ func TestOfferIsForgottenBesideAnOlderMember(t *testing.T) {
 // A write that waits for a tick stores the value of a later one, whose caller gets its buffer back.
 func TestCombinedWriteOwnsItsValue(t *testing.T) {
 	owner := newRunner(scenarioNamed(t, "two backups write, backups read and offer")).begin().nodes[0].clone()
-	owner.slot.former = []lease{{member(1), now + 1}}
+	owner.slot.lender.former = []lease{{member(1), now + 1}}
 	var out Out
 	owner.slot.Write(set(1, 2, never), now, &out)
 	buffer := []byte{3}
@@ -268,10 +268,10 @@ func TestCombinedWriteOwnsItsValue(t *testing.T) {
 func TestOfferIsNotQuestionedWhileItIsOnItsWay(t *testing.T) {
 	onItsWay := true
 	n := newNode(member(1), Shared{Resend: 10, OnItsWay: func(Member, time.Duration) bool { return onItsWay }}, false)
-	n.slot.pending.offers = []offer{{ref: ref, since: now}}
+	n.slot.backup.pending.offers = []offer{{ref: ref, since: now}}
 	for _, want := range []int{0, 1} {
 		var out Out
-		n.slot.tickPending(now+1000, &out)
+		n.slot.backup.tickPending(now+1000, &out)
 		if got := len(sent(&out, Unsure)); got != want {
 			t.Errorf("onItsWay is %t, and the backup asks %d times, want %d", onItsWay, got, want)
 		}

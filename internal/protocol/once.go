@@ -30,16 +30,19 @@ type Stamp struct {
 const travelsFor = 100 * time.Millisecond
 
 // noteStamp is called when a write with a stamp arrives. The first attempt may arrive after a repeated one.
-func (s *Slot) noteStamp(t Stamp) {
+func (s *writer) noteStamp(t Stamp) {
 	s.shared.Clock.Observe(t.Version)
 	if t.Within > 0 {
 		s.repeatedUpTo = max(s.repeatedUpTo, t.Version)
 	}
 }
 
+// distrustStamps is called when this node begins to serve. Any earlier Set may have been sent to another owner too.
+func (s *writer) distrustStamps() { s.repeatedUpTo = s.shared.Clock.Now() }
+
 // mayRepeat reports whether another attempt of a write with a stamp may have been executed. e is
 // the key's entry. A first attempt usually overwrites whatever is there, as any Set does.
-func (s *Slot) mayRepeat(c *WriteCall, e *cache.Entry) bool {
+func (s *writer) mayRepeat(c *WriteCall, e *cache.Entry) bool {
 	sh, t := s.shared, c.Stamp
 	switch {
 	case sh.Clock.Now() < t.Version: // it is too far ahead to follow
@@ -51,13 +54,13 @@ func (s *Slot) mayRepeat(c *WriteCall, e *cache.Entry) bool {
 	case t.Within == 0 && (c.If.Kind == IfPresent || c.If.Kind == IfAbsent): // a later attempt may have been refused, which leaves no trace
 		return true
 	}
-	return s.newest(e) > t.Version || s.unseenUpTo >= t.Version || sh.Clock.Age(s.origin.LostUntil()) < MaxKeep ||
+	return s.history.newest(e) > t.Version || s.history.unseenUpTo >= t.Version || sh.Clock.Age(s.history.origin.LostUntil()) < MaxKeep ||
 		sh.Memory.InvalidatedIn(c.Ref.Cache, c.Tags, t.Version)
 }
 
 // stored returns the version of the key's entry if a repeated Set would only store the same again, or 0.
 // That does not prove who has created the key, because two callers may store the same value.
-func (s *Slot) stored(c *WriteCall, now time.Duration) uint64 {
+func (s *writer) stored(c *WriteCall, now time.Duration) uint64 {
 	if c.Stamp.Within == 0 || c.If.Kind == IfAbsent {
 		return 0
 	}
@@ -79,8 +82,8 @@ func (s *Slot) stored(c *WriteCall, now time.Duration) uint64 {
 
 // unseenIn returns the version up to which the copy that a take makes may lack writes. count are those of the granted
 // copies that count. Fetched deals with an entry that is lost between the grant and the fetch.
-func (s *Slot) unseenIn(count, granted []grant) uint64 {
-	keepsOwn := len(count) > 0 && !slices.ContainsFunc(count, func(g grant) bool { return g.Term != s.term })
+func (s *taker) unseenIn(count, granted []grant) uint64 {
+	keepsOwn := len(count) > 0 && !slices.ContainsFunc(count, func(g grant) bool { return g.Term != s.history.term })
 	if !keepsOwn && len(count) != 1 {
 		return s.shared.Clock.Now()
 	}
@@ -98,7 +101,7 @@ func (s *Slot) unseenIn(count, granted []grant) uint64 {
 }
 
 // unseenByOthers returns the highest Unseen of the other holders of a term. One before protocol 5.2 sends 0.
-func (s *Slot) unseenByOthers(term Term, granted []grant) (unseen uint64) {
+func (s *taker) unseenByOthers(term Term, granted []grant) (unseen uint64) {
 	for i := range granted {
 		if g := &granted[i]; g.Term == term && g.from != s.shared.Self {
 			unseen = max(unseen, g.Unseen)

@@ -18,10 +18,10 @@ type parked struct {
 
 // park lets a call wait. A read that is held back and finds no room is sent again by its caller, because it
 // would be a hit without that write.
-func (s *Slot) park(p parked, out *Out) {
+func (s *server) park(p parked, out *Out) {
 	if len(s.parked) >= s.shared.MaxParked || s.shared.Writes.full() {
 		a := Answer{Call: p.call, Status: Overloaded}
-		if s.active {
+		if s.Active() {
 			a.Status, a.HeldBack = NotExecuted, true
 		}
 		out.answer(a)
@@ -31,13 +31,13 @@ func (s *Slot) park(p parked, out *Out) {
 	s.parked = append(s.parked, p)
 }
 
-func (s *Slot) parkRead(g Get, out *Out) {
+func (s *server) parkRead(g Get, out *Out) {
 	g.Ref.Key = strings.Clone(g.Ref.Key) // its caller may give up
 	s.park(parked{g.Call, g.Deadline, costOf(g.Ref, 0), &g, nil}, out)
 }
 
 // unpark removes and returns all parked calls.
-func (s *Slot) unpark() []parked {
+func (s *server) unpark() []parked {
 	calls := s.parked
 	s.parked = nil
 	for _, p := range calls {
@@ -46,22 +46,29 @@ func (s *Slot) unpark() []parked {
 	return calls
 }
 
-func (s *Slot) replayParked(now time.Duration, out *Out) {
+// refuseParked sends the parked calls to the slot's new owner.
+func (s *server) refuseParked(out *Out) {
+	for _, p := range s.unpark() {
+		out.answer(Answer{Call: p.call, Status: NotMine})
+	}
+}
+
+func (s *server) replayParked(now time.Duration, out *Out) {
 	for _, p := range s.unpark() {
 		if p.get != nil {
 			s.Get(*p.get, now, out)
 		} else {
-			s.Write(*p.write, now, out)
+			s.writer.Write(*p.write, now, out)
 		}
 	}
 }
 
-func (s *Slot) tickParked(now time.Duration, out *Out) {
+func (s *server) tickParked(now time.Duration, out *Out) {
 	s.parked = slices.DeleteFunc(s.parked, func(p parked) bool {
 		over := now >= p.deadline
 		if over {
 			s.shared.Writes.release(p.cost)
-			out.answer(Answer{Call: p.call, Status: Unavailable, HeldBack: s.active})
+			out.answer(Answer{Call: p.call, Status: Unavailable, HeldBack: s.Active()})
 		}
 		return over
 	})

@@ -44,10 +44,10 @@ const (
 )
 
 // Pending reports whether this node holds keys back as a backup. Otherwise Withholds is false for every key.
-func (s *Slot) Pending() bool { return len(s.pending.marks)+len(s.pending.offers) > 0 }
+func (s *backup) Pending() bool { return len(s.pending.marks)+len(s.pending.offers) > 0 }
 
 // Withholds reports whether this node must not answer for a key from its backup copy.
-func (s *Slot) Withholds(hash uint64) bool { return s.pending.since(hash) != noEnd }
+func (s *backup) Withholds(hash uint64) bool { return s.pending.since(hash) != noEnd }
 
 // since returns since when a key is held back, or noEnd.
 func (p *pending) since(hash uint64) time.Duration {
@@ -62,7 +62,7 @@ func (p *pending) since(hash uint64) time.Duration {
 }
 
 // withhold marks a key. It must come before the write is stored, because hits take no lock.
-func (s *Slot) withhold(m mark) {
+func (s *backup) withhold(m mark) {
 	s.pending.marks = append(s.pending.marks, m)
 	if s.shared.Withholding != nil {
 		s.shared.Withholding(s.num)
@@ -71,21 +71,21 @@ func (s *Slot) withhold(m mark) {
 
 // validate tells the backups that a write is visible. An owner that no longer serves tells them nothing,
 // because a backup may have refused the write.
-func (s *Slot) validate(w *write, now time.Duration, out *Out) {
-	if !s.validates || !s.active {
+func (s *writer) validate(w *write, now time.Duration, out *Out) {
+	if !s.history.validates || !s.server.Active() {
 		return
 	}
 	for _, m := range s.backups {
 		if m == w.offeredBy {
 			out.send(m, s.acceptance(w, now))
 		} else {
-			out.send(m, Message{Kind: Validate, Slot: s.num, Nonce: w.replicateNonce, Term: s.term})
+			out.send(m, Message{Kind: Validate, Slot: s.num, Nonce: w.replicateNonce, Term: s.history.term})
 		}
 	}
 }
 
-func (s *Slot) onValidate(m *Message, now time.Duration, out *Out) {
-	if m.Term != s.term || m.Nonce == 0 {
+func (s *backup) onValidate(m *Message, now time.Duration, out *Out) {
+	if m.Term != s.history.term || m.Nonce == 0 {
 		return
 	}
 	p := &s.pending
@@ -103,7 +103,7 @@ func shrunk[T any](list []T) []T {
 
 // AwaitCopy is ReadCopy for a key that is held back. It answers when that is over. The caller gives up
 // after ValidateWithin.
-func (s *Slot) AwaitCopy(call Call, ref cache.Ref, now time.Duration, out *Out) {
+func (s *backup) AwaitCopy(call Call, ref cache.Ref, now time.Duration, out *Out) {
 	a, wait := s.ReadCopy(ref, now)
 	if wait && len(s.pending.reads) < s.shared.MaxParked {
 		ref.Key = strings.Clone(ref.Key) // its caller may give up
@@ -115,7 +115,7 @@ func (s *Slot) AwaitCopy(call Call, ref cache.Ref, now time.Duration, out *Out) 
 }
 
 // resumeReads answers the reads whose keys are no longer held back.
-func (s *Slot) resumeReads(now time.Duration, out *Out) {
+func (s *backup) resumeReads(now time.Duration, out *Out) {
 	s.pending.reads = shrunk(slices.DeleteFunc(s.pending.reads, func(r heldRead) bool {
 		a, wait := s.ReadCopy(r.ref, now)
 		if !wait {
@@ -128,11 +128,11 @@ func (s *Slot) resumeReads(now time.Duration, out *Out) {
 
 // endPending is called when this node's copy is replaced or dropped, or begins to be served. The callers
 // of waiting reads give up by themselves.
-func (s *Slot) endPending() { s.pending = pending{} }
+func (s *backup) endPending() { s.pending = pending{} }
 
 // unsureAt returns when to send an Unsure, or noEnd.
-func (s *Slot) unsureAt() time.Duration {
-	if !s.Pending() || s.hasOldCopy() {
+func (s *backup) unsureAt() time.Duration {
+	if !s.Pending() || s.history.hasOldCopy() {
 		return noEnd
 	}
 	p, oldest := &s.pending, noEnd
@@ -145,7 +145,7 @@ func (s *Slot) unsureAt() time.Duration {
 	return max(oldest, p.asked) + unsureAfter*s.shared.Resend
 }
 
-func (s *Slot) tickPending(now time.Duration, out *Out) {
+func (s *backup) tickPending(now time.Duration, out *Out) {
 	if now < s.unsureAt() {
 		return
 	}
@@ -154,11 +154,11 @@ func (s *Slot) tickPending(now time.Duration, out *Out) {
 	}
 	for _, m := range s.pending.marks {
 		if m.nonce != 0 {
-			out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.term, Nonce: m.nonce})
+			out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.history.term, Nonce: m.nonce})
 		}
 	}
 	for i := range s.pending.offers {
-		out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.term, Ref: s.pending.offers[i].ref})
+		out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.history.term, Ref: s.pending.offers[i].ref})
 	}
 	s.pending.asked = now
 	s.resumeReads(now, out)
@@ -166,16 +166,16 @@ func (s *Slot) tickPending(now time.Duration, out *Out) {
 
 // onUnsure repeats a Validate: while the term lasts, each write that waits no longer has become visible. An offer
 // ends with any write of its key, so the owner starts one that changes nothing.
-func (s *Slot) onUnsure(from Member, m *Message, now time.Duration, out *Out) {
-	if !s.active || m.Term != s.term || slices.Contains(s.open, m.Nonce) {
+func (s *writer) onUnsure(from Member, m *Message, now time.Duration, out *Out) {
+	if !s.server.Active() || m.Term != s.history.term || slices.Contains(s.open, m.Nonce) {
 		return
 	}
 	if m.Nonce != 0 {
-		out.send(from, Message{Kind: Validate, Slot: s.num, Nonce: m.Nonce, Term: s.term})
+		out.send(from, Message{Kind: Validate, Slot: s.num, Nonce: m.Nonce, Term: s.history.term})
 		return
 	}
 	if k := s.keys.get(m.Ref); k == nil || k.write == nil {
 		s.nonces++
-		s.enqueue(&write{call: WriteCall{Ref: m.Ref, Deadline: noEnd}, revokeNonce: s.nonces, load: true, repairs: true}, now, out)
+		s.enqueue(&write{call: WriteCall{Ref: m.Ref, Deadline: noEnd}, revokeNonce: s.nonces, kind: repair}, now, out)
 	}
 }

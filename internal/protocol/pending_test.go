@@ -54,7 +54,7 @@ func (r *runner) staysUnsure(w *world) bool {
 	if len(r.sc.tables) > 1 || !w.lostOne {
 		return false
 	}
-	if owner := &w.nodes[r.sc.tables[0].owner].slot; !owner.Safe() || owner.writing > 0 {
+	if owner := &w.nodes[r.sc.tables[0].owner].slot; !owner.Safe() || owner.writer.writing > 0 {
 		return false
 	}
 	x := slices.IndexFunc(w.nodes[:], func(n *node) bool { return n.alive && n.slot.Pending() })
@@ -78,19 +78,19 @@ func (p *pending) clone() pending {
 
 func (e *encoder) pending(n *node) {
 	s := &n.slot
-	e.bit(s.validates)
-	e.bit(s.validates && s.backup && s.isWhole())
-	e.num(uint64(len(s.pending.marks)))
-	for _, m := range s.pending.marks {
+	e.bit(s.history.validates)
+	e.bit(s.history.validates && s.backsUp() && s.history.isWhole())
+	e.num(uint64(len(s.backup.pending.marks)))
+	for _, m := range s.backup.pending.marks {
 		e.num(m.nonce)
 	}
 	if !e.offers {
 		return
 	}
-	e.num(s.storedOffers)
-	e.num(s.endedOffers)
-	e.num(uint64(len(s.pending.offers)))
-	for _, o := range s.pending.offers {
+	e.num(s.backup.storedOffers)
+	e.num(s.history.endedOffers)
+	e.num(uint64(len(s.backup.pending.offers)))
+	for _, o := range s.backup.pending.offers {
 		e.value(o.value)
 		e.num(o.version)
 		e.num(o.generation)
@@ -211,9 +211,9 @@ func (r *runner) leaveStray(w *world, x uint8) {
 	w.begun(id)
 	w.ops[id] = op{state: failed}
 	r.local(w, x, atOnce, 0, func(n *node) {
-		n.slot.term = Term{Count: 1, Raiser: 9}
+		n.slot.history.term = Term{Count: 1, Raiser: 9}
 		n.clock.last = 50
-		n.slot.put(ref, cache.Entry{Kind: cache.Owned, Version: n.clock.last, Value: values[id]})
+		n.slot.history.put(ref, cache.Entry{Kind: cache.Owned, Version: n.clock.last, Value: values[id]})
 	})
 }
 
@@ -227,8 +227,8 @@ func backing(t *testing.T) *node {
 func replicateTo(n *node, value uint8, out *Out) *Message {
 	number := 100 + uint64(value)
 	item := Item{Ref: ref, Value: values[value], Version: number}
-	n.slot.Handle(member(0), &Message{Kind: Replicate, Nonce: number, Term: n.slot.term, Ref: ref, Version: number, Content: []Item{item}}, now, out)
-	return &Message{Kind: Validate, Nonce: number, Term: n.slot.term}
+	n.slot.Handle(member(0), &Message{Kind: Replicate, Nonce: number, Term: n.slot.history.term, Ref: ref, Version: number, Content: []Item{item}}, now, out)
+	return &Message{Kind: Validate, Nonce: number, Term: n.slot.history.term}
 }
 
 func TestReadWaitsForTheValidate(t *testing.T) {

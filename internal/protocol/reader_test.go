@@ -101,7 +101,7 @@ func (r *runner) refusedAgain(w *world, o *op) bool {
 // lenders returns the members that give x a lease, if all do.
 func (r *runner) lenders(w *world, x uint8) (set uint8, ok bool) {
 	sc, own := r.sc, &w.nodes[x].slot
-	if !own.backup {
+	if !own.backsUp() {
 		return 0, false
 	}
 	set = sc.table(w, x).members
@@ -259,9 +259,9 @@ func (e *encoder) leases(n *node) {
 	l := &n.leases
 	e.b = append(e.b, l.given, l.held, l.shown)
 	e.bit(l.any)
-	e.bit(n.slot.readable)
+	e.bit(n.slot.backup.readable)
 	e.pending(n)
-	for _, list := range [][]lease{n.slot.former, n.clears.former} {
+	for _, list := range [][]lease{n.slot.lender.former, n.clears.former} {
 		set := uint8(0)
 		for _, f := range list {
 			set |= 1 << index(f.holder)

@@ -24,10 +24,10 @@ func (r *runner) mayRefuse(w *world) bool {
 // refusesFalsely reports whether x would refuse a set now, and has no reason.
 func (r *runner) refusesFalsely(w *world, x uint8) bool {
 	n := w.nodes[x]
-	if !r.sc.config.keepsDeleted || !n.alive || !n.slot.active || r.sc.apart.secondSide != 0 && !r.sc.healed(n, x) || r.hasDeleted(w) || r.mayLoseSlot(w) {
+	if !r.sc.config.keepsDeleted || !n.alive || !n.slot.Active() || r.sc.apart.secondSide != 0 && !r.sc.healed(n, x) || r.hasDeleted(w) || r.mayLoseSlot(w) {
 		return false
 	}
-	return n.clone().slot.refusal(&WriteCall{Ref: ref, Keep: 2 * clearedFor}) != 0
+	return n.clone().slot.writer.refusal(&WriteCall{Ref: ref, Keep: 2 * clearedFor}) != 0
 }
 
 func refusalCases() []scenario {

@@ -27,7 +27,7 @@ func (r *repeat) due(now, first time.Duration) bool {
 
 // takeResend is the first wait of a take, and of the members that wait for its end. Thousands of takes may ask all members
 // at once, so their answers need longer among many.
-func (s *Slot) takeResend() time.Duration {
+func (s *taker) takeResend() time.Duration {
 	members := len(s.table.Members)
 	return s.shared.Resend * time.Duration(min(max(members*members/64, 1), 1<<maxDoublings))
 }
@@ -41,7 +41,7 @@ func (sh *Shared) onItsWay(to Member, sentBy time.Duration) bool {
 }
 
 // replicaOnItsWay reports whether a write may still reach a backup that it waits for.
-func (s *Slot) replicaOnItsWay(w *write, sentBy time.Duration) (onItsWay bool) {
+func (s *writer) replicaOnItsWay(w *write, sentBy time.Duration) (onItsWay bool) {
 	for _, x := range w.wait { // all are asked, so that they find out at the same time
 		if s.shared.onItsWay(x.member, sentBy) {
 			onItsWay = true
@@ -51,7 +51,7 @@ func (s *Slot) replicaOnItsWay(w *write, sentBy time.Duration) (onItsWay bool) {
 }
 
 // repeatReplicas sends a write to its backups again without the usual wait: now, or at the first tick that may.
-func (s *Slot) repeatReplicas(w *write, now time.Duration, out *Out) {
+func (s *writer) repeatReplicas(w *write, now time.Duration, out *Out) {
 	if s.replicaOnItsWay(w, now) {
 		w.resend.at = min(w.resend.at, now)
 		s.replicasDue = 0

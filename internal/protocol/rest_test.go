@@ -33,7 +33,7 @@ func (r *runner) rest(w *world) string {
 	if owner == nil {
 		return ""
 	}
-	if !owner.serves() && (len(owner.slot.open) > 0 || r.sc.config.offers && owner.slot.sync != nil) {
+	if !owner.serves() && (len(owner.slot.writer.open) > 0 || r.sc.config.offers && owner.slot.syncer.sync != nil) {
 		// A backup refused a write when it had another table, or gave up the fetch of its own write. The owner asks again.
 		w = r.repeat(w, at)
 		if owner = w.nodes[at]; owner.serves() {
@@ -48,10 +48,10 @@ func (r *runner) rest(w *world) string {
 		if !n.alive {
 			continue
 		}
-		if n != owner && n.slot.Holds() && !n.slot.backup {
+		if n != owner && n.slot.Holds() && !n.slot.backsUp() {
 			return r.leftOver(w, uint8(x))
 		}
-		if n != owner && n.slot.backup && n.slot.term != owner.slot.term {
+		if n != owner && n.slot.backsUp() && n.slot.history.term != owner.slot.history.term {
 			return unbacked
 		}
 		if n.slot.Unmerged() {
@@ -64,7 +64,7 @@ func (r *runner) rest(w *world) string {
 				return unheard
 			}
 		}
-		busy = busy || s.load.turn != 0 || n.slot.loaded() || s.again != 0 || len(n.clears.open) > 0 || len(n.slot.deferredWrites) > 0
+		busy = busy || s.load.turn != 0 || n.slot.loaded() || s.again != 0 || len(n.clears.open) > 0 || len(n.slot.writer.deferredWrites) > 0
 	}
 	for id := range w.ops {
 		o := &w.ops[id]
@@ -86,7 +86,9 @@ func (r *runner) rest(w *world) string {
 }
 
 // serves reports whether an owner has finished its take or sync.
-func (n *node) serves() bool { return n.slot.active && len(n.slot.parked) == 0 && n.slot.sync == nil }
+func (n *node) serves() bool {
+	return n.slot.Active() && len(n.slot.server.parked) == 0 && n.slot.syncer.sync == nil
+}
 
 // repeat lets x repeat its messages, and delivers them and the answers.
 func (r *runner) repeat(w *world, x uint8) *world {

@@ -1,10 +1,6 @@
 package protocol
 
-import (
-	"math"
-
-	"github.com/peercache/peercache/cache"
-)
+import "github.com/peercache/peercache/cache"
 
 // A pause is a partition in which one side wrote nothing. So a node that resumes keeps its copy, and the next take merges
 // it. If the other side's writes are lost before that, the node drops the copy. Package roster decides that.
@@ -18,9 +14,9 @@ type Resume struct {
 }
 
 // Resume is called before Switch.
-func (s *Slot) Resume(r Resume, out *Out) {
+func (s *history) Resume(r Resume, out *Out) {
 	if r.Bypassed || r.Unmerged {
-		s.abandonWrites(out)
+		s.writer.abandonWrites(out)
 	}
 	if r.Unmerged {
 		s.unmerged = s.term.held()
@@ -36,7 +32,7 @@ func (s *Slot) Resume(r Resume, out *Out) {
 }
 
 // Unmerged reports whether this node has a copy from before a pause that no take has merged or replaced yet.
-func (s *Slot) Unmerged() bool { return s.unmerged }
+func (s *history) Unmerged() bool { return s.unmerged }
 
 // mayWrite reports whether a write may use the version that it has just got. Otherwise a write that has waited here
 // during a pause or a partition would be newer than all that others have written meanwhile.
@@ -45,7 +41,7 @@ func (sh *Shared) mayWrite() bool { return sh.MayServe == nil || sh.MayServe() }
 // Forget drops this node's copy because it may be out of date: others may have served the slot
 // while the process was stopped. The slot's owner must take it again, so that it has its backups.
 // The floor rises, so that other members cannot bring back older entries.
-func (s *Slot) Forget(out *Out) {
+func (s *history) Forget(out *Out) {
 	mem := s.shared.Memory
 	if s.term.held() {
 		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
@@ -55,13 +51,13 @@ func (s *Slot) Forget(out *Out) {
 			}
 		}
 	}
-	if s.sync != nil && s.sync.nonce == 0 { // a backup that was removed may have a confirmed write only as an offer
+	if s.syncer.awaitsDrain() { // a backup that was removed may have a confirmed write only as an offer
 		s.drop()
 	} else {
 		s.dropApart(Ancestor{s.term, s.shared.Self})
 	}
 	mem.DropSlot(s.num, cache.NearOnly)
-	s.abandonWrites(out)
+	s.writer.abandonWrites(out)
 }
 
 // countDoubted counts a value that this node drops because it may be out of date.
@@ -73,7 +69,7 @@ func (sh *Shared) countDoubted() {
 
 // abandonWrites sees to it that no write in flight is confirmed any more. A backup may have granted its copy before it
 // got the write, and the next owner may have confirmed a write that excludes this one.
-func (s *Slot) abandonWrites(out *Out) {
+func (s *writer) abandonWrites(out *Out) {
 	for k := range s.keys.all {
 		if k.write != nil && k.write.versioned() {
 			k.write.answer(Answer{Status: Unavailable}, out)
@@ -85,22 +81,25 @@ func (s *Slot) abandonWrites(out *Out) {
 	s.deferredWrites = nil
 }
 
-// remnantWrites is the count of writes that marks a remnant. A copy of the member's own term has no other count than 0.
-const remnantWrites = math.MaxUint32
-
-// leaveRemnant puts an empty copy in the place of one that was dropped. Only copies take part in a merge, and the floor
-// of the dropped one must keep out what it had overwritten or deleted.
-func (s *Slot) leaveRemnant(dropped Copy) {
-	if len(s.freed) == 0 && s.shared.Memory.Floors(s.num).Highest() == 0 {
-		return
-	}
+// dropVersioned forgets the writes that wait for backups. Their callers must have their answers.
+func (s *writer) dropVersioned() {
 	for k := range s.keys.all {
-		if k.write != nil && k.write.versioned() { // it is as old as the dropped entries
+		if k.write != nil && k.write.versioned() {
 			s.setWrite(k, nil)
 			s.keys.tidy(k)
 		}
 	}
-	s.take, s.sync = nil, nil
+}
+
+// leaveRemnant puts an empty copy in the place of one that was dropped. Only copies take part in a merge, and the floor
+// of the dropped one must keep out what it had overwritten or deleted.
+func (s *history) leaveRemnant(dropped Copy) {
+	if len(s.freed) == 0 && s.shared.Memory.Floors(s.num).Highest() == 0 {
+		return
+	}
+	s.writer.dropVersioned() // they are as old as the dropped entries
+	s.taker.cancelTake()
+	s.syncer.cancelSync()
 	s.raiseTerm()
 	s.writes = remnantWrites
 	s.merged = []Copy{dropped}
@@ -116,7 +115,9 @@ func supersedesDropped(h, g *grant, dropped Ancestor) bool {
 	return superseded(&before, []grant{*h})
 }
 
-func (s *Slot) hasRemnant() bool { return s.writes == remnantWrites && s.term.Raiser == s.shared.Self }
+func (s *history) hasRemnant() bool {
+	return s.writes == remnantWrites && s.term.Raiser == s.shared.Self
+}
 
 // hasHistory reports whether a member has granted a copy that is no remnant.
 func (g grant) hasHistory() bool {

@@ -42,10 +42,10 @@ func returnCases() (cases []scenario) {
 		cases = append(cases, sc, twin)
 	}
 	anyTime := func(*scenario) {}
-	isSynced := func(w *world) bool { return w.nodes[2].slot.term.Raiser == member(1) }
+	isSynced := func(w *world) bool { return w.nodes[2].slot.history.term.Raiser == member(1) }
 	afterSync := func(sc *scenario) { sc.members.otherCrashIf = isSynced }
 	afterDone := func(sc *scenario) {
-		sc.members.otherCrashIf = func(w *world) bool { return isSynced(w) && len(w.nodes[2].slot.merged) == 0 }
+		sc.members.otherCrashIf = func(w *world) bool { return isSynced(w) && len(w.nodes[2].slot.history.merged) == 0 }
 	}
 	add("the heir crashes after its sync", afterSync, ownAB, bcBC, aloneC, acAC)
 	add("the heir had no copy, and crashes", anyTime, ownAC, bcBC, aloneC, acAC)

@@ -26,7 +26,7 @@ func TestMergeCountsWhatItDropsInDoubt(t *testing.T) {
 
 func TestAncestorsOfMissingMembersStayLonger(t *testing.T) {
 	const paused Member = 3
-	s := Slot{table: &Table{MayReturn: []Member{paused}}}
+	s := history{parts: &parts{table: &Table{MayReturn: []Member{paused}}}}
 	for i := range uint64(MaxAncestors) {
 		s.addAncestors(Ancestor{Term{i + 1, 2}, paused})
 	}

@@ -21,31 +21,31 @@ func (w *write) confirm(m Member) bool {
 
 // begin revokes the leases on the write's key. This node does not know the last owner's
 // leases, so it asks every member as long as they may run.
-func (s *Slot) begin(k *key, w *write, now time.Duration, out *Out) {
+func (s *writer) begin(k *key, w *write, now time.Duration, out *Out) {
 	s.setWrite(k, w)
-	if !w.load {
+	if !w.storesNothing() {
 		for _, l := range k.loads {
 			l.dirty = l.dirty || l.version != 0
 		}
 	}
 	for i := range k.leases {
 		l := &k.leases[i]
-		s.noteRevoke(l, w.revokeNonce, now)
-		s.demandConfirmation(l, now)
+		s.lender.noteRevoke(l, w.revokeNonce, now)
+		s.lender.demandConfirmation(l, now)
 		if l.end() > now {
 			w.wait = append(w.wait, waitFor{member: l.holder, until: l.end()})
 		}
 	}
-	if s.oldLeasesEnd > now {
+	if s.lender.oldLeasesEnd > now {
 		for _, m := range s.table.Reach {
 			if m != s.shared.Self {
-				w.waitUntil(m, s.oldLeasesEnd)
+				w.waitUntil(m, s.lender.oldLeasesEnd)
 			}
 		}
 	}
-	if s.shared.Fenced && s.oldLeasesEnd > now && s.table.Lost > s.activated {
+	if s.shared.Fenced && s.lender.oldLeasesEnd > now && s.table.Lost > s.server.activated {
 		// A member that was removed since then may still hold a lease of the last owner.
-		w.waitUntil(0, s.oldLeasesEnd)
+		w.waitUntil(0, s.lender.oldLeasesEnd)
 	}
 	if len(w.wait) > 0 {
 		w.revoking = now
@@ -56,12 +56,12 @@ func (s *Slot) begin(k *key, w *write, now time.Duration, out *Out) {
 
 // lapsed reports whether a silent member has stopped using its near copies. One that does not know this owner
 // may have copies of the last one, which end a lease after that one has stopped.
-func (s *Slot) lapsed(m Member, now time.Duration) bool {
-	return s.shared.Readers != nil && now >= s.activated+s.table.Lease && now >= s.shared.Readers.NearUntil(m)
+func (s *lender) lapsed(m Member, now time.Duration) bool {
+	return s.shared.Readers != nil && now >= s.server.activated+s.table.Lease && now >= s.shared.Readers.NearUntil(m)
 }
 
 // revoked reports the time that a write waited for lease holders, if any, to Shared.Revoked.
-func (s *Slot) revoked(w *write, now time.Duration) {
+func (s *writer) revoked(w *write, now time.Duration) {
 	if w.revoking != 0 && s.shared.Revoked != nil {
 		s.shared.Revoked(now - w.revoking)
 	}
@@ -79,7 +79,7 @@ func (w *write) waitUntil(m Member, end time.Duration) {
 	w.wait = append(w.wait, waitFor{member: m, until: end})
 }
 
-func (s *Slot) revoke(w *write, out *Out) {
+func (s *writer) revoke(w *write, out *Out) {
 	for _, x := range w.wait {
 		if x.member != 0 { // 0: this wait is for no known member
 			out.send(x.member, Message{Kind: Revoke, Slot: s.num, Ref: w.call.Ref, Nonce: w.revokeNonce})
@@ -87,13 +87,13 @@ func (s *Slot) revoke(w *write, out *Out) {
 	}
 }
 
-func (s *Slot) onRevoked(from Member, m *Message, now time.Duration, out *Out) {
+func (s *writer) onRevoked(from Member, m *Message, now time.Duration, out *Out) {
 	k := s.keys.get(m.Ref)
 	if k == nil || k.write == nil || k.write.revokeNonce != m.Nonce || k.write.versioned() {
-		s.dropConfirmed(from, m)
+		s.lender.dropConfirmed(from, m)
 		return
 	}
-	s.dropLeases(k, func(l nearLease) bool { return l.holder == from })
+	s.lender.dropLeases(k, func(l nearLease) bool { return l.holder == from })
 	k.write.confirm(from)
 	s.step(k, now, out)
 }

@@ -29,7 +29,7 @@ func serving(t *testing.T, limits func(*Shared)) *node {
 	if !n.slot.Active() {
 		t.Fatal("the slot is not active")
 	}
-	n.slot.oldLeasesEnd = 0
+	n.slot.lender.oldLeasesEnd = 0
 	return n
 }
 

@@ -17,13 +17,13 @@ type Saved struct {
 
 // Save appends the entries of this node's copy to a list. The slot must have no owner. A write that waits for its backups
 // is among the entries, because it may still be confirmed. So are this node's offers.
-func (s *Slot) Save(list []cache.Item) (Saved, []cache.Item) {
+func (s *history) Save(list []cache.Item) (Saved, []cache.Item) {
 	if s.hasRemnant() {
 		s.drop()
 	}
-	s.storeOffers(false)
+	s.backup.storeOffers(false)
 	for k := range s.keys.all {
-		if w := k.write; w != nil && w.versioned() && !w.load {
+		if w := k.write; w != nil && w.versioned() && !w.storesNothing() {
 			s.store(w)
 		}
 	}
@@ -34,7 +34,7 @@ func (s *Slot) Save(list []cache.Item) (Saved, []cache.Item) {
 }
 
 // Restore makes the slot's entries in memory this node's copy. The node must not be in a table yet.
-func (s *Slot) Restore(x Saved) {
+func (s *history) Restore(x Saved) {
 	s.term, s.known, s.origin = x.Term, max(s.known, x.Known), x.Origin
 	s.unseenUpTo = s.shared.Clock.Present()
 }

@@ -296,7 +296,7 @@ func (r *runner) begin() *world {
 	}
 	for x := range uint8(4) {
 		if !joins(x) {
-			setup(x, func(n *node) { n.slot.oldLeasesEnd = 0 })
+			setup(x, func(n *node) { n.slot.lender.oldLeasesEnd = 0 })
 		}
 	}
 	owner := sc.tables[sc.tableOrder[firstOf(sc)][0]].owner

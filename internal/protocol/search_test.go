@@ -35,6 +35,7 @@ import (
 //	pending_test.go    keys that backups hold back, and their misses
 //	offer_test.go      backups that keep their own writes, and the owner's shortcuts
 //	oracle_test.go     what a read must not return
+//	invariants_test.go what holds for each role after every event
 //	memory_test.go     the store, the generations and the clock, for one key
 //	clone_test.go      copies of a node, because each step changes a copy
 //	encode_test.go     which states are equal

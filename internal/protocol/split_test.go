@@ -29,7 +29,7 @@ func (sc *scenario) sides(n *node, x uint8) uint8 {
 	switch {
 	case sc.apart.secondSide == 0 || sc.config.fence > 0 || sc.apart.silent != 0:
 		return 1
-	case (n.slot.active || n.slot.Frozen() && sc.apart.meetAgain>>x&1 == 1) && sc.healed(n, x):
+	case (n.slot.Active() || n.slot.Frozen() && sc.apart.meetAgain>>x&1 == 1) && sc.healed(n, x):
 		return 3
 	}
 	return sc.sideOf(x)
@@ -198,7 +198,7 @@ func (r *runner) reads(w *world, x uint8) (served, near uint8) {
 
 // outwait lets clears and takes continue that wait until no removed member can serve.
 func (n *node) outwait(out *Out) {
-	if t := n.slot.take; t != nil && t.after > now {
+	if t := n.slot.taker.take; t != nil && t.after > now {
 		t.after = now
 	}
 	for _, x := range n.clears.open {
@@ -210,7 +210,7 @@ func (n *node) outwait(out *Out) {
 
 // waits reports whether a take or a clear waits for that.
 func (n *node) waits() bool {
-	waits := n.slot.take != nil && n.slot.take.after > now
+	waits := n.slot.taker.take != nil && n.slot.taker.take.after > now
 	for _, c := range n.clears.open {
 		waits = waits || c.after > now
 	}

@@ -14,8 +14,8 @@ import (
 
 // AddStager records that m copies the slot ahead. It returns false if this node does not
 // serve the slot.
-func (s *Slot) AddStager(m Member) bool {
-	if !s.active {
+func (s *server) AddStager(m Member) bool {
+	if !s.Active() {
 		return false
 	}
 	if !slices.Contains(s.stagers, m) {
@@ -27,16 +27,21 @@ func (s *Slot) AddStager(m Member) bool {
 // keepStagers forgets the members that copied this slot for the table that has now arrived.
 // Joining members stay, because their table is still to come. Backups stay until they are
 // up to date. A goodbye moves no slot, so nobody has copied for its table.
-func (s *Slot) keepStagers(old *Table) {
+func (s *server) keepStagers(old *Table) {
 	s.stagers = slices.DeleteFunc(s.stagers, func(m Member) bool {
 		joins := slices.Contains(s.table.Reach, m) && !slices.Contains(s.table.Members, m)
 		stillWaits := slices.Equal(old.Active, s.table.Active) && slices.Contains(s.table.Active, m)
-		return !s.active || !joins && !stillWaits && !slices.Contains(s.backups, m)
+		return !s.Active() || !joins && !stillWaits && !slices.Contains(s.backups, m)
 	})
 }
 
+// dropSyncedStagers is called when the backups are up to date.
+func (s *server) dropSyncedStagers() {
+	s.stagers = slices.DeleteFunc(s.stagers, func(m Member) bool { return slices.Contains(s.backups, m) })
+}
+
 // stage sends a key's new entry to the stagers.
-func (s *Slot) stage(ref cache.Ref, now time.Duration, out *Out) {
+func (s *server) stage(ref cache.Ref, now time.Duration, out *Out) {
 	if len(s.stagers) == 0 {
 		return
 	}
@@ -50,7 +55,7 @@ func (s *Slot) stage(ref cache.Ref, now time.Duration, out *Out) {
 }
 
 // onStage takes a change of a slot that this node copies ahead.
-func (s *Slot) onStage(m *Message, now time.Duration) {
+func (s *taker) onStage(m *Message, now time.Duration) {
 	if len(m.Content) == 0 && !s.copied() {
 		s.shared.Memory.Drop(m.Ref, cache.StagedOnly)
 	}
@@ -60,34 +65,34 @@ func (s *Slot) onStage(m *Message, now time.Duration) {
 // copied reports whether it is too late to copy ahead: this node serves the slot, or has
 // compared its staged entries with the copy that counts. A late change may be older than
 // that copy.
-func (s *Slot) copied() bool {
-	return s.active || s.take != nil && s.take.collecting || s.incoming != nil
+func (s *taker) copied() bool {
+	return s.server.Active() || s.take != nil && s.take.phase != takeAsks || s.backup.incoming != nil
 }
 
 // Staged takes entries that were copied ahead.
-func (s *Slot) Staged(items []Item, now time.Duration) {
+func (s *taker) Staged(items []Item, now time.Duration) {
 	if !s.copied() {
 		s.putStaged(items, now)
 	}
 }
 
 // DropStaged frees what was copied ahead, unless the table has given the slot to this node.
-func (s *Slot) DropStaged() {
-	if !s.backup && s.owner != s.shared.Self {
+func (s *taker) DropStaged() {
+	if !s.backsUp() && s.owner != s.shared.Self {
 		s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
 	}
 }
 
-func (s *Slot) putStaged(items []Item, now time.Duration) {
+func (s *parts) putStaged(items []Item, now time.Duration) {
 	for i := range items {
 		_, _ = s.shared.Memory.Put(items[i].Ref, items[i].entry(cache.Staged, now)) // what does not fit is fetched later, or dropped
 	}
 }
 
 // Content lists this node's entries of the slot, for a member that copies them.
-func (s *Slot) Content(now time.Duration) []Item { return s.list(cache.OwnedOnly, now) }
+func (s *giver) Content(now time.Duration) []Item { return s.list(cache.OwnedOnly, now) }
 
-func (s *Slot) list(kinds cache.Kinds, now time.Duration) []Item {
+func (s *parts) list(kinds cache.Kinds, now time.Duration) []Item {
 	held := s.shared.Memory.AppendSlot(nil, s.num, kinds)
 	items := make([]Item, len(held))
 	for i := range held {

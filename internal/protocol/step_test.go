@@ -149,7 +149,7 @@ func (r *runner) nextOf(w *world, x uint8) {
 	if w.floors > 0 && raises && n.slot.Term().held() && n.mem.Floors(0).Of(sc.evictingCache()) < n.clock.last {
 		r.add(evictOther, x, 0, nil)
 	}
-	if w.expire > 0 && (n.served != 0 && r.unlent(w) || n.slot.backup && n.mem.live(cache.Owned) && !n.mem.entries[cache.Owned].Tombstone) {
+	if w.expire > 0 && (n.served != 0 && r.unlent(w) || n.slot.backsUp() && n.mem.live(cache.Owned) && !n.mem.entries[cache.Owned].Tombstone) {
 		r.add(expireIt, x, 0, nil)
 	}
 	if side.load.turn != 0 {
@@ -250,7 +250,7 @@ func (r *runner) due(w *world, x uint8) {
 		}
 	}
 	r.nextExtensions(x, k)
-	if s.active && s.oldLeasesEnd > now && (r.reduces() || w.noneLent(s.term)) {
+	if s.Active() && s.lender.oldLeasesEnd > now && (r.reduces() || w.noneLent(s.history.term)) {
 		r.add(oldLeasesEnd, x, 0, nil)
 	}
 	if w.deadlines > 0 {
@@ -272,7 +272,7 @@ func (r *runner) due(w *world, x uint8) {
 func (r *runner) repeats(w *world, x uint8) bool {
 	n := w.nodes[x]
 	s := &n.slot
-	if s.Lost() && s.hasOldCopy() && len(w.packets) == 0 && !w.maySwitch(r.sc, x) {
+	if s.Lost() && s.history.hasOldCopy() && len(w.packets) == 0 && !w.maySwitch(r.sc, x) {
 		return true
 	}
 	if !w.calm(x) {
@@ -284,8 +284,8 @@ func (r *runner) repeats(w *world, x uint8) bool {
 		return true // a backup has refused it
 	}
 	return w.lostOne && (writing && len(k.write.wait) > 0 ||
-		s.take != nil && len(s.take.waiting) > 0 || s.sync != nil && len(s.sync.waiting) > 0 ||
-		len(s.deferredWrites) > 0 || len(n.clears.open) > 0 || s.unsureAt() < noEnd)
+		s.taker.take != nil && len(s.taker.take.waiting) > 0 || s.syncer.sync != nil && len(s.syncer.sync.waiting) > 0 ||
+		len(s.writer.deferredWrites) > 0 || len(n.clears.open) > 0 || s.backup.unsureAt() < noEnd)
 }
 
 func (k *key) waitsFor(m Member) bool {
@@ -305,12 +305,12 @@ func (k *key) waitsFor(m Member) bool {
 }
 
 func (s *Slot) hasCall(c Call) bool {
-	for _, p := range s.parked {
+	for _, p := range s.server.parked {
 		if p.call == c {
 			return true
 		}
 	}
-	for _, h := range s.deferredWrites {
+	for _, h := range s.writer.deferredWrites {
 		if h.has(c) {
 			return true
 		}

@@ -7,7 +7,7 @@ import (
 
 // A write that depends on a read compares versions, and a tag has none. So a member that first
 // hears of an invalidation picks a version for the tag, above all that it has. A write that depends
-// on an older read is refused there (Slot.refusal). Then all members agree on the highest pick.
+// on an older read is refused there (writer.refusal). Then all members agree on the highest pick.
 //
 // That first Clear may arrive after the invalidation is done: it was sent twice, or it waited in
 // the socket of a paused process. It must not remove what was written since. So it has a limit, and

@@ -3,13 +3,12 @@ package protocol
 import (
 	"slices"
 	"time"
-
-	"github.com/peercache/peercache/cache"
 )
 
 // take is an attempt of the new owner to get the slot. A new table ends it. A late message
 // for an ended take has the wrong nonce and is ignored.
 type take struct {
+	phase   takePhase
 	nonce   uint64
 	waiting []Member // members that have not granted yet
 	grants  []grant
@@ -18,13 +17,21 @@ type take struct {
 
 	// Once all have granted, grants has only the copies that count. This node's own is the first
 	// of its group.
-	collecting    bool
 	oneHistory    bool                   // see hasOneHistory
 	origin        Origin                 // of the merged copy
 	granted       []Copy                 // all copies, also those that do not count
 	fetching      []Member               // members whose content has not arrived
 	newestEntries map[uint64]newestEntry // by hash, if several copies count
 }
+
+// takePhase says what a take waits for. The phases follow each other in this order.
+type takePhase uint8
+
+const (
+	takeAsks    takePhase = iota // all grants, the end of this node's writes, and the leases of dropped members
+	takeFetches                  // the entries of the copies that count (collect.go)
+	takeSyncs                    // the sync that brings them to the backups, and frees all other copies
+)
 
 // grant is what a member, or this node itself, had of the slot when it granted it.
 type grant struct {
@@ -50,101 +57,85 @@ func (t *take) giver(m Member) *grant {
 }
 
 // TakeWaitsFor lists the members that hold up this node's take.
-func (s *Slot) TakeWaitsFor() []Member {
+func (s *taker) TakeWaitsFor() []Member {
 	switch {
 	case s.take == nil:
 		return nil
-	case s.sync != nil:
-		return slices.Clone(s.sync.waiting)
+	case s.take.phase == takeSyncs:
+		return slices.Clone(s.syncer.sync.waiting)
 	}
 	return slices.Concat(s.take.waiting, s.take.fetching)
 }
 
 // startTake asks every member of the table for the slot.
-func (s *Slot) startTake(now time.Duration, out *Out) {
+func (s *taker) startTake(now time.Duration, out *Out) {
 	s.nonces++
-	s.take = &take{nonce: s.nonces, after: s.barred(), waiting: without(slices.Clone(s.table.Members), s.shared.Self)}
+	s.take = &take{nonce: s.nonces, after: s.lender.barred(), waiting: without(slices.Clone(s.table.Members), s.shared.Self)}
 	s.take.resend.start(now, s.takeResend())
 	s.sendTakes(out)
 	s.tryActivate(now, out)
 }
 
-func (s *Slot) sendTakes(out *Out) {
+// cancelTake ends the take without a result.
+func (s *taker) cancelTake() { s.take = nil }
+
+// tickTake asks again, and goes on when the leases of dropped members are over.
+func (s *taker) tickTake(now time.Duration, out *Out) {
+	if s.take != nil && s.take.resend.due(now, s.shared.Resend) {
+		s.sendTakes(out)
+	}
+	s.tryActivate(now, out)
+}
+
+func (s *taker) sendTakes(out *Out) {
 	m := Message{Kind: Take, Slot: s.num, Nonce: s.take.nonce, Digest: s.table.Digest, Clears: s.shared.Generations.Digest()}
 	for _, to := range s.take.waiting {
 		out.send(to, m)
 	}
 }
 
-// drop drops this node's copy.
-func (s *Slot) drop() {
-	s.Thaw()
-	s.shared.Memory.DropSlot(s.num, cache.OwnedOnly|cache.StagedOnly)
-	if s.term.held() {
-		s.term, s.writes, s.merged = Term{}, 0, nil
-		s.ancestors = nil
-		s.covered = nil
-	}
-	s.whole = false
-	s.gaps = s.shared.Memory.Gaps(s.num)
-	s.unmerged = false
-	s.endPending()
-}
-
-func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {
+func (s *taker) onGrant(from Member, m *Message, now time.Duration, out *Out) {
 	t := s.take
 	if t == nil || m.Nonce != t.nonce || !slices.Contains(t.waiting, from) {
 		return
 	}
 	t.waiting = without(t.waiting, from)
-	s.stoppedReading(from)
+	s.lender.stoppedReading(from)
 	if m.Wait > 0 {
 		t.after = max(t.after, now+m.Wait)
 	}
-	s.learn(m)
-	s.known = max(s.known, m.Term.Count, m.Known)
+	s.history.learn(m)
+	s.history.hearTerm(max(m.Term.Count, m.Known))
 	if m.Term.held() || m.Have.Count > 0 || len(m.Merged) > 0 || m.Origin.Since != 0 { // most members have nothing to tell
 		t.grants = append(t.grants, grant{Message: *m, from: from})
 	}
 	s.tryActivate(now, out)
 }
 
-// learn applies the generations in a Grant or a Sync, and advances the clock past the sender's. It
-// also records up to which version the sender has forgotten deletions early.
-func (s *Slot) learn(m *Message) {
-	for _, g := range m.Generations {
-		s.shared.Generations.Merge(g.Scope, g.Generation)
-	}
-	s.shared.Clock.Observe(m.Version)
-	s.shared.Memory.RaiseWatermarks(s.num, m.Deletions)
-}
-
 // tryActivate continues a take once all members have granted and no other member can still serve
 // the slot.
-func (s *Slot) tryActivate(now time.Duration, out *Out) {
+func (s *taker) tryActivate(now time.Duration, out *Out) {
 	t := s.take
-	if t == nil || len(t.waiting) > 0 || t.collecting || len(s.open) > 0 || now < t.after {
+	if t == nil || len(t.waiting) > 0 || t.phase != takeAsks || len(s.writer.open) > 0 || now < t.after {
 		return
 	}
-	t.collecting = true
+	t.phase = takeFetches
 	all := make([]grant, 0, 4) // on the stack, because a join takes thousands of slots at once
-	all = append(all, grant{Message: s.copy(), from: s.shared.Self})
+	all = append(all, grant{Message: s.giver.copy(), from: s.shared.Self})
 	all = append(all, t.grants...)
-	t.grants, s.holders = copiesThatCount(all), nil
+	t.grants = copiesThatCount(all)
 	for i := range all {
 		g := &all[i]
 		if g.Term.held() {
 			t.granted = append(t.granted, Copy{g.from, g.Term, g.Writes})
 		}
-		if len(t.grants) == 1 && g.Have == t.grants[0].Have {
-			s.holders = append(s.holders, g.from)
-		}
 	}
-	s.readable = s.readable && len(t.grants) == 1 && t.grants[0].from == s.shared.Self // a merge passes through old values
-	if len(t.grants) != 1 || t.grants[0].from != s.shared.Self {
-		s.Thaw()
+	s.syncer.findHolders(t.grants, all)
+	if len(t.grants) != 1 || t.grants[0].from != s.shared.Self { // a merge passes through old values
+		s.backup.stopReading()
+		s.server.Thaw()
 	}
-	s.unseenUpTo = max(s.unseenUpTo, s.unseenIn(t.grants, all))
+	s.history.mayLackUpTo(s.unseenIn(t.grants, all))
 	t.origin = s.originOf(all)
 	if !slices.ContainsFunc(t.grants, grant.hasHistory) && t.origin.Lost && s.shared.Emptied != nil {
 		s.shared.Emptied()
@@ -154,46 +145,30 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	s.collected(now, out)
 }
 
-// activate starts to serve the slot. Until the last owner's leases have ended, every write
-// revokes the key at all members.
-func (s *Slot) activate(now time.Duration) {
-	s.shared.Memory.DropSlot(s.num, cache.NearOnly|cache.StagedOnly)
-	s.taken = s.take.nonce
-	s.repeatedUpTo = s.shared.Clock.Now()
-	s.oldLeasesEnd = now + s.table.MaxNear
-	s.active = true
-	s.gaps = s.shared.Memory.Gaps(s.num)
-	s.Thaw()
-	s.readable = false
-	s.endPending()
-	s.activated = now
-	s.shared.Serving(s.num, true)
-}
-
 // finishTake is called when the backups have the slot, and all other copies are freed.
-func (s *Slot) finishTake(now time.Duration, out *Out) {
-	if !s.active {
-		s.activate(now)
+func (s *taker) finishTake(now time.Duration, out *Out) {
+	if !s.server.Active() {
+		s.server.activate(now)
 	}
 	s.take = nil
-	s.endMerge()
+	s.history.endMerge()
 	s.sendDone(s.table.Members, out)
-	s.answerDeferred(out)
-	s.replayParked(now, out)
+	s.writer.answerDeferred(out)
+	s.server.replayParked(now, out)
 }
 
-func (s *Slot) sendDone(to []Member, out *Out) {
+func (s *taker) sendDone(to []Member, out *Out) {
 	for _, m := range to {
 		if m != s.shared.Self {
-			out.send(m, Message{Kind: Done, Slot: s.num, Digest: s.table.Digest, Term: s.term})
+			out.send(m, Message{Kind: Done, Slot: s.num, Digest: s.table.Digest, Term: s.history.term})
 		}
 	}
 }
 
 // onHeld answers a member that waits for the end of a take. A member may still have an old copy after
 // that. For example, the last owner made it a backup and crashed, and this node heard of it only later.
-func (s *Slot) onHeld(from Member, m *Message, now time.Duration, out *Out) {
-	if !s.Safe() || s.table.Digest != m.Digest || !slices.Contains(s.table.Members, from) {
+func (s *taker) onHeld(from Member, m *Message, now time.Duration, out *Out) {
+	if !s.server.Safe() || s.table.Digest != m.Digest || !slices.Contains(s.table.Members, from) {
 		return
 	}
 	if m.Term.held() {
@@ -206,22 +181,22 @@ func (s *Slot) onHeld(from Member, m *Message, now time.Duration, out *Out) {
 // takeAnew makes the owner take its own slot, if a write waits for a dropped backup. That backup may return with its
 // copy, and this node may fail. So the write is confirmed only at the end of the take, when the new backups have it in
 // a later term. Reads of the write's key wait for the take, so it begins only when it need not wait for a lease.
-func (s *Slot) takeAnew(now time.Duration, out *Out) {
-	if !s.active || !s.waitsForDropped() || now < s.barred() {
+func (s *taker) takeAnew(now time.Duration, out *Out) {
+	if !s.server.Active() || !s.writer.waitsForDropped() || now < s.lender.barred() {
 		return
 	}
-	s.deactivate(out)
-	s.freeze()
-	s.forgetBackups(now, out)
+	s.server.deactivate(out)
+	s.server.freeze()
+	s.writer.forgetBackups(now, out)
 	s.startTake(now, out)
 }
 
 // retake starts again, because a member has a copy that this node has not seen.
-func (s *Slot) retake(now time.Duration, out *Out) {
-	if s.active {
-		s.deactivate(out)
+func (s *taker) retake(now time.Duration, out *Out) {
+	if s.server.Active() {
+		s.server.deactivate(out)
 	}
-	s.Thaw()
-	s.sync = nil
+	s.server.Thaw()
+	s.syncer.cancelSync()
 	s.startTake(now, out)
 }

@@ -88,8 +88,8 @@ func TestLineagesMerge(t *testing.T) {
 			if n.mem.floor != tt.floor {
 				t.Errorf("the floor is %d, want %d", n.mem.floor, tt.floor)
 			}
-			if n.slot.term != (Term{tt.known, member(1)}) {
-				t.Errorf("the term is %v, want %d by B", n.slot.term, tt.known)
+			if n.slot.history.term != (Term{tt.known, member(1)}) {
+				t.Errorf("the term is %v, want %d by B", n.slot.history.term, tt.known)
 			}
 			if got := sent(&out, Done); len(got) != 2 {
 				t.Errorf("%d members got a Done, want 2", len(got))
@@ -119,7 +119,7 @@ func TestOwnerFreesWhatItWasGranted(t *testing.T) {
 	var out Out
 	n.slot.Write(set(1, 1, never), now, &out)
 	n.slot.Switch(sc.built[1], false, now, &out)
-	old := n.slot.term
+	old := n.slot.history.term
 	for _, tt := range []struct {
 		name string
 		m    Message
@@ -273,7 +273,7 @@ func TestFetchReplacesOlderEntries(t *testing.T) {
 // same member. A late piece for that take is no longer needed.
 func TestLateFetchIsNotForASync(t *testing.T) {
 	n := newNode(member(1), new(scenario).limits(), false)
-	n.slot.incoming = &Message{Nonce: 2, Term: Term{1, member(2)}}
+	n.slot.backup.incoming = &Message{Nonce: 2, Term: Term{1, member(2)}}
 	if n.slot.Fetched(Fetch{From: member(2), Nonce: 2, All: true}, &Piece{Last: true}, now, new(Out)) {
 		t.Error("it is still wanted")
 	}

@@ -85,8 +85,8 @@ func (c *storeCluster) see(m Member, backups int, stranger bool, members ...Memb
 // offer returns an offer of a backup, which the owner will accept. The backup's copy lacks that write.
 func (c *storeCluster) offer(backup, owner Member) Offer {
 	n := c.nodes[owner]
-	n.slot.validates = true
-	return Offer{From: backup, Term: n.slot.term, Version: n.clock.last + 1}
+	n.slot.history.validates = true
+	return Offer{From: backup, Term: n.slot.history.term, Version: n.clock.last + 1}
 }
 
 // 2 confirms an offer of its backup 4, and drops 4. Another write delays the next term, and then 2 loses the
@@ -103,7 +103,7 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 		c.see(m, 2, false, 2, 3, 4)
 	}
 	c.settle()
-	c.nodes[2].slot.oldLeasesEnd = 0
+	c.nodes[2].slot.lender.oldLeasesEnd = 0
 	set(0, key, "old", Offer{})
 	c.settle()
 
@@ -142,7 +142,7 @@ func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
 		c.see(m, 2, false, 2, 4, 3)
 	}
 	c.settle()
-	c.nodes[2].slot.oldLeasesEnd = 0
+	c.nodes[2].slot.lender.oldLeasesEnd = 0
 	write(WriteCall{Ref: key, Value: []byte("old")})
 	c.settle()
 

@@ -23,7 +23,7 @@ func (c equalCopies) repeatSet(reversed bool) Status {
 	sc.prepare()
 	n, term := newNode(member(0), sc.limits(), false), Term{1, member(c.raiser)}
 	if c.onA {
-		n.slot.term = term
+		n.slot.history.term = term
 	}
 	var out Out
 	n.slot.Switch(sc.built[0], false, now, &out)
@@ -42,7 +42,7 @@ func (c equalCopies) repeatSet(reversed bool) Status {
 		n.slot.Fetched(f, &Piece{Last: true}, now, &out)
 	}
 	confirmSyncs(n, &out)
-	n.slot.oldLeasesEnd = 0
+	n.slot.lender.oldLeasesEnd = 0
 	again := set(1, 1, never)
 	again.Stamp = Stamp{Version: theStamp, Within: time.Second}
 	n.slot.Write(again, now, &out)

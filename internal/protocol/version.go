@@ -8,23 +8,23 @@ import (
 
 // version gives the write its version, and reports whether the clock had one. The version
 // is above the key's last one, all that the slot has forgotten, and every version in a message.
-func (s *Slot) version(k *key, w *write, now time.Duration) bool {
+func (s *writer) version(k *key, w *write, now time.Duration) bool {
 	sh, c := s.shared, &w.call
 	old, _ := sh.Memory.Peek(c.Ref, cache.Owned)
-	if w.repairs && old.Version != 0 && !s.hidesValue(&old) {
-		w.load, w.result, w.entry = false, true, old
+	if w.kind == repair && old.Version != 0 && !s.history.hidesValue(&old) {
+		w.kind, w.entry = loadResult, old
 		return true
 	}
 	count, buries := k.combinable()
-	version, ok := sh.Clock.Next(s.newest(&old))
+	version, ok := sh.Clock.Next(s.history.newest(&old))
 	if ok && buries {
-		old = s.entryOf(&WriteCall{Op: OpDelete}, &old, version, 0, now)
+		old = s.history.entryOf(&WriteCall{Op: OpDelete}, &old, version, 0, now)
 		version, ok = sh.Clock.Next(version)
 	}
 	if !ok || !sh.mayWrite() {
 		return false
 	}
-	if sh.MarksLoads && (w.load || c.refreshes || c.Op == OpTouch && ByLoader(old.Version)) {
+	if sh.MarksLoads && (w.storesNothing() || c.refreshes || c.Op == OpTouch && ByLoader(old.Version)) {
 		version += loaderMark
 		sh.Clock.Observe(version)
 	}
@@ -47,27 +47,19 @@ func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 	}
 	if c.Op == OpDelete && c.Reports {
 		w.value = report(hasValue(&old))
-		if s.isUnknown(&old) {
+		if s.history.isUnknown(&old) {
 			w.value[0] = unknownReport
 		}
 	}
-	w.entry = s.entryOf(c, &old, version, generation, now)
+	w.entry = s.history.entryOf(c, &old, version, generation, now)
 	return true
 }
-
-// loaderMark is added to the version of a loader's value. Offers use the lowest numbers between two versions,
-// and this is the highest. As a part of the version, it passes through older members and data folders.
-const loaderMark = VersionStep - 1
-
-// ByLoader reports whether a loader has stored the value with this version. An owner of protocol 5.4 marks
-// none, and an older one marks some values by chance.
-func ByLoader(version uint64) bool { return version%VersionStep == loaderMark }
 
 func hasValue(e *cache.Entry) bool { return e.Version != 0 && !e.Tombstone }
 
 // entryOf returns the entry with which a write replaces the old one. A Delete sets RaisesFloor, which
 // distinguishes its tombstone from that of a cleared entry.
-func (s *Slot) entryOf(c *WriteCall, old *cache.Entry, version, generation uint64, now time.Duration) cache.Entry {
+func (s *history) entryOf(c *WriteCall, old *cache.Entry, version, generation uint64, now time.Duration) cache.Entry {
 	e := cache.Entry{
 		Kind:       cache.Owned,
 		Version:    version,

@@ -243,7 +243,7 @@ func (r *runner) moot(w *world, p *packet) bool {
 	case aMessage:
 		switch m := p.msg; m.Kind {
 		case Grant:
-			t := n.slot.take
+			t := n.slot.taker.take
 			return t == nil || t.nonce != m.Nonce || !slices.Contains(t.waiting, member(p.from))
 		case Revoked:
 			k := n.slot.keys.get(ref)
@@ -255,7 +255,7 @@ func (r *runner) moot(w *world, p *packet) bool {
 			k := n.slot.keys.get(ref)
 			return k == nil || k.write == nil || k.write.replicateNonce != m.Nonce || !k.write.versioned()
 		case Synced:
-			return n.slot.sync == nil || n.slot.sync.nonce != m.Nonce
+			return n.slot.syncer.sync == nil || n.slot.syncer.sync.nonce != m.Nonce
 		case Sync:
 			return !r.toCome(n, p.to, m.Digest, 0)
 		case Cleared:
@@ -266,8 +266,8 @@ func (r *runner) moot(w *world, p *packet) bool {
 			return !r.toCome(n, p.to, m.Digest, 0)
 		case Done:
 			// Deferred writes wait for it, now or after a later table.
-			awaited := len(n.slot.deferredWrites) > 0 || n.slot.Holds() && r.toCome(n, p.to, m.Digest, 0) || r.toCome(n, p.to, m.Digest, 1)
-			return n.slot.known >= m.Term.Count && !awaited
+			awaited := len(n.slot.writer.deferredWrites) > 0 || n.slot.Holds() && r.toCome(n, p.to, m.Digest, 0) || r.toCome(n, p.to, m.Digest, 1)
+			return n.slot.history.known >= m.Term.Count && !awaited
 		}
 	case anAnswer:
 		switch call := p.answer.Call; call &^ 0xff {
@@ -346,11 +346,11 @@ func (s *Slot) miscounts() string {
 		}
 	}
 	switch {
-	case versioned != len(s.open):
+	case versioned != len(s.writer.open):
 		return "the count of writes that wait for backups is wrong"
-	case s.drained && len(s.open) == 0:
+	case s.writer.drained && len(s.writer.open) == 0:
 		return "work that waits for the backups is forgotten"
-	case leases != s.leases:
+	case leases != s.lender.leases:
 		return "the count of leases is wrong"
 	}
 	return ""
@@ -358,7 +358,7 @@ func (s *Slot) miscounts() string {
 
 // fetches reports whether the slot waits for the fetch with that nonce.
 func (s *Slot) fetches(nonce uint64) bool {
-	return s.take != nil && s.take.nonce == nonce || s.incoming != nil && s.incoming.Nonce == nonce
+	return s.taker.take != nil && s.taker.take.nonce == nonce || s.backup.incoming != nil && s.backup.incoming.Nonce == nonce
 }
 
 // onTheWay reports whether an answer of x to a call is on its way.

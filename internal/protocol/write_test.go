@@ -121,7 +121,7 @@ func TestRaisesFloor(t *testing.T) {
 		short bool
 	}{{0, false}, {later, true}, {2 * later, true}, {0, false}, {4 * later, true}} {
 		var out Out
-		n.slot.oldLeasesEnd = 0
+		n.slot.lender.oldLeasesEnd = 0
 		n.slot.Write(WriteCall{Call: 1, Ref: ref, Value: values[1], TTL: tt.ttl, Deadline: never}, now, &out)
 		if e, _ := n.mem.Peek(ref, cache.Owned); e.RaisesFloor != tt.short || n.slot.Content(now)[0].RaisesFloor != tt.short {
 			t.Errorf("write %d: RaisesFloor is %t, want %t", i, e.RaisesFloor, tt.short)
@@ -133,7 +133,7 @@ func TestRaisesFloor(t *testing.T) {
 	}{{later, later, false}, {later, 2 * later, false}, {2 * later, later, true}} {
 		var out Out
 		n := serving(t, nil)
-		n.slot.oldLeasesEnd = 0
+		n.slot.lender.oldLeasesEnd = 0
 		for _, ttl := range []time.Duration{tt.first, tt.second} {
 			n.slot.Write(WriteCall{Call: 1, Ref: ref, Value: values[1], TTL: ttl, Deadline: never}, now, &out)
 		}
@@ -172,8 +172,8 @@ func TestLostSlotRefusesItsWrites(t *testing.T) {
 		t.Errorf("deletes to send again: %v, want the key", out.Again)
 	}
 	wantStatus(t, &out, map[Call]Status{4: NotExecuted})
-	if n.slot.leases != 0 || len(slices.Collect(n.slot.keys.all)) != 0 || n.slot.Active() {
-		t.Errorf("%d leases and %d keys are left", n.slot.leases, len(slices.Collect(n.slot.keys.all)))
+	if n.slot.lender.leases != 0 || len(slices.Collect(n.slot.keys.all)) != 0 || n.slot.Active() {
+		t.Errorf("%d leases and %d keys are left", n.slot.lender.leases, len(slices.Collect(n.slot.keys.all)))
 	}
 }
 
@@ -195,7 +195,7 @@ func TestTooLargeValueLeavesNothing(t *testing.T) {
 
 func TestNewOwnerRevokesEverywhere(t *testing.T) {
 	n := serving(t, nil)
-	n.slot.oldLeasesEnd = now + nearFor
+	n.slot.lender.oldLeasesEnd = now + nearFor
 	var out Out
 	n.slot.Write(set(1, 1, never), now, &out)
 	if got := sent(&out, Revoke); len(got) != 2 {

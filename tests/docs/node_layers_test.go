@@ -25,8 +25,12 @@ type nodePackage struct {
 func readNodePackages(t *testing.T) map[string]*nodePackage {
 	top, _ := filepath.Glob("../../internal/node/*.go")
 	below, _ := filepath.Glob("../../internal/node/*/*.go")
+	return readPackages(t, slices.Concat(top, below))
+}
+
+func readPackages(t *testing.T, names []string) map[string]*nodePackage {
 	all := make(map[string]*nodePackage)
-	for _, name := range slices.Concat(top, below) {
+	for _, name := range names {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
@@ -110,8 +114,11 @@ func TestLargePartsOfTheNodeHaveAReason(t *testing.T) {
 	const maxLines, maxMethods = 4000, 60
 	_, reasons, _ := strings.Cut(readArchitecture(t), "No package of the node has over")
 	reasons, _, _ = strings.Cut(reasons, "\n\n")
-	for name, p := range readNodePackages(t) {
-		if p.lines > maxLines && !strings.Contains(reasons, "`"+name+"`") {
+	all := readNodePackages(t)
+	slot, _ := filepath.Glob("../../internal/protocol/*.go")
+	all["protocol"] = readPackages(t, slot)["protocol"]
+	for name, p := range all {
+		if name != "protocol" && p.lines > maxLines && !strings.Contains(reasons, "`"+name+"`") {
 			t.Errorf("%s has %d lines: split it, or give the reason in architecture.md", name, p.lines)
 		}
 		for typ, count := range p.methods {

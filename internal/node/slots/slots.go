@@ -100,7 +100,7 @@ func New(cfg Config) *Slots {
 	cfg.Protocol.Emptied = func() { s.emptied.Add(1) }
 	for i := range s.parts {
 		for j := range s.parts[i].slots {
-			s.parts[i].slots[j] = protocol.NewSlot(cfg.Protocol, i+j*partCount)
+			s.parts[i].slots[j].Init(cfg.Protocol, i+j*partCount)
 		}
 	}
 	s.clears.state = protocol.NewClears(cfg.Protocol)

@@ -99,7 +99,7 @@ func (s *Slots) Free() {
 			if p.slots[j].Active() {
 				s.onServing(num, false)
 			}
-			p.slots[j] = protocol.NewSlot(s.cfg.Protocol, num)
+			p.slots[j].Init(s.cfg.Protocol, num)
 			s.update(p, num)
 		}
 		p.mu.Unlock()
