@@ -58,7 +58,7 @@ func (s *taker) Keeper() Member {
 	if t == nil || !t.oneHistory || s.history.awaitsHoldersOf(t.origin) {
 		return 0
 	}
-	if len(s.backup.pending.offers) > 0 {
+	if len(s.backup.pending.allOffers()) > 0 {
 		return 0 // listings leave these keys out
 	}
 	if len(t.fetching) == 0 || t.giver(s.shared.Self) != nil {

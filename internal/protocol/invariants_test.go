@@ -59,7 +59,7 @@ func (s *writer) broken() string {
 			return "a write with a version waits for no backup, or for a dropped one"
 		}
 	}
-	if writing != s.writing {
+	if writing != int(s.writing) {
 		return "the count of writes in flight is wrong"
 	}
 	return ""

@@ -65,7 +65,8 @@ func (s *backup) Offer(c *WriteCall, now time.Duration) Offer {
 	if c.Borrowed {
 		o.value = bytes.Clone(c.Value)
 	}
-	s.pending.offers = append(s.pending.offers, o)
+	p := s.needPending()
+	p.offers = append(p.offers, o)
 	return Offer{From: s.shared.Self, Term: s.history.term, Version: version}
 }
 
@@ -74,7 +75,7 @@ func (s *backup) mayOffer(ref cache.Ref, now time.Duration) bool {
 	if !s.backsUp() || !s.readable || len(s.table.Older) > 0 || s.shared.Readers.Silent(s.owner, now) {
 		return false
 	}
-	return len(s.pending.offers) < maxOffers && !s.Withholds(ref.Hash)
+	return len(s.pending.allOffers()) < maxOffers && !s.Withholds(ref.Hash)
 }
 
 // Withdraw ends an offer that the owner has not accepted, and never will. It returns false if the write
@@ -89,7 +90,7 @@ func (s *backup) Withdraw(x Offer, now time.Duration, out *Out) (undone bool) {
 
 // Offered returns the hashes of the keys with an offer. This node's copy may lack a confirmed write of them.
 func (s *backup) Offered() (hashes []uint64) {
-	for i := range s.pending.offers {
+	for i := range s.pending.allOffers() {
 		hashes = append(hashes, s.pending.offers[i].ref.Hash)
 	}
 	return hashes
@@ -97,7 +98,7 @@ func (s *backup) Offered() (hashes []uint64) {
 
 // findOffer returns the place of the offer with a version, or -1.
 func (p *pending) findOffer(version uint64) int {
-	return slices.IndexFunc(p.offers, func(o offer) bool { return o.version == version })
+	return slices.IndexFunc(p.allOffers(), func(o offer) bool { return o.version == version })
 }
 
 func (p *pending) removeOffer(i int) { p.offers = shrunk(slices.Delete(p.offers, i, i+1)) }
@@ -113,7 +114,7 @@ func (s *writer) accepts(x Offer, old *cache.Entry, version uint64) bool {
 
 // endOffer is called when a Replicate of a key has arrived.
 func (s *backup) endOffer(ref cache.Ref) {
-	if i := slices.IndexFunc(s.pending.offers, func(o offer) bool { return o.ref == ref }); i >= 0 {
+	if i := slices.IndexFunc(s.pending.allOffers(), func(o offer) bool { return o.ref == ref }); i >= 0 {
 		s.history.noteEndedOffers(s.pending.offers[i].version)
 		s.pending.removeOffer(i)
 	}
@@ -143,6 +144,9 @@ func (s *backup) onAccept(from Member, m *Message, now time.Duration, out *Out) 
 //
 // An older member that has joined meanwhile keeps its near copies. Then neither value may stay.
 func (s *backup) storeOffers(besideOlder bool) {
+	if s.pending == nil {
+		return
+	}
 	for i := range s.pending.offers {
 		o := &s.pending.offers[i]
 		s.withhold(mark{hash: o.ref.Hash, since: o.since})

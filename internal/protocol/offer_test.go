@@ -268,7 +268,7 @@ func TestCombinedWriteOwnsItsValue(t *testing.T) {
 func TestOfferIsNotQuestionedWhileItIsOnItsWay(t *testing.T) {
 	onItsWay := true
 	n := newNode(member(1), Shared{Resend: 10, OnItsWay: func(Member, time.Duration) bool { return onItsWay }}, false)
-	n.slot.backup.pending.offers = []offer{{ref: ref, since: now}}
+	n.slot.backup.needPending().offers = []offer{{ref: ref, since: now}}
 	for _, want := range []int{0, 1} {
 		var out Out
 		n.slot.backup.tickPending(now+1000, &out)

@@ -3,6 +3,7 @@ package protocol
 import (
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -28,12 +29,38 @@ type heldRead struct {
 	ref  cache.Ref
 }
 
-// pending is what a backup holds back. Marks and offers are in the order of their times.
+// pending is what a backup holds back. Marks and offers are in the order of their times. Most of a node's thousands
+// of slots hold nothing back, so they have no such record.
 type pending struct {
 	marks  []mark
 	offers []offer // see offer.go
 	reads  []heldRead
 	asked  time.Duration // when the last Unsure was sent
+}
+
+// sparePendings has only empty records. A backup needs one for a moment at each write.
+var sparePendings = sync.Pool{New: func() any { return new(pending) }}
+
+// needPending returns the record of what is held back, to add something to it.
+func (s *backup) needPending() *pending {
+	if s.pending == nil {
+		s.pending = sparePendings.Get().(*pending)
+	}
+	return s.pending
+}
+
+func (p *pending) allMarks() []mark {
+	if p == nil {
+		return nil
+	}
+	return p.marks
+}
+
+func (p *pending) allOffers() []offer {
+	if p == nil {
+		return nil
+	}
+	return p.offers
 }
 
 const (
@@ -44,13 +71,16 @@ const (
 )
 
 // Pending reports whether this node holds keys back as a backup. Otherwise Withholds is false for every key.
-func (s *backup) Pending() bool { return len(s.pending.marks)+len(s.pending.offers) > 0 }
+func (s *backup) Pending() bool { return len(s.pending.allMarks())+len(s.pending.allOffers()) > 0 }
 
 // Withholds reports whether this node must not answer for a key from its backup copy.
 func (s *backup) Withholds(hash uint64) bool { return s.pending.since(hash) != noEnd }
 
 // since returns since when a key is held back, or noEnd.
 func (p *pending) since(hash uint64) time.Duration {
+	if p == nil {
+		return noEnd
+	}
 	since := noEnd
 	if i := slices.IndexFunc(p.marks, func(m mark) bool { return m.hash == hash }); i >= 0 {
 		since = p.marks[i].since
@@ -63,7 +93,8 @@ func (p *pending) since(hash uint64) time.Duration {
 
 // withhold marks a key. It must come before the write is stored, because hits take no lock.
 func (s *backup) withhold(m mark) {
-	s.pending.marks = append(s.pending.marks, m)
+	p := s.needPending()
+	p.marks = append(p.marks, m)
 	if s.shared.Withholding != nil {
 		s.shared.Withholding(s.num)
 	}
@@ -88,7 +119,10 @@ func (s *backup) onValidate(m *Message, now time.Duration, out *Out) {
 	if m.Term != s.history.term || m.Nonce == 0 {
 		return
 	}
-	p := &s.pending
+	p := s.pending
+	if p == nil {
+		return
+	}
 	p.marks = shrunk(slices.DeleteFunc(p.marks, func(x mark) bool { return x.nonce == m.Nonce }))
 	s.resumeReads(now, out)
 }
@@ -124,18 +158,23 @@ func (s *backup) resumeReads(now time.Duration, out *Out) {
 		}
 		return !wait
 	}))
+	if !s.Pending() { // so no read waits either
+		s.pending.asked = 0
+		sparePendings.Put(s.pending)
+		s.pending = nil
+	}
 }
 
 // endPending is called when this node's copy is replaced or dropped, or begins to be served. The callers
 // of waiting reads give up by themselves.
-func (s *backup) endPending() { s.pending = pending{} }
+func (s *backup) endPending() { s.pending = nil }
 
 // unsureAt returns when to send an Unsure, or noEnd.
 func (s *backup) unsureAt() time.Duration {
 	if !s.Pending() || s.history.hasOldCopy() {
 		return noEnd
 	}
-	p, oldest := &s.pending, noEnd
+	p, oldest := s.pending, noEnd
 	if len(p.marks) > 0 {
 		oldest = p.marks[0].since
 	}

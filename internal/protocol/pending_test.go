@@ -63,6 +63,9 @@ func (r *runner) staysUnsure(w *world) bool {
 
 // loseHope makes the next Tick say Unsure.
 func (p *pending) loseHope() {
+	if p == nil {
+		return
+	}
 	p.asked = now - unsureAfter*later
 	for i := range p.marks {
 		p.marks[i].since = p.asked
@@ -72,16 +75,19 @@ func (p *pending) loseHope() {
 	}
 }
 
-func (p *pending) clone() pending {
-	return pending{slices.Clone(p.marks), slices.Clone(p.offers), slices.Clone(p.reads), p.asked}
+func (p *pending) clone() *pending {
+	if p == nil {
+		return nil
+	}
+	return &pending{slices.Clone(p.marks), slices.Clone(p.offers), slices.Clone(p.reads), p.asked}
 }
 
 func (e *encoder) pending(n *node) {
 	s := &n.slot
 	e.bit(s.history.validates)
 	e.bit(s.history.validates && s.backsUp() && s.history.isWhole())
-	e.num(uint64(len(s.backup.pending.marks)))
-	for _, m := range s.backup.pending.marks {
+	e.num(uint64(len(s.backup.pending.allMarks())))
+	for _, m := range s.backup.pending.allMarks() {
 		e.num(m.nonce)
 	}
 	if !e.offers {
@@ -89,8 +95,8 @@ func (e *encoder) pending(n *node) {
 	}
 	e.num(s.backup.storedOffers)
 	e.num(s.history.endedOffers)
-	e.num(uint64(len(s.backup.pending.offers)))
-	for _, o := range s.backup.pending.offers {
+	e.num(uint64(len(s.backup.pending.allOffers())))
+	for _, o := range s.backup.pending.allOffers() {
 		e.value(o.value)
 		e.num(o.version)
 		e.num(o.generation)

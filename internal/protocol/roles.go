@@ -89,9 +89,9 @@ type server struct {
 type writer struct {
 	*parts
 	open           []uint64      // numbers of the writes that wait for backups
-	drained        bool          // afterDrain has work to do as soon as open is empty
 	replicasDue    time.Duration // until then, the writes that wait for backups need no Tick
-	writing        int           // keys with a write in flight: while there are some, each Tick looks at the keys
+	drained        bool          // afterDrain has work to do as soon as open is empty
+	writing        int32         // keys with a write in flight: while there are some, each Tick looks at the keys
 	deferredWrites []deferredWrite
 	repeatedUpTo   uint64 // a Set with a stamp up to this one may have been sent again, here or to another owner
 }
@@ -124,7 +124,7 @@ type backup struct {
 	readable     bool          // this node answers with hits while its backup lease runs (reader.go)
 	expectsExtra bool          // see ExpectExtra
 	incoming     *Message      // a Sync whose content is being fetched
-	pending      pending       // what it holds back
+	pending      *pending      // what it holds back; nil: nothing
 	window       window        // the writes of this term that have arrived
 	granted      time.Duration // when it last answered a Take
 	storedOffers uint64        // offers up to this version may have been stored without an Accept
@@ -175,8 +175,8 @@ type history struct {
 	origin Origin // of the copy, or of the last one if there is none
 
 	// These hold for one term.
-	validates   bool   // the backups hold each write back until it is visible (pending.go)
 	endedOffers uint64 // a Replicate may have ended the offers up to this version
+	validates   bool   // the backups hold each write back until it is visible (pending.go)
 
 	// These say what the copy may lack. They do not depend on each other.
 	unmerged   bool   // see Unmerged
