@@ -49,7 +49,7 @@ func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) erro
 
 // ChangedLately tells a loader, from its context, that it must read the primary database because a standby may lack
 // a change. It holds during a Change of what the loader may return, for the cache's SourceLag after it, and whenever the
-// cache cannot rule that out. A cache without SourceLag never sets it.
+// cache cannot rule that out, as for that time after the node's start. A cache without SourceLag never sets it.
 func ChangedLately(ctx context.Context) bool { return requestctx.ChangedLately(ctx) }
 
 // Target names values of one cache that a [Node.Change] makes outdated. It comes from ForKeys, ForTags or ForAll,

@@ -41,7 +41,7 @@ func ExampleOptions_keyTags() {
 	// acme true 2
 }
 
-// The loader reads the standby, except for what has changed within SourceLag.
+// The loader reads the standby, except for what has changed within SourceLag, and for that time after the node's start.
 func ExampleChangedLately() {
 	ctx := context.Background()
 	prices, end := open("prices", cluster.Options[string]{
@@ -61,8 +61,6 @@ func ExampleChangedLately() {
 		log.Panic(err)
 	}
 	fmt.Println(prices.Get(ctx, "tea"))
-	fmt.Println(prices.Get(ctx, "coffee"))
 	// Output:
 	// tea from the primary <nil>
-	// coffee from the standby <nil>
 }

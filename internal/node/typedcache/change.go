@@ -152,7 +152,11 @@ func (x *change) commitAndRemove(ctx context.Context, deadline time.Time, commit
 	committing, cancel := requestctx.WithDeadline(ctx, deadline)
 	defer cancel()
 	err := commit(committing)
-	if err == nil && time.Now().After(deadline) { // tx.Commit and the like do not look at the context
+	if !time.Now().After(deadline) { // tx.Commit and the like do not look at the context
+		return err
+	}
+	x.renewForLag(ctx)
+	if err == nil {
 		x.parts.Log.Warn("cluster: a commit took longer than ChangeTimeout, so reads may have been behind the source", "cache", x.name, "limit", x.timeout)
 	}
 	return err

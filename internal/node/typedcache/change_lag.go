@@ -1,6 +1,7 @@
 package typedcache
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -39,9 +40,23 @@ func countLately(list []heldMark) (count int) {
 	return count
 }
 
+// renewForLag marks the targets again after a late commit, whose marks may end before the standby has it.
+// It must come before the second removal, which ends what was loaded in the meantime.
+func (x *change) renewForLag(ctx context.Context) {
+	_ = together(context.WithoutCancel(ctx), x.caches, func(ctx context.Context, of *cacheChange) error {
+		if of.mark.in.lag > 0 {
+			_ = of.mark.add(ctx, 2*x.timeout) // the cache of marks counts a failure
+		}
+		return nil
+	})
+}
+
 // changedLately reports whether a standby may lack a change of what a turn loads.
 func (c *Cache[V]) changedLately(t *loading.Turn) bool {
 	if t.Marks == nil {
+		return true
+	}
+	if c.parts.Clock.Uptime() < c.o.SourceLag { // a restart may have lost all marks
 		return true
 	}
 	if len(t.Marks.Tags) == 0 && len(t.Marks.Lately) == 0 {

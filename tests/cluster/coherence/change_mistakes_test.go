@@ -81,6 +81,8 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 		{"change/lag-is-not-in-marks", noReadIsBehindAStandby, behind},
 		{"change/lag-ignores-running-tags", noReadIsBehindAStandby, behind},
 		{"change/lag-trusts-silence", unknownMarksLeadToThePrimary, behind},
+		{"change/lag-ends-before-late-commit", lateCommitOutlastsTheStandby, behind},
+		{"change/lag-trusts-a-new-node", restartLeadsToThePrimary, behind},
 		{"change/lag-fills-the-entry", manyLateTagsKeepNothingOut, "the key is not cached"},
 	} {
 		t.Run(c.mistake, func(t *testing.T) {

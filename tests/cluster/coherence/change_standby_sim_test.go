@@ -14,8 +14,14 @@ import (
 
 const standbyLag = 3 * changeTimeout
 
+// lagBy gives the source a standby, and waits until the nodes are old enough to read that.
+func (x *story) lagBy(lag time.Duration) {
+	x.db.lag = lag
+	time.Sleep(lag)
+}
+
 func noReadIsBehindAStandby(x *story) {
-	x.db.lag = standbyLag
+	x.lagBy(standbyLag)
 	for _, o := range []cluster.Options[int]{x.db.listOptions(changeTimeout), x.db.keyTagOptions(changeTimeout)} {
 		x.rows = x.open("rows", o)
 		for kind, target := range x.targetsOf("k") {
@@ -54,7 +60,7 @@ func (x *story) readsPrimary(c *cluster.Cache[int], key string) bool {
 
 func otherKeysUseTheStandby(x *story) {
 	without := x.open("lists", x.db.listOptions(changeTimeout))
-	x.db.lag = standbyLag
+	x.lagBy(standbyLag)
 	rows, lists := x.open("rows", x.db.keyTagOptions(changeTimeout)), x.open("lists", x.db.listOptions(changeTimeout))
 	check := func(prefix string) {
 		if x.readsPrimary(rows[1], prefix+"1") || !x.readsPrimary(rows[1], prefix+"0") {
@@ -80,7 +86,7 @@ func otherKeysUseTheStandby(x *story) {
 
 func unknownMarksLeadToThePrimary(x *story) {
 	x.Settled()
-	x.db.lag = standbyLag
+	x.lagBy(standbyLag)
 	rows, keys := x.open("rows", x.db.options(changeTimeout)), numberedKeys(50)
 	x.during(rows[0], func() { x.db.change(keys...) }, keys...)
 	for _, n := range x.nodes[2:] {
@@ -94,7 +100,7 @@ func unknownMarksLeadToThePrimary(x *story) {
 }
 
 func manyLateTagsKeepNothingOut(x *story) {
-	x.db.lag = time.Minute
+	x.lagBy(time.Minute)
 	x.rows = x.open("rows", x.db.keyTagOptions(changeTimeout))
 	for i := range 300 {
 		x.changing(func() {}, x.rows[0].ForTags(fmt.Sprint("other", i)))
@@ -112,5 +118,37 @@ func manyLateTagsKeepNothingOut(x *story) {
 		if value, err := marks.Get(x.ctx, entry); len(value) != want {
 			x.Errorf("an entry has %d bytes of marks, want %d: %v", len(value), want, err)
 		}
+	}
+}
+
+// The marks have ended by the time of the commit, or end before the standby has it.
+func lateCommitOutlastsTheStandby(x *story) {
+	x.lagBy(standbyLag)
+	x.rows = x.open("rows", x.db.keyTagOptions(changeTimeout))
+	for _, took := range []time.Duration{3 * changeTimeout, 3*changeTimeout + standbyLag} {
+		for _, target := range x.targetsOf("k") {
+			x.changing(func() {
+				time.Sleep(took)
+				x.db.change("k")
+			}, target)
+			time.Sleep(standbyLag - 100*time.Millisecond)
+			x.expectCurrent("k", x.rows...)
+		}
+	}
+}
+
+func restartLeadsToThePrimary(x *story) {
+	x.db.lag = time.Minute
+	o := x.db.options(changeTimeout)
+	x.during(x.open("rows", o)[0], func() { x.db.change("k") }, "k")
+	for _, n := range x.nodes {
+		x.Kill(n)
+	}
+	restarted := x.Join("restarted")
+	rows := harness.OpenEach(x.T, []*cluster.Node{restarted.Node}, "rows", o)[0]
+	x.expectCurrent("k", rows)
+	time.Sleep(x.db.lag)
+	if x.readsPrimary(rows, "other") {
+		x.Errorf("ChangedLately still holds when the node is older than SourceLag")
 	}
 }

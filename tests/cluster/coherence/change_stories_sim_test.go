@@ -90,6 +90,8 @@ var changeStories = map[string]func(*story){
 	"other keys are read from the standby": otherKeysUseTheStandby,
 	"unknown marks lead to the primary":    unknownMarksLeadToThePrimary,
 	"many late tags keep nothing out":      manyLateTagsKeepNothingOut,
+	"a late commit outlasts the standby":   lateCommitOutlastsTheStandby,
+	"a restart leads to the primary":       restartLeadsToThePrimary,
 }
 
 func TestSimChangeStories(t *testing.T) {

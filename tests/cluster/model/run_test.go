@@ -96,6 +96,7 @@ func (p plan) execute(t *testing.T) *run {
 		}
 		s.TurnOver()
 		r.open(s.T, s.JoinWith(s.Host(), "client", func(c *cluster.Config) { c.Client = true }).Node)
+		time.Sleep(r.o.SourceLag) // until then all loaders read the primary
 		r.start = time.Now()
 		for i, st := range p.steps {
 			st.audit = st.audit || i == len(p.steps)-1
