@@ -84,6 +84,9 @@ func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get f
 		} else if failure.IsMiss(err) {
 			r.Tags = c.tagsOfKey(t.Namespace, t.Key)
 		}
+		if r.Unfit != nil && len(r.Tags) == 0 { // or it would count as marked by tags that its waiters ignore
+			r.Tags = c.tagsOfKey(t.Namespace, t.Key)
+		}
 		return err
 	})
 	return r

@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -38,7 +39,8 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 // seeMiss makes *seen what a read without a stored value has seen, so that the next Change of the key ends a Wait.
 func (c *Cache[V]) seeMiss(ctx context.Context, key string, read Version, seen *seenKey) error {
 	seen.State = unread
-	if _, _, err := c.advance(ctx, ctx, key, seen); err != nil {
+	l, _, err := c.advance(ctx, ctx, key, seen)
+	if err != nil {
 		return err
 	}
 	seen.Version = 0
@@ -49,6 +51,10 @@ func (c *Cache[V]) seeMiss(ctx context.Context, key string, read Version, seen *
 		}
 	case read != failedRead:
 		seen.Removals = codec.Removals{Watched: true, Last: read.on.Newest, Generation: read.on.Count}
+		// The version of a miss stays below that of a running load. Until that ends, each Wait reports the same removal.
+		if max(read.on.Newest, l.Found.Basis.Newest) < l.Removals.Last {
+			tasks.Sleep(ctx, gate.LastRetry)
+		}
 	}
 	return nil
 }

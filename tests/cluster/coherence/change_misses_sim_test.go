@@ -319,3 +319,43 @@ func waitOutlastsAFailingLoader(x *story) {
 		x.Errorf("after a Change, Read and Wait have made %d queries, want 1", queries)
 	}
 }
+
+// expectNoSpin runs a loop of Read and Wait for a second.
+func (x *story) expectNoSpin(c *cluster.Cache[int], key string) {
+	x.T.Helper()
+	ctx, cancel := context.WithTimeout(x.ctx, time.Second)
+	defer cancel()
+	for rounds := 0; ctx.Err() == nil; rounds++ {
+		if rounds > 20 {
+			x.Errorf("a loop of Read and Wait spins")
+			return
+		}
+		read, _ := c.Read(ctx, key)
+		_, _ = c.Wait(ctx, key, read.Version)
+	}
+}
+
+// The version of a miss stays below that of a running load, and so below a removal that has come since.
+func waitBesideASlowLoad(x *story) {
+	plain := x.open("rows", cluster.Options[int]{ChangeTimeout: changeTimeout})[1]
+	slow := x.slowly(2, 2*time.Second, x.db.listOptions(changeTimeout))
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	reader.Go(func() { x.expectCurrent("k", slow) })
+	slowCommit()
+	x.changing(slowCommit, x.rows[0].ForTags("other"))
+	x.expectNoSpin(plain, "k")
+}
+
+func waitForAnUnfitValue(x *story) {
+	o := x.db.options(changeTimeout)
+	o.KeyTags = func(string) []string { return nil }
+	o.Codec = unfitCodec{}
+	rows := x.open("unfit", o)
+	_ = x.nodes[0].Change(x.ctx, failCommit, rows[0].ForTags("other"))
+	x.expectNoSpin(rows[1], "k")
+}
+
+type unfitCodec struct{ cluster.Codec[int] }
+
+func (unfitCodec) Append([]byte, int) ([]byte, error) { return nil, errors.ErrUnsupported }

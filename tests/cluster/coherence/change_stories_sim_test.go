@@ -85,6 +85,8 @@ var changeStories = map[string]func(*story){
 	"an Update of a miss heeds its new tags":    updateChangesItsTags,
 	"an insert wakes a Wait":                    insertWakesAWait,
 	"a Wait outlasts a failing loader":          waitOutlastsAFailingLoader,
+	"a Wait beside a slow load does not spin":   waitBesideASlowLoad,
+	"a Wait for an unfit value does not spin":   waitForAnUnfitValue,
 
 	"no read is behind a standby":          noReadIsBehindAStandby,
 	"other keys are read from the standby": otherKeysUseTheStandby,
