@@ -154,7 +154,7 @@ var table = []rule{
 		name: outboxIncomplete, level: Amber,
 		title: "The outbox cannot fully follow {subjects}",
 		means: "A partition has no triggers, or triggers cannot name keys.",
-		next:  "Correct the rule if its column has changed, and run the outbox's migration.",
+		next:  "Run the outbox's migration. If a column was renamed, migrate the new rule, deploy it, and run DropSQL with the old one.",
 	},
 	{
 		name: nodeRefused, level: Amber,

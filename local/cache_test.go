@@ -446,6 +446,17 @@ func TestBadInput(t *testing.T) {
 	})
 }
 
+func TestLastReplicaLosesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log harness.NodeLog
+		n, db := clustertest.Start(t, 1, harness.LogTo(&log))[0], new(table)
+		db.reloaded(t, open(t, n, options{Load: db.load}), 1)
+		if err := n.Leave(t.Context()); err != nil || log.Count("lost") > 0 {
+			t.Errorf("Leave returns %v, and logs:\n%s", err, &log)
+		}
+	})
+}
+
 func TestHitAllocatesNothing(t *testing.T) {
 	type key struct {
 		tenant string

@@ -41,11 +41,12 @@ func (c *Cache[K, V]) InvalidateTags(ctx context.Context, tags ...string) error 
 func (c *Cache[K, V]) Clear(ctx context.Context) error { return c.ByText().Clear(ctx) }
 
 // ByText returns the cache for a caller that has the keys as text, such as outbox.Follow.
-func (c *Cache[K, V]) ByText() *TextCache { return &TextCache{c.name, c.removal} }
+func (c *Cache[K, V]) ByText() *TextCache { return &TextCache{c.name, c.keys.fields, c.removal} }
 
 // TextCache removes the values of a local cache by the text of their keys. It implements outbox.Cache.
 type TextCache struct {
 	name    string
+	fields  []keyField
 	removal func(keys, tags []string, all bool) journal.Removal
 }
 
@@ -65,6 +66,15 @@ func (t *TextCache) InvalidateTags(ctx context.Context, tags ...string) error {
 // Clear is Cache.Clear.
 func (t *TextCache) Clear(ctx context.Context) error {
 	return journal.Remove(ctx, t.removal(nil, nil, true))
+}
+
+// KeyFields returns the names of a struct key's fields in the order of its text, in lower case and without underscores.
+// For another key it returns one empty name.
+func (t *TextCache) KeyFields() (names []string) {
+	for _, field := range t.fields {
+		names = append(names, field.name)
+	}
+	return names
 }
 
 // Removal lets package outbox remove from several caches with one write. Other packages cannot use its result.

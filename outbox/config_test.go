@@ -1,12 +1,14 @@
 package outbox
 
 import (
+	"context"
 	"database/sql"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -45,5 +47,15 @@ func TestBadArguments(t *testing.T) {
 		expect("no rule names", member, member.C, member.Keep)
 		client := w.StartClient("client", w.Addrs())
 		expect("is a client", client, client.C)
+
+		type key struct{ TenantID, ID int }
+		rows, _ := local.New(member.Node, "rows", local.Options[key, int]{Load: func(context.Context, key) (int, error) { return 0, nil }})
+		for _, rule := range []Rule{{Key: "id"}, {KeyColumns: "account_id, id"}, {KeyColumns: "tenant_id, id", Prefix: "row:"}} {
+			rule.Table, rule.Cache = "t", "rows"
+			_, err := Follow(w.T.Context(), member.Node, new(sql.DB), Config{Rules: []Rule{rule}}, rows.ByText())
+			if !strings.Contains(fmt.Sprint(err), `fields id, tenantid`) {
+				w.Errorf("the rule %+v would name no key, and Follow returns %v", rule, err)
+			}
+		}
 	})
 }

@@ -117,6 +117,9 @@ func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, 
 		if byName[rule.Cache] == nil {
 			return nil, fmt.Errorf("outbox: a rule names the cache %q, which Follow was not given", rule.Cache)
 		}
+		if err := checkKeyFields(rule, byName[rule.Cache]); err != nil {
+			return nil, err
+		}
 	}
 	id := rand.Text()
 	database := &postgres{
@@ -132,9 +135,24 @@ func isNil(cache Cache) bool {
 	return cache == nil || value.Kind() == reflect.Pointer && value.IsNil()
 }
 
+// withHint adds the usual cure to the error of a follower's first statement.
+func withHint(err error) error {
+	var refusal interface{ SQLState() string }
+	if !errors.As(err, &refusal) {
+		return err
+	}
+	switch refusal.SQLState() {
+	case "42P01", "3F000": // no such table, or schema
+		return fmt.Errorf("%w: has Config.SQL run?", err)
+	case "42501":
+		return fmt.Errorf("%w: grant this role the use of the outbox's schema and tables", err)
+	}
+	return err
+}
+
 func start(ctx context.Context, node *cluster.Node, database store, id string, caches map[string]Cache, log *slog.Logger) (*Follower, error) {
 	if _, _, err := database.records(ctx); err != nil { // a missing table fails at once
-		return nil, errors.Join(err, errors.New("outbox: has Config.SQL run?"))
+		return nil, withHint(err)
 	}
 	found, err := database.inspect(ctx)
 	if err != nil || found.missing != nil {

@@ -3,6 +3,8 @@ package outbox
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/peercache/peercache/internal/node/journal"
 )
@@ -11,11 +13,27 @@ import (
 // So the follower removes from the shared caches first, and then from all local ones with one write.
 type localCache interface {
 	Removal(keys, tags []string, all bool) journal.Removal
+	KeyFields() []string
 }
 
 func isLocal(cache Cache) bool {
 	_, ok := cache.(localCache)
 	return ok
+}
+
+// checkKeyFields refuses a rule that would never name a key of a local cache with struct keys.
+func checkKeyFields(rule Rule, cache Cache) error {
+	local, ok := cache.(localCache)
+	if !ok || rule.Key+rule.KeyColumns == "" {
+		return nil
+	}
+	fields, columns := local.KeyFields(), rule.columns()
+	fits := slices.EqualFunc(fields, columns, func(field, column string) bool { return field == fieldName(column) })
+	if len(fields) < 2 || fits && rule.Prefix == "" {
+		return nil
+	}
+	return fmt.Errorf("outbox: the keys of the cache %q have the fields %s: its rule needs KeyColumns with these names, and no Prefix",
+		rule.Cache, strings.Join(fields, ", "))
 }
 
 // removeLocal removes what the records of some local caches name.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 const (
@@ -93,7 +95,11 @@ func (n *Node) hasServed() bool {
 
 // logGivenUp logs how many entries a leaving node still has, as their owner or their backup.
 func (n *Node) logGivenUp() {
-	if count := n.store.Stats().Owned.Entries; count > 0 && n.hasServed() {
+	count := n.store.Stats().Owned.Entries
+	if marks := n.caches.Get(registry.MarksCache); marks != nil { // they protect only values, which are counted themselves
+		count -= n.store.Usage(marks.Number).Entries
+	}
+	if count > 0 && n.hasServed() {
 		n.log.Warn("cluster: entries were not handed over, and are lost unless another node has a copy", "name", n.cfg.Name, "entries", count)
 	}
 }
