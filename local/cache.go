@@ -26,7 +26,8 @@ type Cache[K comparable, V any] struct {
 	keys    *keyFormat[K]
 	records *lru[K, V]
 
-	running      chan struct{} // has a place for each query
+	places       chan struct{} // has a place for each query that callers may wait for
+	running      chan struct{} // also for those whose loaders hang beyond the limit of abandoned ones
 	warnedOfTags atomic.Bool
 
 	mu      sync.Mutex // guards flights; taken before the locks of records and of the journal
@@ -57,7 +58,8 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 	return &Cache[K, V]{
 		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys,
 		records: newLRU[K, V](int64(o.Size), o.Weigher != nil, &counts.Local),
-		running: make(chan struct{}, callback.MaxLoaders),
+		places:  make(chan struct{}, callback.MaxLoaders),
+		running: make(chan struct{}, 2*callback.MaxLoaders),
 		flights: make(map[K]*flight[K, V]),
 	}, nil
 }
@@ -116,7 +118,7 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 	}
 	var failed []string
 	var errs []error
-	for batch := range slices.Chunk(lacking, maxBatch) {
+	for batch := range slices.Chunk(lacking, c.batchSize()) {
 		for _, read := range c.load(ctx, batch, view) {
 			if read.err == nil {
 				add(read.key, read.record)

@@ -236,6 +236,71 @@ func TestGetManyQueriesWhatIsLacking(t *testing.T) {
 	})
 }
 
+// A cache must not fail where the source alone would have served.
+func TestBurstsOfMissesWaitForTheSource(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		pool := make(chan struct{}, 8)
+		c := open(t, n, options{Load: func(ctx context.Context, key int) (int, error) {
+			pool <- struct{}{}
+			defer func() { <-pool }()
+			time.Sleep(db.takes)
+			return key, ctx.Err()
+		}})
+		db.takes = time.Millisecond
+		var callers sync.WaitGroup
+		var failed atomic.Int64
+		for key := range 2000 {
+			callers.Go(func() {
+				if _, err := c.Get(t.Context(), -key-1); err != nil {
+					failed.Add(1)
+				}
+			})
+		}
+		callers.Wait()
+		db.takes = 100 * time.Millisecond
+		if _, err := c.GetMany(t.Context(), numbers(1000)); err != nil || failed.Load() > 0 {
+			t.Errorf("%d calls of Get have failed, and GetMany returns %v", failed.Load(), err)
+		}
+	})
+}
+
+func TestDoubtfulResultsAreNotKept(t *testing.T) {
+	empty := func(int) []string { return []string{""} } // the outbox cannot name it
+	for name, o := range map[string]options{
+		"an empty tag of the key":   {KeyTags: empty},
+		"an empty tag of the value": {Tags: func(key, _ int) []string { return empty(key) }},
+		"rows and a miss": {LoadMany: func(context.Context, []int) (map[int]int, error) {
+			return map[int]int{1: 1}, cluster.ErrNotFound
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+				if o.LoadMany == nil {
+					o.Load = db.load
+				}
+				c := open(t, n, o)
+				_, err := c.Get(t.Context(), 1)
+				if s := c.Stats(); cluster.IsMiss(err) || s.Entries != 0 || s.NotStored+s.LoadFailures != 1 {
+					t.Errorf("got %v, and the counters are %+v", err, s)
+				}
+			})
+		})
+	}
+}
+
+func TestCloseEndsAQuery(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		c := open(t, n, options{Load: func(ctx context.Context, _ int) (int, error) {
+			<-ctx.Done()
+			return 0, ctx.Err()
+		}})
+		time.AfterFunc(time.Second, func() { _ = n.Close() })
+		if _, err := c.Get(t.Context(), 1); !errors.Is(err, cluster.ErrClosed) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestValuesEnd(t *testing.T) {
 	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
 		c := open(t, n, options{Load: db.load, TTL: 10 * time.Second, NegativeTTL: time.Second})

@@ -8,14 +8,23 @@ import (
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // The callers of a replica share the query of a key. A caller that has joined a running query takes its result only if no
 // change names that. Otherwise it takes the result of the next query, which begins after its call. So a caller waits for two
 // queries at most. A key has one at a time, unless a change of the key has ended since that began.
 
-// maxBatch is how many keys one query gets at most.
+// maxBatch is how many keys LoadMany gets at most.
 const maxBatch = 1000
+
+// batchSize returns how many keys share a query, and so a LoadTimeout.
+func (c *Cache[K, V]) batchSize() int {
+	if c.o.LoadMany == nil {
+		return tasks.KeysAtATime
+	}
+	return maxBatch
+}
 
 // flight is the part of a query that is for one key.
 type flight[K comparable, V any] struct {
@@ -74,7 +83,7 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	if len(open) == 0 {
 		return
 	}
-	if err := c.parts.Gate.Check(ctx); err != nil {
+	if err := c.takePlace(ctx); err != nil {
 		for _, r := range open {
 			r.err = err
 		}
@@ -83,11 +92,26 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	own := c.joinFlights(open, view)
 	if len(own.flights) > 0 {
 		own.start(ctx)
+	} else {
+		<-c.places
 	}
 	for _, r := range open {
 		if !r.isOver() {
 			c.await(ctx, r, own, view, afterCall)
 		}
+	}
+}
+
+// takePlace waits until a further query may run. Without a cache, the caller would wait for a connection.
+func (c *Cache[K, V]) takePlace(ctx context.Context) error {
+	if err := c.parts.Gate.Check(ctx); err != nil {
+		return err
+	}
+	select {
+	case c.places <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return c.parts.Gate.Ended(ctx)
 	}
 }
 

@@ -39,6 +39,7 @@ type Options[K comparable, V any] struct {
 	LoadContext func(ctx context.Context) context.Context
 
 	// KeyTags returns tags that follow from the key alone, for ForTags and InvalidateTags. A missing row has them too.
+	// A value with an empty tag is not stored.
 	KeyTags func(key K) []string
 	// Tags returns further tags of a value. With it, a missing row counts as having every tag, so prefer KeyTags.
 	Tags func(key K, v V) []string
@@ -59,7 +60,7 @@ type Options[K comparable, V any] struct {
 	// ChangeTimeout is the time within which the commit of a Change must take effect. Default DefaultChangeTimeout, at most 10 minutes.
 	ChangeTimeout time.Duration
 	// SourceLag is how far a standby that the loader reads may be behind the primary. For that long after a change,
-	// cluster.ChangedLately tells the loader to read the primary.
+	// cluster.ChangedLately tells the loader to read the primary. At most 10 minutes.
 	SourceLag time.Duration
 }
 
@@ -72,6 +73,8 @@ func (o Options[K, V]) withDefaults() (Options[K, V], error) {
 		return o, fmt.Errorf("local: Size is %d: want 0 for the default, or more", o.Size)
 	case o.ChangeTimeout > maxChangeTimeout:
 		return o, fmt.Errorf("local: ChangeTimeout is %v: the limit is %v", o.ChangeTimeout, maxChangeTimeout)
+	case o.SourceLag > maxChangeTimeout:
+		return o, fmt.Errorf("local: SourceLag is %v: the limit is %v", o.SourceLag, maxChangeTimeout)
 	}
 	for _, d := range o.durations() {
 		if d.value < 0 {

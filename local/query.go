@@ -30,18 +30,20 @@ type query[K comparable, V any] struct {
 	failure error     // the first one
 }
 
-// start runs the query in the background. It reads the caller's context only until it returns.
+// start runs the query in the background, and frees its place at the end. It reads the caller's context only until it returns.
 func (q *query[K, V]) start(ctx context.Context) {
 	c := q.cache
 	values, end, err := q.loaderContext(ctx)
 	if err == nil {
 		err = c.parts.Callbacks.SpawnOneOf(c.running, &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
 			q.watch(values, ending, r)
+			<-c.places
 			end.With(q.failure)
 		})
 	}
 	if err != nil {
 		q.failAll(err)
+		<-c.places
 		end.With(err)
 	}
 }
@@ -100,9 +102,6 @@ func (q *query[K, V]) run(ctx context.Context) {
 }
 
 func (q *query[K, V]) loadOne(ctx context.Context, f *flight[K, V]) error {
-	if err := ctx.Err(); err != nil { // it has waited too long for its turn
-		return err
-	}
 	names := q.cache.namesOf(f)
 	v, err := q.cache.o.Load(q.withLag(ctx, names), f.key)
 	missing := cluster.IsMiss(err) || errors.Is(err, sql.ErrNoRows)
@@ -122,9 +121,12 @@ func (q *query[K, V]) loadMany(ctx context.Context) error {
 	if err != nil && !cluster.IsMiss(err) {
 		return err
 	}
+	if err != nil && len(values) > 0 {
+		return errors.New("local: LoadMany has returned values and ErrNotFound: leave the missing keys out, and return nil")
+	}
 	for i, f := range q.flights {
 		v, found := values[f.key]
-		q.succeed(f, q.newRecord(f.key, names[i], v, !found || err != nil))
+		q.succeed(f, q.newRecord(f.key, names[i], v, !found))
 	}
 	return nil
 }
@@ -133,19 +135,33 @@ func (q *query[K, V]) loadMany(ctx context.Context) error {
 func (c *Cache[K, V]) namesOf(f *flight[K, V]) []journal.Name {
 	text, err := c.keys.text(f.key)
 	if err != nil {
-		c.counts.NotStored.Add(1)
-		c.parts.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", c.name, "err", err)
+		c.countNotStored(err)
 		return nil
 	}
 	own := journal.Names(c.name)
 	names := []journal.Name{own.All(), own.Key(text)}
 	if c.o.KeyTags != nil {
-		for _, tag := range c.o.KeyTags(f.key) {
-			names = append(names, own.Tag(tag))
-		}
+		names = c.appendTags(names, c.o.KeyTags(f.key))
 	}
 	f.names.Store(&names)
 	return names
+}
+
+// appendTags returns nil if no change could name one of the tags.
+func (c *Cache[K, V]) appendTags(names []journal.Name, tags []string) []journal.Name {
+	if err := checkTags(tags); err != nil {
+		c.countNotStored(err)
+		return nil
+	}
+	for _, tag := range tags {
+		names = append(names, journal.Names(c.name).Tag(tag))
+	}
+	return names
+}
+
+func (c *Cache[K, V]) countNotStored(cause error) {
+	c.counts.NotStored.Add(1)
+	c.parts.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", c.name, "err", cause)
 }
 
 // withLag tells the loader to read the primary if a standby may lack a change of what it returns for keys with these names.
@@ -186,9 +202,7 @@ func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) 
 	case missing:
 		r.names = append(r.names, own.AnyTag())
 	default:
-		for _, tag := range o.Tags(key, v) {
-			r.names = append(r.names, own.Tag(tag))
-		}
+		r.names = q.cache.appendTags(r.names, o.Tags(key, v))
 	}
 	return r
 }
@@ -199,7 +213,7 @@ func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 	q.end(f, func() {
 		f.record = r
 		switch {
-		case r.names == nil: // namesOf has counted it
+		case r.names == nil: // it is counted
 		case !c.confirm(r, q.since) || !q.mayStore:
 			c.counts.LoadsMarked.Add(1)
 		case r.expires <= q.began:
@@ -211,6 +225,9 @@ func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 }
 
 func (q *query[K, V]) fail(f *flight[K, V], err error) {
+	if errors.Is(err, context.Canceled) && q.cache.parts.Gate.IsShut() {
+		err = cluster.ErrClosed
+	}
 	q.failed.Do(func() { q.failure = err })
 	q.end(f, func() {
 		f.err = err
