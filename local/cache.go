@@ -27,7 +27,7 @@ type Cache[K comparable, V any] struct {
 	records *lru[K, V]
 
 	places       chan struct{} // has a place for each query that callers may wait for
-	running      chan struct{} // also for those whose loaders hang beyond the limit of abandoned ones
+	running      chan struct{} // also for nested ones, and for loaders that hang beyond the limit of abandoned ones
 	warnedOfTags atomic.Bool
 
 	mu      sync.Mutex // guards flights; taken before the locks of records and of the journal

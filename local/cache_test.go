@@ -264,6 +264,27 @@ func TestBurstsOfMissesWaitForTheSource(t *testing.T) {
 	})
 }
 
+func TestLoaderMayReadItsOwnCacheInABurst(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		var c *cache
+		c = open(t, n, options{Load: func(ctx context.Context, key int) (int, error) {
+			time.Sleep(time.Millisecond)
+			if key < 0 {
+				return 0, nil
+			}
+			return c.Get(ctx, -1-key%100) // its parent
+		}})
+		var callers sync.WaitGroup
+		for key := range 2000 {
+			callers.Go(func() { _, _ = c.Get(t.Context(), key) })
+		}
+		callers.Wait()
+		if failed := c.Stats().FailedReads; failed > 0 {
+			t.Errorf("%d reads have failed", failed)
+		}
+	})
+}
+
 func TestDoubtfulResultsAreNotKept(t *testing.T) {
 	empty := func(int) []string { return []string{""} } // the outbox cannot name it
 	for name, o := range map[string]options{

@@ -3,8 +3,11 @@ package local
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
+	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/journal"
@@ -83,7 +86,8 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	if len(open) == 0 {
 		return
 	}
-	if err := c.takePlace(ctx); err != nil {
+	freePlace, err := c.takePlace(ctx)
+	if err != nil {
 		for _, r := range open {
 			r.err = err
 		}
@@ -91,9 +95,9 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	}
 	own := c.joinFlights(open, view)
 	if len(own.flights) > 0 {
-		own.start(ctx)
+		own.start(ctx, freePlace)
 	} else {
-		<-c.places
+		freePlace()
 	}
 	for _, r := range open {
 		if !r.isOver() {
@@ -102,16 +106,27 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	}
 }
 
+// loaderOf is a key in the context of a cache's loader.
+type loaderOf struct{ cache any }
+
 // takePlace waits until a further query may run. Without a cache, the caller would wait for a connection.
-func (c *Cache[K, V]) takePlace(ctx context.Context) error {
+// A loader that reads its own cache already has a place, and must not wait for another.
+func (c *Cache[K, V]) takePlace(ctx context.Context) (free func(), err error) {
 	if err := c.parts.Gate.Check(ctx); err != nil {
-		return err
+		return nil, err
 	}
+	if ctx.Value(loaderOf{c}) != nil {
+		return func() {}, nil
+	}
+	late := time.NewTimer(c.o.LoadTimeout)
+	defer late.Stop()
 	select {
 	case c.places <- struct{}{}:
-		return nil
+		return func() { <-c.places }, nil
+	case <-late.C:
+		return nil, fmt.Errorf("%w: %d queries run already, and no place was free within LoadTimeout", cluster.ErrOverloaded, cap(c.places))
 	case <-ctx.Done():
-		return c.parts.Gate.Ended(ctx)
+		return nil, c.parts.Gate.Ended(ctx)
 	}
 }
 
