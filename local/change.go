@@ -69,8 +69,11 @@ func (t *TextCache) Clear(ctx context.Context) error {
 }
 
 // KeyFields returns the names of a struct key's fields in the order of its text, in lower case and without underscores.
-// For another key it returns one empty name.
+// An integer counts as one field. If the key may have any text, there is none.
 func (t *TextCache) KeyFields() (names []string) {
+	if len(t.fields) == 1 && !isInteger(t.fields[0].typ) {
+		return nil
+	}
 	for _, field := range t.fields {
 		names = append(names, field.name)
 	}

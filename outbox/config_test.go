@@ -57,5 +57,10 @@ func TestBadArguments(t *testing.T) {
 				w.Errorf("the rule %+v would name no key, and Follow returns %v", rule, err)
 			}
 		}
+		ids, _ := local.New(member.Node, "ids", local.Options[int, int]{Load: func(context.Context, int) (int, error) { return 0, nil }})
+		config := Config{Rules: []Rule{{Table: "t", Cache: "ids", Key: "id", Prefix: "product:"}}}
+		if _, err := Follow(w.T.Context(), member.Node, new(sql.DB), config, ids.ByText()); !strings.Contains(fmt.Sprint(err), "are integers") {
+			w.Errorf("with a Prefix for integer keys, Follow returns %v", err)
+		}
 	})
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-// consume applies records, and deletes those that no follower needs any more. A cache that fails does not stop the others.
+// consume applies records, and deletes those that no follower needs any more. A shared cache that fails does not
+// stop the other shared ones.
 func (f *Follower) consume(ctx context.Context, records map[string][]record, followers []registration) error {
 	views := f.peers.survey(ctx, followers...)
 	earlier := f.loop.applied
@@ -98,16 +99,24 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 	return nil
 }
 
+// needsClear counts tags by when they were recorded, so that records which were kept for a missing follower add up to no Clear.
 func needsClear(records []record) bool {
-	tags := make(map[string]bool)
+	seen, counts := make(map[string]bool), make(map[int64]int)
 	for _, r := range records {
-		if r.Kind == kindTag {
-			tags[r.Name] = true
-		} else if r.Kind != kindKey { // also a kind of a later version
+		if r.Kind != kindTag && r.Kind != kindKey { // also a kind of a later version
+			return true
+		}
+		if r.Kind == kindKey || seen[r.Name] {
+			continue
+		}
+		seen[r.Name] = true
+		period := r.Created.Truncate(pollEvery).UnixNano()
+		counts[period]++
+		if counts[period] > maxTags {
 			return true
 		}
 	}
-	return len(tags) > maxTags || len(records) > maxBacklog
+	return len(records) > maxBacklog
 }
 
 func removeNamed(ctx context.Context, cache Cache, records []record) (err error) {

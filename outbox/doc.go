@@ -25,8 +25,8 @@
 //     saves that Clear: a confirmed follower that has stayed in this node's cluster, or the process whose data folder
 //     this node has restored. The witness is read after registering, so each deletion sees one of the two.
 //   - Postponing. A lone node that has never used a cache has nothing to clear, and its Clear would hit the cluster that
-//     it joins later. So it confirms at once, and looks for a witness when it meets another node. Only an older
-//     registration counts then, or two such nodes would vouch for each other.
+//     it joins later. So it follows without a confirmed registration, and looks for an older witness when it
+//     meets another node.
 //   - Waiting. Wait needs a round that begins after the call. That round reads the records first, and its registration
 //     second. If that is still confirmed, each earlier change is among those records or has been removed here.
 //   - Compacting. One statement replaces a backlog with a new record for the whole cache. That loses nothing for

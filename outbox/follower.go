@@ -43,7 +43,7 @@ const (
 	maxWarnings   = 16
 	maxCompaction = 100_000 // records in one statement
 	maxRemoval    = 500     // keys or tags in one call
-	maxTags       = 1000    // different ones in a round; more become a Clear, because each costs a message to every member
+	maxTags       = 1000    // different ones in pollEvery; more become a Clear, because each costs a message to every member
 	maxHanging    = 16      // statements that outlast their deadline in the driver
 )
 
@@ -199,6 +199,7 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 // and concurrent calls share a poll. It outlasts failures until ctx ends, for 30 s at most, and then names the last one.
 //
 // It fails at once if the triggers may miss some writes, such as those of logical replication.
+// But it does not cover writes that name a partition without triggers, of which the status warns.
 func (f *Follower) Wait(ctx context.Context) error {
 	round, err := f.awaitRound(ctx)
 	if err != nil {

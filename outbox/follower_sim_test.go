@@ -102,6 +102,7 @@ var stories = map[string]func(*world){
 			r.db.down.Store(true)
 		}
 		w.raiseAll()
+		time.Sleep(pollEvery) // a round that is under way may still succeed
 		w.expectFailure(a, errDown.Error())
 		for _, r := range []*replica{c, b, a} {
 			r.db.down.Store(false)
@@ -250,17 +251,35 @@ var stories = map[string]func(*world){
 		w.expect("loads", w.loads(), loads)
 	},
 	"an empty replica joins one that has lapsed": func(w *world) {
-		lapsed, other := w.join(), w.follow(w.alone("other"))
-		w.expectCurrent(lapsed)
-		lapsed.db.down.Store(true)
-		w.raiseAll()
-		time.Sleep(pastExpiry)
-		empty := w.follow(w.alone("empty"))
-		other.db.down.Store(true)
-		w.Kill(other.SimNode)
-		w.Net.Heal()
+		empty := w.meetLapsed()
 		w.Settled()
 		w.expectCurrentAfterWait(empty)
+	},
+	"an empty replica dies before its postponed Clear": func(w *world) {
+		empty := w.meetLapsed()
+		next := w.join()
+		empty.db.down.Store(true)
+		w.Kill(empty.SimNode)
+		time.Sleep(time.Minute)
+		w.expectCurrentAfterWait(next)
+	},
+	// They are all applied again when the replacement joins.
+	"a killed replica holds tags back": func(w *world) {
+		_, _, killed := w.three()
+		killed.db.down.Store(true)
+		w.Kill(killed.SimNode)
+		for i := range 100 {
+			w.db.locked(func() {
+				for j := range 20 {
+					w.db.add("lists", kindTag, fmt.Sprint(i, "/", j))
+				}
+			})
+			time.Sleep(100 * time.Millisecond)
+			if i == 70 {
+				w.join()
+			}
+		}
+		w.expect("clears", w.clears(), 0)
 	},
 	"a lone replica loads while it begins to follow": func(w *world) {
 		a, b := w.join(), w.alone("b")
@@ -505,4 +524,23 @@ func (w *world) useUntil(ctx context.Context, r *replica, random *rand.Rand) (ch
 		}
 	}
 	return checked
+}
+
+// meetLapsed returns a replica that has started alone and empty, when it has just met one that holds old values.
+func (w *world) meetLapsed() *replica {
+	lapsed, other := w.join(), w.alone("other")
+	w.expectCurrent(other) // so it postpones nothing
+	w.follow(other)
+	w.expectCurrent(lapsed)
+	lapsed.db.down.Store(true)
+	w.raiseAll()
+	time.Sleep(pastExpiry)
+	empty := w.follow(w.alone("empty"))
+	other.db.down.Store(true)
+	w.Kill(other.SimNode)
+	w.Net.Heal()
+	for len(empty.Members()) < 2 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	return empty
 }

@@ -21,7 +21,7 @@ func isLocal(cache Cache) bool {
 	return ok
 }
 
-// checkKeyFields refuses a rule that would never name a key of a local cache with struct keys.
+// checkKeyFields refuses a rule that would never name a key of a local cache.
 func checkKeyFields(rule Rule, cache Cache) error {
 	local, ok := cache.(localCache)
 	if !ok || rule.Key+rule.KeyColumns == "" {
@@ -29,8 +29,11 @@ func checkKeyFields(rule Rule, cache Cache) error {
 	}
 	fields, columns := local.KeyFields(), rule.columns()
 	fits := slices.EqualFunc(fields, columns, func(field, column string) bool { return field == fieldName(column) })
-	if len(fields) < 2 || fits && rule.Prefix == "" {
+	switch {
+	case len(fields) == 0, rule.Prefix == "" && (fits || len(fields) == 1 && len(columns) == 1):
 		return nil
+	case len(fields) == 1:
+		return fmt.Errorf("outbox: the keys of the cache %q are integers: its rule needs one column, and no Prefix", rule.Cache)
 	}
 	return fmt.Errorf("outbox: the keys of the cache %q have the fields %s: its rule needs KeyColumns with these names, and no Prefix",
 		rule.Cache, strings.Join(fields, ", "))

@@ -19,6 +19,8 @@ type loopState struct {
 
 	// postponed has the caches whose Clear waits until this node meets another.
 	postponed map[string]Cache
+	// postponing is the ID of the registration that stays unconfirmed only because of those caches, or 0.
+	postponing int64
 
 	// applied has the records that are still in the table, and were applied while the followers had these views.
 	applied map[identity]bool

@@ -29,6 +29,7 @@ func TestSimNeedsRulesOfTheOutbox(t *testing.T) {
 		{"trusts-newcomer", "a lapsed replica merges", "clears: got"},
 		{"ignores-eviction", "a lapse just before a read", staleRow},
 		{"forgets-postponed", "an empty replica joins one that has lapsed", staleRow},
+		{"confirms-postponed", "an empty replica dies before its postponed Clear", staleRow},
 		{"postpones-when-used", "a lone replica loads while it begins to follow", staleRow},
 		{"ignores-promotion", "a standby is promoted", staleRow},
 		{"ignores-overflow", "a backlog beyond one round", staleRow},

@@ -44,7 +44,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 		f.loop.inspected = time.Time{}
 		return errPromoted // the next round inspects
 	}
-	if !self.Confirmed {
+	if !self.Confirmed && self.ID != f.loop.postponing {
 		if err := f.catchUp(ctx, self); err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 			f.loop.unapplied = f.consume(ctx, records, followers)
 		}
 	}
-	if f.loop.unapplied != nil || !renew {
+	if f.loop.unapplied != nil || !renew || len(f.loop.postponed) > 0 {
 		return f.loop.unapplied
 	}
 	return f.store.confirm(ctx, self.ID)

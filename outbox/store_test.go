@@ -39,7 +39,7 @@ func (d *memoryDatabase) locked(f func()) {
 
 func (d *memoryDatabase) add(cache, kind, name string) {
 	d.lastID++
-	d.log = append(d.log, record{identity: identity{ID: d.lastID}, Cache: cache, Kind: kind, Name: name})
+	d.log = append(d.log, record{identity: identity{d.lastID, time.Now()}, Cache: cache, Kind: kind, Name: name})
 }
 
 // raise increments a row, which is a key of the cache "rows" and a tag of "lists".

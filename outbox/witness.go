@@ -27,6 +27,10 @@ func (f *Follower) catchUp(ctx context.Context, self registration) error {
 	if err := f.clearDoubtful(ctx, doubtful); err != nil {
 		return err
 	}
+	if len(f.loop.postponed) > 0 { // it must be nobody's witness yet
+		f.loop.postponing = self.ID
+		return nil
+	}
 	return f.store.confirm(ctx, self.ID)
 }
 
@@ -36,7 +40,11 @@ func (f *Follower) catchUpAfterMeeting(ctx context.Context, self registration) e
 	if _, err := f.strikeWitnessed(ctx, f.loop.postponed, isOlder, func(registration) bool { return false }); err != nil {
 		return err
 	}
-	return f.clearDoubtful(ctx, f.loop.postponed)
+	if err := f.clearDoubtful(ctx, f.loop.postponed); err != nil {
+		return err
+	}
+	f.loop.postponing = 0
+	return f.store.confirm(ctx, self.ID)
 }
 
 func (r registration) precedes(other registration) bool { return r.ID < other.ID && !r.Expired }
