@@ -72,6 +72,7 @@ func TestCachesFollowThroughFaults(t *testing.T) {
 	db.SetMaxIdleConns(2)
 	db.awaitCurrent(a, b, c, d)
 	awaitCluster(t, a, b, c, d)
+	db.expectCurrentAfterWait(a, b, c, d)
 
 	t.Log("the replicas are replaced")
 	e := startReplica(t, db.Address, nil, a, b)

@@ -130,7 +130,7 @@ func runReplica(ctx context.Context) error {
 	}
 	go func() { // lets loads race with the changes, and ends with the process
 		for range time.Tick(50 * time.Millisecond) {
-			_, _ = readAll(ctx, idCount, rows.Get, lists.Get, getCopy)
+			_, _ = readAll(ctx, idCount, getCopy, lists.Get)
 		}
 	}()
 	for input := json.NewDecoder(os.Stdin); ; {
