@@ -71,8 +71,8 @@ func countCosts(s *story, keyTags bool) {
 	x := &costs{story: s, keyTags: keyTags}
 	x.Settled()
 	keys := x.createRows()
-	ctx, stop := context.WithTimeout(x.ctx, 2*time.Second)
-	defer stop()
+	ctx, stop := context.WithCancel(x.ctx) // just before a deadline, a read stops waiting for the owner, and queries
+	time.AfterFunc(2*time.Second, stop)
 	var workers sync.WaitGroup
 	seeds := rand.New(rand.NewPCG(s.Seed, 0))
 	repeat := func(pause time.Duration, call func(*rand.Rand)) {
