@@ -24,7 +24,7 @@ type Cache[K comparable, V any] struct {
 	parts   *node.Local
 	counts  registry.Counts
 	keys    *keyFormat[K]
-	records *lru[K, V]
+	records *records[K, V]
 
 	places       chan struct{} // has a place for each query that callers may wait for
 	running      chan struct{} // also for nested ones, and for loaders that hang beyond the limit of abandoned ones
@@ -55,9 +55,13 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 	}
 	o.warnOfUnits(parts.Log, name)
 	counts := parts.Namespace.Counts
+	records, err := newRecords[K, V](int64(o.Size), o.Weigher != nil, &counts.Local)
+	if err != nil {
+		return nil, err
+	}
 	return &Cache[K, V]{
 		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys,
-		records: newLRU[K, V](int64(o.Size), o.Weigher != nil, &counts.Local),
+		records: records,
 		places:  make(chan struct{}, callback.MaxLoaders),
 		running: make(chan struct{}, 2*callback.MaxLoaders),
 		flights: make(map[K]*flight[K, V]),
@@ -133,8 +137,8 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 
 // current returns the record of a key, or nil if there is none that a read with this view may return.
 func (c *Cache[K, V]) current(key K, view journal.View) *record[V] {
-	r := c.records.get(key)
-	if r == nil || view.Now >= r.expires || !c.isCurrent(r, view) {
+	r, found := c.records.GetIfPresent(key)
+	if !found || view.Now >= r.expires || !c.isCurrent(r, view) {
 		return nil
 	}
 	return r

@@ -45,7 +45,7 @@ type Options[K comparable, V any] struct {
 	Tags func(key K, v V) []string
 
 	// Size is how many entries a replica keeps, DefaultSize by default. With Weigher it is their total weight, and
-	// DefaultWeighedSize by default. A full cache evicts the entries that were used least recently.
+	// DefaultWeighedSize by default. A full cache evicts by how recently and how often entries were used.
 	// Values that have ended stay in memory until they are evicted or loaded again.
 	Size int
 	// Weigher returns about how many bytes a value takes.

@@ -217,7 +217,7 @@ func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 		case !c.confirm(r, q.since) || !q.mayStore:
 			c.counts.LoadsMarked.Add(1)
 		case r.expires <= q.began:
-			c.records.remove(f.key)
+			c.records.Invalidate(f.key)
 		case !c.records.add(f.key, r):
 			c.counts.NotStored.Add(1)
 		}
