@@ -137,8 +137,8 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 
 // current returns the record of a key, or nil if there is none that a read with this view may return.
 func (c *Cache[K, V]) current(key K, view journal.View) *record[V] {
-	r, found := c.records.GetIfPresent(key)
-	if !found || view.Now >= r.expires || !c.isCurrent(r, view) {
+	r := c.records.get(key)
+	if r == nil || view.Now >= r.expires || !c.isCurrent(r, view) {
 		return nil
 	}
 	return r

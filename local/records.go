@@ -12,9 +12,10 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
-// record is the result of a query. Once its flight has ended, only confirmed changes.
+// record is the result of a query. Once its flight has ended, only its atomic fields change.
 type record[V any] struct {
 	confirmed atomic.Uint64 // the journal's tick at which it was last known to be current; 0: never
+	used      atomic.Uint64 // records.added when otter last heard of a use
 	expires   time.Duration // on the node's clock
 	missing   bool
 	value     V
@@ -29,6 +30,7 @@ const recordBytes = 256
 // It knows nothing of time, because each read has already looked at the clock.
 type records[K comparable, V any] struct {
 	*otter.Cache[K, *record[V]]
+	added     atomic.Uint64
 	size      int64
 	isWeighed bool
 	usage     *registry.LocalUsage
@@ -55,6 +57,20 @@ func newRecords[K comparable, V any](size int64, isWeighed bool, usage *registry
 	return all, nil
 }
 
+// get returns the record of a key, or nil. Telling otter of a use costs more than finding the record. Only a new record
+// evicts another, so it is told of one use between two new ones.
+func (all *records[K, V]) get(key K) *record[V] {
+	entry, found := all.GetEntryQuietly(key)
+	if !found {
+		return nil
+	}
+	if added := all.added.Load(); entry.Value.used.Load() != added {
+		entry.Value.used.Store(added)
+		all.GetIfPresent(key)
+	}
+	return entry.Value
+}
+
 // add replaces the record of a key. It returns false if the record alone is too large.
 func (all *records[K, V]) add(key K, r *record[V]) bool {
 	r.weight = max(r.weight, 1)
@@ -67,6 +83,7 @@ func (all *records[K, V]) add(key K, r *record[V]) bool {
 	}
 	countRecord(all.usage, all.isWeighed, 1, r.weight)
 	all.Set(key, r)
+	all.added.Add(1)
 	return true
 }
 
