@@ -89,9 +89,17 @@ func (c *storeCluster) offer(backup, owner Member) Offer {
 	return Offer{From: backup, Term: n.slot.history.term, Version: n.clock.last + 1}
 }
 
+// withEitherWrite runs a test in which another write waits for a dropped backup. A plain one makes the owner take its slot anew.
+func withEitherWrite(t *testing.T, test func(t *testing.T, otherOf func(Offer) Offer)) {
+	t.Run("an offer", func(t *testing.T) { test(t, func(o Offer) Offer { return o }) })
+	t.Run("a plain write", func(t *testing.T) { test(t, func(Offer) Offer { return Offer{} }) })
+}
+
 // 2 confirms an offer of its backup 4, and drops 4. Another write delays the next term, and then 2 loses the
 // slot. 4's older value must not count, although 2 and 3 have evicted the newer one.
-func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
+func TestSlotIsLostBeforeTheNextTerm(t *testing.T) { withEitherWrite(t, loseSlotBeforeTheNextTerm) }
+
+func loseSlotBeforeTheNextTerm(t *testing.T, otherOf func(Offer) Offer) {
 	const write, read = 1, 2
 	c := newStoreCluster(t)
 	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
@@ -109,7 +117,7 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 
 	set(write, key, "new", c.offer(4, 2))
 	c.settle()
-	set(0, other, "other", c.offer(4, 2))
+	set(0, other, "other", otherOf(c.offer(4, 2)))
 	c.see(2, 2, false, 2, 3)
 	c.messages = nil
 	for m := Member(2); m <= 3; m++ {
@@ -130,7 +138,9 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 
 // 2 confirms a deletion that its backup 3 has offered, drops 3, and is paused before the next term. 3's copy has the
 // term of the copy that 2 drops, but it lacks the deletion.
-func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
+func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) { withEitherWrite(t, dropCopyBeforeTheNextTerm) }
+
+func dropCopyBeforeTheNextTerm(t *testing.T, otherOf func(Offer) Offer) {
 	const deletion, read = 1, 2
 	c := newStoreCluster(t)
 	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
@@ -148,7 +158,7 @@ func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
 
 	write(WriteCall{Call: deletion, Ref: key, Op: OpDelete, Offer: c.offer(3, 2)})
 	c.settle()
-	write(WriteCall{Ref: other, Value: []byte("other"), Offer: c.offer(3, 2)})
+	write(WriteCall{Ref: other, Value: []byte("other"), Offer: otherOf(c.offer(3, 2))})
 	c.see(2, 2, false, 2, 4)
 	c.messages = nil
 	c.do(2, (*Slot).Forget)
