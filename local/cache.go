@@ -11,7 +11,6 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/registry"
 )
@@ -26,8 +25,7 @@ type Cache[K comparable, V any] struct {
 	keys    *keyFormat[K]
 	records *records[K, V]
 
-	places       chan struct{} // has a place for each query that callers may wait for
-	running      chan struct{} // also for nested ones, and for loaders that hang beyond the limit of abandoned ones
+	lanes        [maxDepth]*lane
 	warnedOfTags atomic.Bool
 
 	mu      sync.Mutex // guards flights; taken before the locks of records and of the journal
@@ -62,8 +60,7 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 	return &Cache[K, V]{
 		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys,
 		records: records,
-		places:  make(chan struct{}, callback.MaxLoaders),
-		running: make(chan struct{}, 2*callback.MaxLoaders),
+		lanes:   newLanes(),
 		flights: make(map[K]*flight[K, V]),
 	}, nil
 }

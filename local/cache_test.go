@@ -269,10 +269,10 @@ func TestLoaderMayReadItsOwnCacheInABurst(t *testing.T) {
 		var c *cache
 		c = open(t, n, options{Load: func(ctx context.Context, key int) (int, error) {
 			time.Sleep(time.Millisecond)
-			if key < 0 {
+			if key >= 4000 {
 				return 0, nil
 			}
-			return c.Get(ctx, -1-key%100) // its parent
+			return c.Get(ctx, key+2000) // its parent, which reads a grandparent
 		}})
 		var callers sync.WaitGroup
 		for key := range 2000 {

@@ -3,11 +3,8 @@ package local
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
-	"time"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/journal"
@@ -86,7 +83,7 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	if len(open) == 0 {
 		return
 	}
-	freePlace, err := c.takePlace(ctx)
+	lane, err := c.takePlace(ctx)
 	if err != nil {
 		for _, r := range open {
 			r.err = err
@@ -95,38 +92,14 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	}
 	own := c.joinFlights(open, view)
 	if len(own.flights) > 0 {
-		own.start(ctx, freePlace)
+		own.start(ctx, lane)
 	} else {
-		freePlace()
+		lane.freePlace()
 	}
 	for _, r := range open {
 		if !r.isOver() {
 			c.await(ctx, r, own, view, afterCall)
 		}
-	}
-}
-
-// loaderOf is a key in the context of a cache's loader.
-type loaderOf struct{ cache any }
-
-// takePlace waits until a further query may run. Without a cache, the caller would wait for a connection.
-// A loader that reads its own cache already has a place, and must not wait for another.
-func (c *Cache[K, V]) takePlace(ctx context.Context) (free func(), err error) {
-	if err := c.parts.Gate.Check(ctx); err != nil {
-		return nil, err
-	}
-	if ctx.Value(loaderOf{c}) != nil {
-		return func() {}, nil
-	}
-	late := time.NewTimer(c.o.LoadTimeout)
-	defer late.Stop()
-	select {
-	case c.places <- struct{}{}:
-		return func() { <-c.places }, nil
-	case <-late.C:
-		return nil, fmt.Errorf("%w: %d queries run already, and no place was free within LoadTimeout", cluster.ErrOverloaded, cap(c.places))
-	case <-ctx.Done():
-		return nil, c.parts.Gate.Ended(ctx)
 	}
 }
 

@@ -31,19 +31,19 @@ type query[K comparable, V any] struct {
 }
 
 // start runs the query in the background, and frees its place at the end. It reads the caller's context only until it returns.
-func (q *query[K, V]) start(ctx context.Context, freePlace func()) {
+func (q *query[K, V]) start(ctx context.Context, in *lane) {
 	c := q.cache
 	values, end, err := q.loaderContext(ctx)
 	if err == nil {
-		err = c.parts.Callbacks.SpawnOneOf(c.running, &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
-			q.watch(values, ending, r)
-			freePlace()
+		err = c.parts.Callbacks.SpawnOneOf(in.running, &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
+			q.watch(context.WithValue(values, depthIn{c}, in.depth+1), ending, r)
+			in.freePlace()
 			end.With(q.failure)
 		})
 	}
 	if err != nil {
 		q.failAll(err)
-		freePlace()
+		in.freePlace()
 		end.With(err)
 	}
 }
@@ -72,7 +72,7 @@ func (q *query[K, V]) loaderContext(ctx context.Context) (values context.Context
 func (q *query[K, V]) watch(values, ending context.Context, r *callback.Run) {
 	c := q.cache
 	c.counts.Loads.Add(uint64(len(q.flights)))
-	ctx, cancel := context.WithTimeout(context.WithValue(values, loaderOf{c}, true), c.o.LoadTimeout)
+	ctx, cancel := context.WithTimeout(values, c.o.LoadTimeout)
 	defer cancel()
 	defer context.AfterFunc(ending, cancel)()
 	r.Start(c.o.LoadTimeout, func() { q.run(ctx) })
