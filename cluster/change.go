@@ -60,7 +60,7 @@ type Target struct{ targetBox }
 type targetBox = node.Box[typedcache.Target]
 
 func newTarget(inner typedcache.Target) (t Target) {
-	*node.Of(&t) = inner
+	*node.Of(&t.targetBox) = inner
 	return t
 }
 

@@ -43,8 +43,11 @@ func (f *Follower) catchUpAfterMeeting(ctx context.Context, self registration) e
 	if err := f.clearDoubtful(ctx, f.loop.postponed); err != nil {
 		return err
 	}
+	if err := f.store.confirm(ctx, self.ID); err != nil { // a later round confirms it, without catching up again
+		return err
+	}
 	f.loop.postponing = 0
-	return f.store.confirm(ctx, self.ID)
+	return nil
 }
 
 func (r registration) precedes(other registration) bool { return r.ID < other.ID && !r.Expired }
