@@ -195,7 +195,7 @@ var table = []rule{
 	{
 		name: folderUnwritable, level: Amber,
 		title: "Entries cannot be saved on {nodes}",
-		means: "The data folder is full or read-only, so stopping all nodes would lose entries.",
+		means: "The data directory is full or read-only, so stopping all nodes would lose entries.",
 		next:  "Make room or allow writes before the next stop.",
 	},
 	{

@@ -195,7 +195,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The data folder is full or read-only, so stopping all nodes would lose entries."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The data directory is full or read-only, so stopping all nodes would lose entries."
           description: "Make room or allow writes before the next stop. The status and the log have the details."
 
       - alert: PeercacheFileNotRestored
