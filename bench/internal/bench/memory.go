@@ -69,27 +69,3 @@ func (r *Run) footprint(ctx context.Context, q footprint.Question, w footprint.W
 	}
 	return row, nil
 }
-
-// resident measures a process whose budget is full of sessions that were read. The sizing in the guide
-// and the manifests follow from it.
-func resident(ctx context.Context, r *Run) error {
-	b := footprint.Budget{Memory: 256 << 20}
-	if r.Quick {
-		b.Memory /= 4
-	}
-	b.Limit = b.Memory * 7 / 4
-	c, err := r.Group.Start(memoryRole, proc.Options{Name: footprint.Peercache})
-	if err != nil {
-		return err
-	}
-	defer c.Stop()
-	var got footprint.Resident
-	if err := ask(ctx, c, footprint.DoSessions, b, &got, 20*time.Minute); err != nil {
-		return err
-	}
-	r.Add(report.Row{Product: footprint.Peercache, Rounds: 1, Figures: map[string]float64{
-		"entries": float64(got.Entries), "memory_mib": float64(b.Memory) / mebibyte, "heap_mib": float64(got.Heap) / mebibyte,
-		"gomemlimit_mib": float64(b.Limit) / mebibyte, "rss_with_limit_mib": float64(got.Limited) / mebibyte, "rss_without_limit_mib": float64(got.Free) / mebibyte,
-	}})
-	return nil
-}

@@ -35,6 +35,7 @@ func Published() []Step {
 		{Name: "catalogue", Takes: 40 * time.Second, turn: short},
 		{Name: "catalogue12", Takes: 85 * time.Second, turn: short},
 		{Name: "catalogue-full", Takes: 45 * time.Second},
+		{Name: "resident", Takes: 270 * time.Second},
 		{Name: "pages", Takes: 30 * time.Second},
 		{Name: "views", Takes: 30 * time.Second, turn: medium},
 		{Name: "views12", Takes: 35 * time.Second, turn: medium},

@@ -34,6 +34,9 @@ var summaries = []summary{
 	}),
 	listing("catalogue-full", caseOf, []shown{{"% of hits from another node", "remote_hits_percent"}, {"loads in 1,000 reads", "loads_per_thousand_reads"}}),
 	{"replay", []string{"replay"}, replaySummary},
+	{"resident", residentBenches, residentSummary},
+	{"entries", residentBenches, entriesSummary},
+	{"prices", residentBenches, pricesSummary},
 	listing("delay", label, []shown{
 		{"read, p50 µs", "read_p50_us"}, {"p99", "read_p99_us"}, {"write, p50 µs", "write_p50_us"}, {"p99", "write_p99_us"},
 	}),

@@ -113,7 +113,7 @@ func New() (map[string]proc.Handler, func()) {
 		}
 	}
 	return map[string]proc.Handler{
-		DoFill: proc.Handle(p.fill), DoWrite: proc.Handle(p.write), DoChurn: proc.Handle(p.churn), DoSessions: proc.Handle(resident),
+		DoFill: proc.Handle(p.fill), DoWrite: proc.Handle(p.write), DoChurn: proc.Handle(p.churn),
 		DoCollect: proc.Handle(func(struct{}) (time.Duration, error) { return collect(), nil }),
 	}, end
 }

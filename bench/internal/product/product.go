@@ -68,10 +68,17 @@ type Place struct {
 	// Delay is added to each direction between two processes. Only peercache and rueidis support it.
 	Delay time.Duration `json:"delay"`
 	Use   Use           `json:"use"`
+	// Memory replaces the budget that has room for everything, unless it is 0.
+	Memory int64 `json:"memory"`
 }
 
-// memory is the budget of each process that keeps entries. It is large enough that nothing is evicted.
-func (p Place) memory() int64 { return memory * int64(max(p.Sessions/500_000, 1)) }
+// memory is the budget of each process that keeps entries.
+func (p Place) memory() int64 {
+	if p.Memory > 0 {
+		return p.Memory
+	}
+	return memory * int64(max(p.Sessions/500_000, 1))
+}
 
 // Part is what Open has opened. A function is nil where there is no such thing.
 type Part struct {

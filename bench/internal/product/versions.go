@@ -16,6 +16,7 @@ var rivalModules = []struct{ name, path string }{
 	{"groupcache-go", "github.com/groupcache/groupcache-go/v3"},
 	{"Olric", "github.com/olric-data/olric"},
 	{"otter", "github.com/maypok86/otter/v2"},
+	{"fastcache", "github.com/VictoriaMetrics/fastcache"},
 }
 
 // Versions names the redis-server in PATH, and the rivals' modules in this program.

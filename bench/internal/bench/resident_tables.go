@@ -1,0 +1,44 @@
+package bench
+
+import (
+	"github.com/peercache/peercache/bench/internal/product"
+	"github.com/peercache/peercache/bench/internal/report"
+)
+
+var residentBenches = []string{"resident"}
+
+func residentSummary(all results) *report.Table {
+	ours := all.where(func(r report.Row) bool { return r.Product == product.Peercache })
+	return listRows(ours, caseOf, []shown{
+		{"resident ÷ `Memory`", residentFigure},
+		{"peak ÷ `Memory`", peakFigure},
+		{"a collection ÷ no cache", collectionFigure},
+		{"a request ÷ no cache", requestFigure},
+	})
+}
+
+func entriesSummary(all results) *report.Table {
+	names := append([]string{product.Peercache}, residentRivals...)
+	t := &report.Table{Head: append([]string{"resident bytes an entry"}, names...)}
+	for _, c := range plainValues {
+		cells := []any{c.name}
+		for _, name := range names {
+			cells = append(cells, cell(all.row(name, c.name), entryFigure))
+		}
+		t.Add(cells...)
+	}
+	return t
+}
+
+func pricesSummary(all results) *report.Table {
+	t := &report.Table{Head: []string{"CPU ns a call", "`Set` with room", "full", "ratio", "`Get` with room", "full", "ratio"}}
+	for _, c := range plainValues {
+		full, roomy := all.row(product.Peercache, c.name), all.row(withRoom, c.name)
+		cells := []any{c.name}
+		for _, figure := range []string{setFigure, coldGetFigure} {
+			cells = append(cells, cell(roomy, figure), cell(full, figure), quotient(full, roomy, figure))
+		}
+		t.Add(cells...)
+	}
+	return t
+}
