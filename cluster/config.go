@@ -100,7 +100,7 @@ type Config struct {
 	//
 	// It never starts a cluster: if no member runs, Start fails after JoinWait. It ignores Bind, Peer,
 	// Advertise, Backups, Memory, NearTTL, Failover, Patience and Fence, so it can have the members' Config. Their fence
-	// holds for its calls too. One member at least must speak protocol 5.2. Each takes 512 clients.
+	// holds for its calls too. Each member takes 512 clients.
 	Client bool
 	// Secret encrypts and authenticates everything between the nodes. It is the same on
 	// all of them: 32 random bytes in base64 or hex, as "openssl rand -base64 32" prints
@@ -119,8 +119,7 @@ type Config struct {
 	// then goes to every node, and waits while any of them hangs.
 	//
 	// The highest value of all nodes counts. To change it, restart one node after another.
-	// A cluster with too few nodes keeps fewer copies, and one with a member of v0.3.0 or older
-	// keeps 2 at most. Copies count towards Memory where they are kept.
+	// A cluster with too few nodes keeps fewer copies. Copies count towards Memory where they are kept.
 	Backups int
 	// Zone names what may fail together with this node: its availability zone, its rack or its machine.
 	// A backup is in another zone than its owner if there is one. So a zone with few nodes holds more
@@ -139,8 +138,7 @@ type Config struct {
 	MaxValue int
 	// NearTTL is how long this node may keep copies of entries that other nodes own: at most 30 s; negative:
 	// it keeps none. By default a copy stays until its entry changes, for an hour at most. It stays for DefaultNearTTL if
-	// its cache is often written, or beside a node of v0.4.0 or older. If a node that has a copy does not answer, a Set waits
-	// for Failover at most. For a node of v0.3.0 or older it waits until the copy ends.
+	// its cache is often written. If a node that has a copy does not answer, a Set waits for Failover at most.
 	NearTTL time.Duration
 	// RequestTimeout limits every call, in addition to its context. Only Update, Edit, Wait, Watch and callers with
 	// a loader wait as long as their contexts allow, and Change waits for a failover and for its commit. A cache can
@@ -154,16 +152,15 @@ type Config struct {
 	// time is dropped, and one that pauses for under half of it stays. Raise it on a slow network, or if replicas
 	// often pause for over a second. From 1 s to 15 s. Default 2.5 s, and 5 s with over 16 members.
 	//
-	// The largest value of all nodes counts, so a lower one takes effect when all have it. Beside a member
-	// of v0.3.0 or older it has no effect, and writes wait for 5.25 s.
+	// The largest value of all nodes counts, so a lower one takes effect when all have it.
 	Failover time.Duration
 	// Patience is how long a node waits for silent members if the fault may be its own, because less than half of the
 	// members are healthy. While it hears less than half, its calls wait and end with ErrUnavailable, and it keeps its
 	// entries. After that time it goes on without the silent members. Only time in which the node itself runs on time counts,
-	// so a rush may last for any time. For as long, a key whose holders are all silent is unavailable, and not a miss.
+	// so an overload may last for any time. For as long, a key whose holders are all silent is unavailable, and not a miss.
 	//
 	// Default 15 s, at most an hour, and never less than Failover. Negative: none, so each side of a partition goes on
-	// after about 2 s. That also applies beside a member of v0.4.0 or older. Give all nodes the same value.
+	// after about 2 s. Give all nodes the same value.
 	Patience time.Duration
 	// Fence prevents old values while the network is split, or after a process was stopped
 	// for long. A node serves only while this many members, itself included, have answered

@@ -58,8 +58,7 @@ type KeyCount struct {
 // is cheap however many there are. On a node with over 16,384 entries, a key may count for up to 32 s after it has
 // expired or its tag was invalidated.
 //
-// A slot's last backup counts for a silent owner. If nobody counts a slot, CountKeys returns ErrUnavailable,
-// and no counts. Members of v0.2.0 and earlier do not count, which may make that errors.ErrUnsupported.
+// A slot's last backup counts for a silent owner. If nobody counts a slot, CountKeys returns ErrUnavailable and no counts.
 func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
 	counted, err := n.node.Listings.CountKeys(ctx, caches...)
 	if err != nil {

@@ -30,8 +30,7 @@ type Options[V any] struct {
 	//
 	// No node serves the value after that time, not even while a refresh fails. To allow for the way between
 	// nodes, it ends a hundredth earlier, or a second if that is less. If the way takes longer, as to a node that
-	// is paused, the value ends that much later. In such a cache, Touch can only bring an end forward, and
-	// returns errors.ErrUnsupported while a member is older than protocol 5.6.
+	// is paused, the value ends that much later. In such a cache, Touch can only bring an end forward.
 	TTLOf func(key string, v V) time.Duration
 	// Codec encodes values. The default is encoding/json, and no encoding for []byte
 	// and string. Give all handles of a cache the same Codec, because those of one node share
@@ -83,7 +82,6 @@ type Options[V any] struct {
 	// Present keys can still be written and deleted. A larger value gets ErrFull at twice the Reserve.
 	//
 	// It holds for the values that are written through this handle. The cache cannot have a loader.
-	// While a member is older than protocol 5.2, all writes but deletions return errors.ErrUnsupported.
 	NeverEvict bool
 
 	// Load, if not nil, gets a value that no node has. It runs where it is called, once for all

@@ -106,7 +106,7 @@ type CacheStats struct {
 	LostField string `json:"lost_field,omitempty"`
 	// CopiesMissing is about how many entries other nodes hold, and this one should hold too but had no room
 	// for. They have fewer copies than Config.Backups asks for. A full node compares its counts with the others
-	// every few seconds. Until it has, and beside members of v0.3.0 or earlier, each eviction counts.
+	// every few seconds. Until it has, each eviction counts.
 	CopiesMissing int `json:"copies_missing"`
 	// Generation rises with each Clear of the cache, on any node. It is not a count.
 	Generation  uint64 `json:"generation"`
@@ -154,7 +154,7 @@ type Stats struct {
 	Name    string `json:"name"`
 	Members int    `json:"members"` // active and leaving
 	Backups int    `json:"backups"` // of each slot, beside the owner's copy
-	// Failover is the Config.Failover that applies among the present members. It is 6 s beside one of v0.3.0 or older.
+	// Failover is the Config.Failover that applies among the present members.
 	Failover    time.Duration `json:"failover"`
 	Slots       int           `json:"slots"`        // of all nodes
 	SlotsOwned  int           `json:"slots_owned"`  // by the table
@@ -223,7 +223,7 @@ type Stats struct {
 	RestoreFailed bool `json:"restore_failed"`
 	// Pauses counts how often this process was paused for over a second.
 	Pauses uint64 `json:"pauses"`
-	// Patience is the Config.Patience that applies now. It is 0 if there is none, as beside a member of v0.4.0 or older.
+	// Patience is the Config.Patience that applies now. It is 0 if there is none.
 	Patience time.Duration `json:"patience"`
 	// Silent names the members that this node waits for: they seem to hang, or were dropped and may be back within Patience.
 	Silent []string `json:"silent,omitempty"`

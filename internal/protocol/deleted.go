@@ -9,8 +9,9 @@ import (
 // A cache may keep its deletions: for WriteCall.Keep after one, it refuses plain writes of the key.
 // The refusal is certain if the owner has the tombstone, or remembers the tag. It is in doubt
 //
-//   - for a short time after a clear,
-//   - if the slot has dropped tombstones of that cache early (cache.Watermark),
+//   - for a short time after a clear, so that the cache can fill again,
+//   - if the slot has dropped tombstones of that cache early (cache.Watermark), or those of any cache
+//     if over 64 caches have run out of room in the slot,
 //   - if the slot's copy began empty, because all copies of the slot were lost (Origin).
 //
 // The last doubt belongs to the copy, and not to the node. It ends when the copy is merged with one

@@ -19,7 +19,8 @@
 // # When is a write confirmed?
 //
 // When no near copy of the old value is left, and every backup has the write in the owner's term. A backup that has sent
-// the write itself has it as an offer. No write gets a version during a sync, or while a former backup may still read.
+// the write itself needs no copy: it keeps the value as a tentative write, called an offer, until the owner accepts it.
+// No write gets a version during a sync, or while a former backup may still read.
 //
 // If a backup is dropped or the slot moves while a write waits, the write is confirmed at the end of the next take, which
 // brings it to the new backups. An owner without any backup in its table confirms alone. After a pause, a node confirms
@@ -41,7 +42,11 @@
 // come from owners that did not know each other, such as the two sides of a partition. Each such history is a lineage.
 //
 // Among these, no copy wins as a whole. For each key the highest version wins, and a tombstone beats a value of the same
-// version. The winner is dropped too if another lineage lacks it and may have deleted it, because its floor is as high.
+// version.
+//
+// A copy may have evicted a key or dropped its tombstone. So it keeps a watermark for each cache, called the floor: the
+// highest version that it has forgotten. If another lineage lacks the winner and has a floor as high as the winner's
+// version, it may have deleted the key, so the winner is dropped too.
 //
 // # The files
 //

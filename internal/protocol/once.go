@@ -14,7 +14,8 @@ import (
 // sent any number of times, and takes effect once at most:
 //
 //   - Each attempt gets a version above the stamp, and so does every later write of the key.
-//   - An attempt is refused unless the owner can rule out such a version.
+//   - An attempt is refused unless the owner can rule out such a version. It cannot after a clear, a newer
+//     eviction, or a recent loss of the slot.
 //
 // A wrong clock only makes the stamp too low or too high, and then the Set is refused.
 

@@ -1,6 +1,3 @@
-// Package compat decides what a node may do beside members of an older version: ForPeer for one member, and ForTable
-// for all. No other package compares versions, except to decode or to open a connection. A released decision never
-// changes. docs/internals/protocol.md says what a node does beside an older one.
 package compat
 
 import (

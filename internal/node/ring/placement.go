@@ -94,7 +94,7 @@ func (p point) place() uint32  { return uint32(p >> 16) }
 // pointsOf returns the points of all members, sorted and without duplicate places.
 //
 // groupcache's consistenthash makes the same ring, and a test compares the two. We do not
-// use it here because it slows joins down: see docs/internals/decisions.md.
+// use it here because it also fills a map with all points, which makes a table five times as slow to work out.
 func pointsOf(names []string) []point {
 	points := make([]point, 0, len(names)*virtualNodes)
 	var buf []byte

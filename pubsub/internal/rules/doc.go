@@ -11,6 +11,7 @@
 //
 // A subscriber may stop waiting before the peer has confirmed its subscription. Its interest says when it does, and
 // the peer makes up for the time since then. No link ends because a confirmation is slow.
+// Clocks need not agree for that, but their rates may differ by only 0.1%.
 //
 //   - frame.go has the frames, and node.go what the links of one node share.
 //   - peer.go begins and ends links, and window.go sends their frames.

@@ -1,2 +1,2 @@
-// Package manual is the code of docs/frameworks.md, a file for each block, and the guide's codec. Its tests run that code.
+// Package manual is the code that docs/frameworks.md shows or links to, and the guide's codec. Its tests run that code.
 package manual

@@ -43,7 +43,7 @@ func (c *counter) Get(key string, window, previous time.Time) (now, before int, 
 	return now, before, err
 }
 
-// try gives a call 100 ms, and skips it for a second after a failure.
+// try gives a call 100 ms, and skips it for a second after a failure, because httprate holds one lock during all calls.
 func (c *counter) try(call func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
