@@ -83,6 +83,10 @@ func (s *shard) lockOthers() bool {
 
 // unlock ends a call. It gives back what the call has freed, and unlocks all its shards.
 func (s *shard) unlock() {
+	if len(s.cold.stubs) > 0 {
+		s.writeStubsBack()
+	}
+	s.countHotBytes()
 	if spare := s.giveUpSpare(); spare != 0 {
 		s.store.free.Add(spare)
 	}

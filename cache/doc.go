@@ -17,6 +17,12 @@
 // is invalidated, or, for a near copy, with its lease. The store never returns an entry that has
 // ended, and frees its memory within 32 seconds.
 //
+// # Hot and cold records
+//
+// When the budget is about two fifths full, records that are seldom read become cold: they leave the index and Go's heap
+// for segments that the collector does not look at. Get then locks the shard, and returns a copy. A record that is read
+// often becomes hot again. The segments are mapped outside the heap, unless the process has a Go memory limit.
+//
 // # Old versions do not come back
 //
 // Of two entries of one kind and key, the store keeps the higher version. A Delete leaves a
@@ -62,6 +68,7 @@
 //   - tally.go counts these keys.
 //   - record.go lays out an entry in memory.
 //   - index.go finds records, and prefetch.go lets the look-ups of several keys overlap.
+//   - cold.go keeps records off the heap, with package internal/segments, and heap.go says which.
 //   - life.go decides whether an entry has ended, and lease.go renews a near copy's lease.
 //   - caches.go clears a cache and has its figures.
 //   - tombstones.go remembers deletions, and deletions.go what was forgotten of them.

@@ -19,9 +19,14 @@ func (s *Store) ExtendLeases(from, until time.Duration) {
 }
 
 // NearVersion returns the version of a key's near copy, or 0. A copy that has ended counts until it is swept.
-// It takes no lock.
+// It takes no lock, unless the store has had cold copies.
 func (s *Store) NearVersion(ref Ref) uint64 {
 	r, _ := s.index[Near].Load().find(s.probe(ref.Hash), ref.Hash, ref.Cache, ref.Key)
+	if r == nil && s.hadCold[Near].Load() {
+		sh := s.lock(ref.Hash)
+		defer sh.unlock()
+		r = sh.find(Near, &ref)
+	}
 	if r == nil {
 		return 0
 	}

@@ -28,11 +28,13 @@ const (
 	allRoom   = DefaultBudget / entrySize // in entries
 )
 
-// withFormsInAllRoom returns a store without a sweeper. Entries take a quarter, and their cold forms the rest.
+// withFormsInAllRoom returns a store without a sweeper. Entries take a quarter, and their unread forms the rest.
+// Its heap has no limit, so only the budget decides about forms.
 func withFormsInAllRoom(t *testing.T) *Store {
 	t.Helper()
 	s, _ := open(t, Config{})
 	s.Close()
+	keepAllHot(t, s)
 	putLarge(t, s, Owned, 0, allRoom/4)
 	for i := range allRoom / 4 {
 		decode(s, numbered(1, i), formSize)
@@ -139,6 +141,7 @@ func TestColdFormsLeaveAFullStore(t *testing.T) {
 func TestFormsDoNotKeepAStoreFull(t *testing.T) {
 	s, _ := open(t, Config{})
 	s.Close() // the test is the sweeper
+	keepAllHot(t, s)
 	live := allRoom * 92 / 100
 	tick := func() {
 		for i := range live {

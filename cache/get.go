@@ -1,10 +1,12 @@
 package cache
 
 // Get finds a live value that is owned or near, and counts as its use. On a hit it fills in
-// the caller's hit, which must be zero; on a miss the hit stays zero. It does not allocate.
-// Tombstones and staged entries are misses.
+// the caller's hit, which must be zero; on a miss the hit stays zero. Tombstones and staged entries are misses.
 //
-// This is the cost of a local hit, so it is written for speed. A hit takes no lock, and
+// Get does not allocate, unless the entry is cold: then it takes a lock and copies the value. Entries only become
+// cold when the store is about two fifths full, and one that is read often becomes hot again.
+//
+// This is the cost of a local hit, so it is written for speed. A hot hit takes no lock, and
 // usually writes nothing. It reads the clock only if the entry can end. The slow
 // cases are in getLocked. The fields of the hit are set one by one: the processor cannot
 // forward several small stores to the larger load of a copy.
@@ -18,7 +20,12 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	}
 	r, f := s.index[kind].Load().find(s.probe(hash), hash, cacheNumber, key)
 	if r == nil {
-		return false
+		if !s.hadCold[kind].Load() {
+			return false
+		}
+		if r, f = s.getLocked(kind, &Ref{Hash: hash, Cache: cacheNumber, Key: key}); r == nil {
+			return false
+		}
 	}
 	c := &s.caches[cacheNumber/pageLen].Load()[cacheNumber%pageLen] // as caches.of, but a cache with a record has its page
 	live := r.flags&^(flagRaisesFloor|flagTagged|flagAfterDelete|flagPinned|flagLarge) == uint8(kind) && r.generation >= c.generation.Load()
@@ -34,11 +41,11 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 		if kind == Near { // it may get a new lease
 			return false
 		}
-		if r, f = s.getLocked(&Ref{Hash: hash, Cache: cacheNumber, Key: key}); r == nil {
+		if r, f = s.getLocked(Owned, &Ref{Hash: hash, Cache: cacheNumber, Key: key}); r == nil {
 			return false
 		}
 	}
-	if !r.touched() { // usually it is: avoid a write to memory that others read
+	if !r.hasBothMarks() { // usually it has: avoid a write to memory that others read
 		r.touch()
 	}
 	hit.Value = r.bytes()
@@ -56,17 +63,46 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	return true
 }
 
-// getLocked looks again with the shard locked, and removes an owned record that has ended.
+// getLocked looks again with the shard locked, and removes an owned record that has ended. It returns no stub.
 //
 //go:noinline
-func (s *Store) getLocked(ref *Ref) (*record, *form) {
+func (s *Store) getLocked(kind Kind, ref *Ref) (*record, *form) {
 	sh := s.lock(ref.Hash)
 	defer sh.unlock()
-	r := sh.live(Owned, ref)
-	if r == nil || r.negative() {
+	r := sh.use(kind, ref)
+	if r == nil {
 		return nil, nil
 	}
-	return r, sh.formOf(r)
+	return sh.whole(r), sh.formOf(r)
+}
+
+// use returns the record of a live value, or nil, and counts as its use.
+func (s *shard) use(kind Kind, ref *Ref) *record {
+	r := s.find(kind, ref)
+	if r == nil {
+		return nil
+	}
+	end := s.ended(r)
+	if end != live && kind == Owned { // a near copy may get a new lease
+		s.removeEnded(r, end)
+	}
+	if end != live || r.negative() {
+		return nil
+	}
+	return s.noteRead(r)
+}
+
+// Use counts as a use of an owned value, as Get does, but does not copy a cold one. It takes no lock for a hot one.
+func (s *Store) Use(ref Ref) {
+	if r, _ := s.index[Owned].Load().find(s.probe(ref.Hash), ref.Hash, ref.Cache, ref.Key); r != nil {
+		if !r.hasBothMarks() && !r.negative() {
+			r.touch()
+		}
+		return
+	}
+	sh := s.lock(ref.Hash)
+	defer sh.unlock()
+	sh.use(Owned, &ref)
 }
 
 // Touch counts as a use of the owned entries with this hash, as a hit does. It is for reads that

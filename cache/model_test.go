@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"time"
@@ -384,7 +385,7 @@ func (m *model) put(ref Ref, e Entry) (Result, bool) {
 func (m *model) renewLease(old *modelEntry, e *Entry) bool {
 	x := old.e
 	x.LeaseEnd = max(x.LeaseEnd, e.LeaseEnd)
-	if x.Version != e.Version || x.Generation != e.Generation || x.Tombstone || e.Tombstone || len(x.Value) != len(e.Value) || m.ended(old.ref, &x) != live {
+	if x.Version != e.Version || x.Generation != e.Generation || x.Tombstone || e.Tombstone || !bytes.Equal(x.Value, e.Value) || m.ended(old.ref, &x) != live {
 		return false
 	}
 	old.e = x
@@ -447,6 +448,15 @@ func (m *model) expire(s *Store, slot int) {
 	defer sh.mu.Unlock()
 	for kind := range Kind(kindCount) {
 		sh.each(slot, kind, func(r *record) { m.removeEnded(m.find(r.ref(), kind)) })
+	}
+}
+
+// dropColdForms takes from the store which records are cold. That changes nothing but their forms.
+func (m *model) dropColdForms(s *Store) {
+	for _, x := range m.entries {
+		if x.decoded != nil && isCold(s, x.e.Kind, x.ref) {
+			x.decoded = nil
+		}
 	}
 }
 

@@ -55,7 +55,7 @@ func (s *Store) pinnedNeeds(ref *Ref, valueBytes int) (more, limit int64) {
 		limit = sh.reserves[i].limit.Load()
 	}
 	if old := sh.live(Owned, ref); old != nil && old.pinned() {
-		return int64(valueBytes - len(old.bytes())), min(2*limit, s.budget)
+		return int64(valueBytes - old.valueLen()), min(2*limit, s.budget)
 	}
 	if same, _ := sh.sameHash(Owned, ref.Hash); same >= maxSameHash {
 		limit = 0

@@ -46,6 +46,9 @@ const chunkLen = 64
 
 func (s *queues) at(n uint32) *element { return &s.chunks[n/chunkLen][n%chunkLen] }
 
+// elements returns how many there are, with the unused ones.
+func (s *queues) elements() int { return len(s.chunks) * chunkLen }
+
 func (s *queues) record(n uint32) *record { return s.find(s.at(n).hash, n) }
 
 // push adds a record at the end of a queue.
@@ -91,7 +94,7 @@ func (s *queues) move(q queue, r *record) {
 // replace puts a record in the place of another with its hash, and moves it to the end of the queue. A
 // record outside the order returns to the recent queue.
 func (s *queues) replace(old, r *record) {
-	r.element.Store(old.element.Load()) // with the touched bit
+	r.element.Store(old.element.Load()) // with the marks
 	r.queue = old.queue
 	switch {
 	case r.pinned():

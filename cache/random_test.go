@@ -1,8 +1,10 @@
 package cache
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -16,13 +18,7 @@ import (
 // same hash.
 func TestModel(t *testing.T) {
 	slow.NotShort(t)
-	for _, mode := range []modelMode{
-		{name: "all kinds", share: 18_500, sameOf: 1},
-		{name: "mostly owned", share: 18_500, sameOf: 1, owned: true},
-		{name: "colliding", share: 1 << 20, sameOf: 3},
-		{name: "colliding, mostly owned", share: 18_500, sameOf: 4, owned: true},
-		{name: "too many colliding", share: 1 << 20, sameOf: 2 * maxSameHash, owned: true},
-	} {
+	for _, mode := range modelModes {
 		t.Run(mode.name, func(t *testing.T) {
 			evicted := uint64(0)
 			for range 10 {
@@ -38,11 +34,27 @@ func TestModel(t *testing.T) {
 	}
 }
 
+// FuzzModel is TestModel with seeds and modes that the fuzzer chooses.
+func FuzzModel(f *testing.F) {
+	f.Add(uint8(0), uint64(1))
+	f.Fuzz(func(t *testing.T, mode uint8, seed uint64) { runModel(t, modelModes[int(mode)%len(modelModes)], seed) })
+}
+
+// The small stores also have the cold records of any store that fills up.
+var modelModes = []modelMode{
+	{name: "all kinds", share: 18_500, sameOf: 1, cold: true},
+	{name: "mostly owned", share: 18_500, sameOf: 1, owned: true},
+	{name: "colliding", share: 1 << 20, sameOf: 3, cold: true},
+	{name: "colliding, mostly owned", share: 18_500, sameOf: 4, owned: true},
+	{name: "too many colliding", share: 1 << 20, sameOf: 2 * maxSameHash, owned: true, cold: true},
+}
+
 type modelMode struct {
 	name   string
 	share  int64
 	sameOf int  // keys with the same hash
 	owned  bool // mostly owned, few clears, few times to live
+	cold   bool // at each step, a random key becomes cold
 }
 
 // runModel returns how many owned entries were evicted.
@@ -55,7 +67,7 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 		}
 	}
 	s, _ := open(t, Config{Budget: share, MaxValue: 300, Clock: func() time.Duration { return m.now }})
-	s.Close()                                    // the model has no sweeper
+	stopSweeper(s)                               // the model has no sweeper
 	s.allTombstones = fullCaches * minTombstones // nor a limit for all caches
 	if n := len(s.shards); share < 2*18_448 && n != 1 {
 		t.Fatalf("%d shards", n)
@@ -66,12 +78,20 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 		same := i / sameOf
 		return Ref{Hash: mix(uint64(same))&^(Slots-1) | uint64(same%slots), Cache: uint32(i % 3), Key: fmt.Sprint("key", i)}
 	}
-	value := make([]byte, 300)
+	text := make([]byte, 600)
+	for i := range text {
+		text[i] = byte(1 + rnd.IntN(255))
+	}
+	value := func() []byte { return text[rnd.IntN(300):][:rnd.IntN(301)] }
 	version := uint64(0)
 	for step := range 3000 {
 		ref, kind, slot := at(rnd.IntN(keys)), Kind(rnd.IntN(kindCount)), rnd.IntN(slots)
 		kinds := Kinds(rnd.IntN(int(AllKinds) + 1))
 		what := ""
+		if mode.cold {
+			makeCold(s, Kind(rnd.IntN(kindCount)), at(rnd.IntN(keys)))
+			m.dropColdForms(s)
+		}
 		often := func(n int) bool { return rnd.IntN(n) == 0 && (!mode.owned || rnd.IntN(10) == 0) }
 		if rnd.IntN(10) > 0 && mode.owned {
 			kind = Owned
@@ -83,7 +103,7 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 		switch {
 		case n < 45:
 			version++
-			e := Entry{Kind: kind, Version: version, Generation: m.generations[ref.Cache], Value: value[:rnd.IntN(len(value)+1)]}
+			e := Entry{Kind: kind, Version: version, Generation: m.generations[ref.Cache], Value: value()}
 			if rnd.IntN(5) == 0 {
 				e.Version -= min(e.Version, uint64(rnd.IntN(30)))
 			}
@@ -110,7 +130,7 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 					e.LeaseEnd = end
 				}
 				if often(9) {
-					e.Value = value[:rnd.IntN(len(value)+1)]
+					e.Value = value()
 				}
 			}
 			what = "put " + itemLine(ref, &e)
@@ -128,9 +148,10 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 				break
 			}
 			x := m.get(ref, kind)
-			if ok != (x != nil) || ok && (hit.Version != x.e.Version || len(hit.Value) != len(x.e.Value) || hit.Decoded != x.decoded || hit.Expires != x.e.Expires) {
+			if ok != (x != nil) || ok && (hit.Version != x.e.Version || !bytes.Equal(hit.Value, x.e.Value) || hit.Decoded != x.decoded || hit.Expires != x.e.Expires) {
 				t.Fatalf("step %d: %s = %+v, %v; want %+v", step, what, hit, ok, x)
 			}
+			m.dropColdForms(s)
 			if ok && rnd.IntN(3) == 0 {
 				s.SetDecoded(ref, hit.Version, step)
 				m.setDecoded(ref, hit.Version, step)
@@ -219,10 +240,14 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 			what = fmt.Sprint("list ", slot, kinds)
 			compareSlot(t, s, m, slot, kinds)
 		}
+		m.dropColdForms(s)
 		compare(t, s, m, slots, step, what)
 	}
 	for slot := range slots {
 		compareSlot(t, s, m, slot, AllKinds)
+	}
+	if mode.cold && !s.hadCold[Owned].Load() {
+		t.Error("no record was cold")
 	}
 	return m.stats[Owned].Evictions
 }
@@ -287,8 +312,8 @@ func compare(t *testing.T, s *Store, m *model, slots, step int, what string) {
 	}
 }
 
-// itemLine writes all fields of an item, with the length of the value.
+// itemLine writes all fields of an item, with the length and a checksum of the value.
 func itemLine(ref Ref, e *Entry) string {
-	return fmt.Sprintf("%x/%d/%s %s v%d g%d %v%v%v %d bytes until %d, %d", ref.Hash, ref.Cache, ref.Key,
-		e.Kind, e.Version, e.Generation, e.Tombstone, e.Negative, e.RaisesFloor, len(e.Value), e.Expires, e.LeaseEnd)
+	return fmt.Sprintf("%x/%d/%s %s v%d g%d %v%v%v %d bytes %x until %d, %d", ref.Hash, ref.Cache, ref.Key,
+		e.Kind, e.Version, e.Generation, e.Tombstone, e.Negative, e.RaisesFloor, len(e.Value), crc32.ChecksumIEEE(e.Value), e.Expires, e.LeaseEnd)
 }

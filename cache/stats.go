@@ -32,6 +32,11 @@ type Stats struct {
 	// DecodedBytes is the memory that decoded values take now. They use what entries leave of the
 	// budget, and give it back. So they count in Bytes only while the store is full and evicts.
 	DecodedBytes int64 `json:"decoded_bytes"`
+	// ColdBytes is the part of Bytes that cold entries take. A read of one takes a lock and copies the value.
+	ColdBytes int64 `json:"cold_bytes"`
+	// MappedBytes is the memory that holds cold entries outside Go's heap, where no heap profile shows it. It is 0
+	// in a process with a Go memory limit, and on Windows.
+	MappedBytes int64 `json:"mapped_bytes"`
 }
 
 // Stats returns the store's figures.
@@ -75,6 +80,8 @@ func (st *Stats) add(sh *shard, full bool) {
 	st.Staged.plus(&sh.kinds[Staged].KindStats)
 	st.Tombstones += sh.kinds[Owned].tombstones + sh.kinds[Staged].tombstones
 	st.DecodedBytes += sh.kinds[Owned].formBytes + sh.kinds[Near].formBytes
+	st.ColdBytes += sh.cold.bytes
+	st.MappedBytes += sh.cold.log.MappedBytes()
 	if full {
 		st.Owned.Bytes += sh.kinds[Owned].formBytes
 		st.Near.Bytes += sh.kinds[Near].formBytes

@@ -87,6 +87,7 @@ type Store struct {
 	keepExpired   atomic.Bool                      // see KeepExpired
 	droppedUpTo   atomic.Uint64                    // see DropUpTo
 	keptNear      atomic.Uint64                    // see KeepNearCopy
+	hadCold       [kindCount]atomic.Bool           // at any time; until then, a miss in the index is a miss
 	index         [kindCount]atomic.Pointer[index] // a slot's part is guarded by its shard's lock
 
 	reserving sync.Mutex // guards reserves; taken before a shard's lock
@@ -94,6 +95,7 @@ type Store struct {
 
 	_              [64]byte                 // hits read what is above, and writes change what follows
 	free           atomic.Int64             // of the budget, see budget.go; only pinned entries make it negative
+	hotBytes       atomic.Int64             // see heap.go
 	copyBytes      [kindCount]atomic.Int64  // of near and of staged records, without their decoded forms
 	pinnedStaged   atomic.Int64             // bytes
 	formBytes      [Near + 1]atomic.Int64   // of the decoded forms of owned and of near records
@@ -149,6 +151,7 @@ func New(cfg Config) (*Store, error) {
 	s.free.Store(cfg.Budget)
 	for i := range s.shards {
 		s.shards[i].store, s.shards[i].number, s.shards[i].slots = s, i, make([]slot, Slots/n)
+		s.shards[i].cold.log = newLog(cfg.Budget, n)
 		for kind := range Kind(kindCount) {
 			s.shards[i].kinds[kind].find = s.shards[i].finder(kind)
 		}
@@ -161,12 +164,20 @@ func New(cfg Config) (*Store, error) {
 
 // Close stops the sweeper and waits until it has ended. The store still works. It then frees
 // an ended entry only when a call meets it or needs its room.
+//
+// Close moves the cold entries to the heap, so the collector frees all memory with the store. Call Free first if
+// the entries are no longer needed.
 func (s *Store) Close() {
 	s.stop()
 	s.sweeper.Wait()
+	for i := range s.shards {
+		sh := s.lock(uint64(i))
+		sh.cold.log.Unmap()
+		sh.unlock()
+	}
 }
 
-// Peek returns a live entry or tombstone, and does not count as its use.
+// Peek returns a live entry or tombstone, and does not count as its use. It copies the value of a cold entry.
 func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 	if kind >= kindCount {
 		return Entry{}, false
@@ -174,7 +185,7 @@ func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 	sh := s.lock(ref.Hash)
 	defer sh.unlock()
 	if r := sh.live(kind, &ref); r != nil {
-		return r.entry(), true
+		return sh.whole(r).entry(), true
 	}
 	if d := sh.tombstone(kind, ref.Hash); d != nil {
 		return d.entry(kind, sh.now()), true
@@ -188,7 +199,7 @@ func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 // nothing. If its time is over, Put still removes an older entry, as if it had come in time.
 // In all these cases it returns Older.
 //
-// Unless Copies says otherwise, Put keeps the value without a copy, so the caller must not change it. It should
+// Unless Copies says otherwise, Put may keep the value without a copy, so the caller must not change it. It should
 // not be a part of a larger slice, which could stay in memory. The key and the tags are copied.
 //
 // Put returns ErrTooLarge for a key over MaxKey or a value over MaxValue. It returns ErrFull

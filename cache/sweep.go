@@ -42,12 +42,13 @@ func (s *Store) sweepSlot(slot int) {
 	sh, sl := s.lockSlot(slot)
 	defer sh.unlock()
 	sh.expire(slot, sl)
+	sh.sweepHeap(slot)
 	// Queues keep the elements of removed records. If the writes move from shard to shard, each would keep
 	// elements for the whole budget.
 	evenShare := int(s.budget / int64(len(s.shards)) / Overhead)
 	for i := range sh.kinds {
 		k := &sh.kinds[i]
-		elements := len(k.chunks) * chunkLen
+		elements := k.elements()
 		if k.Entries == 0 && elements > 0 || elements > max(evenShare, 2*(k.Entries+chunkLen)) {
 			k.shrink()
 		}
@@ -55,7 +56,7 @@ func (s *Store) sweepSlot(slot int) {
 }
 
 // Free removes all entries, tombstones and tags, and frees the indexes and queues. The counters of
-// evictions and expirations stay. It is for the end of a store's life, after Close: the store still
+// evictions and expirations stay. It is for the end of a store's life: the store still
 // works, but it has forgotten its deletions.
 func (s *Store) Free() {
 	for slot := range Slots {

@@ -167,8 +167,8 @@ const freeAfter = 5 * time.Second
 // free frees all that grows with the entries. The node has no connection any more.
 func (n *Node) free() {
 	n.slots.Free() // first, so that a call in flight gets ErrClosed and does not see an empty store
+	n.store.Free() // before Close, which would move the cold entries to the heap
 	n.store.Close()
-	n.store.Free()
 	n.contents.Free()
 	for _, p := range n.peers.All() {
 		p.Take(nil)

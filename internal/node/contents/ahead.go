@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
@@ -68,13 +69,15 @@ func (c *Contents) OnCopy(dst []byte, from protocol.Member, body []byte) (reply 
 	}
 	c.work(func(w *worker) {
 		w.piece = w.piece[:0]
-		piece, done := codec.CopyPiece{Next: ask.From}, true
-		for size := 0; done && piece.Done < len(ask.Slots) && size < pieceBytes; {
-			if piece.Next, done = w.cut(c.list(w, ask.Slots[piece.Done], from), piece.Next, &size, copyBytes); done {
+		piece, done := codec.CopyPiece{}, true
+		part := cache.Piece{From: ask.From, Limit: copyBytes}
+		for done && piece.Done < len(ask.Slots) && part.Bytes < pieceBytes {
+			done = c.fill(w, ask.Slots[piece.Done], from, &part)
+			if done {
 				piece.Done++
 			}
 		}
-		piece.Items = w.piece
+		piece.Next, piece.Items = part.From, w.piece
 		c.ahead.Add(uint64(len(piece.Items)))
 		reply = codec.AppendCopyPiece(dst, piece, c.cfg.Caches)
 	})

@@ -51,7 +51,6 @@ type Contents struct {
 // never waits for anything.
 type worker struct {
 	held  []cache.Item
-	items []protocol.Item
 	piece []protocol.Item
 }
 
@@ -69,8 +68,6 @@ func New(cfg Config) *Contents {
 func (c *Contents) work(f func(*worker)) {
 	w := <-c.workers
 	defer func() {
-		clear(w.held)
-		clear(w.items)
 		clear(w.piece)
 		c.workers <- w
 	}()

@@ -77,7 +77,7 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 // staged names the entries of a slot that were copied ahead.
 func (c *Contents) staged(slot int, coming arrivals) []codec.EntryID {
 	var items []cache.Item
-	c.cfg.Slots.Look(slot, func(*protocol.Slot) { items = c.cfg.Store.AppendSlot(nil, slot, cache.StagedOnly) })
+	c.cfg.Slots.Look(slot, func(*protocol.Slot) { items = c.cfg.Store.AppendWithoutValues(nil, slot, cache.StagedOnly) })
 	if len(items) > maxHave { // too many to compare: all are fetched again
 		c.cfg.Store.DropSlot(slot, cache.StagedOnly)
 		return nil
@@ -125,17 +125,17 @@ func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err er
 		have[id] = true
 	}
 	c.work(func(w *worker) {
-		items := slices.DeleteFunc(c.list(w, f.Slot, 0), func(it protocol.Item) bool {
-			id := codec.IDOf(it.Ref.Hash, it.Version, it.Tombstone)
+		part := cache.Piece{From: f.From, Limit: pieceBytes}
+		part.Skip = func(hash, version uint64, tombstone bool) bool {
+			id := codec.IDOf(hash, version, tombstone)
 			same := have[id]
 			delete(have, id)
 			return same
-		})
+		}
 		w.piece = w.piece[:0]
-		size := 0
-		next, done := w.cut(items, f.From, &size, pieceBytes)
+		done := c.fill(w, f.Slot, 0, &part)
 		// The floor and the generations are read after the entries were listed.
-		piece := codec.FetchPiece{Last: done, Next: next, Floor: c.cfg.Store.Floors(f.Slot), Deletions: c.cfg.Store.ForgottenDeletions(f.Slot), Items: w.piece}
+		piece := codec.FetchPiece{Last: done, Next: part.From, Floor: c.cfg.Store.Floors(f.Slot), Deletions: c.cfg.Store.ForgottenDeletions(f.Slot), Items: w.piece}
 		if c.cfg.Caches.Digest() != f.Clears {
 			piece.Generations = c.cfg.Caches.List()
 		}

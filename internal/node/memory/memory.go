@@ -86,8 +86,7 @@ func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 
 // CountUse counts a read that a slot has answered as a use of the entry, here and at its backups.
 func (r *Reader) CountUse(ref cache.Ref) {
-	var hit cache.Hit
-	r.cfg.Store.Get(cache.Owned, ref.Hash, ref.Cache, ref.Key, &hit) // unlike Touch, it takes no lock
+	r.cfg.Store.Use(ref)
 	r.cfg.BackupLeases.NoteOwnRead(ref.Hash)
 }
 

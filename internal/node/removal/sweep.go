@@ -155,7 +155,7 @@ func (rm *Remover) onEndLoads(ctx context.Context, request string) ([]byte, erro
 		if flags&endsMisses == 0 || rm.cfg.Slots.Access(slot)&slots.Backing != 0 {
 			continue
 		}
-		items = rm.cfg.Store.AppendSlot(items[:0], slot, cache.OwnedOnly)
+		items = rm.cfg.Store.AppendWithoutValues(items[:0], slot, cache.OwnedOnly)
 		for i := range items {
 			if items[i].Ref.Cache == ns.Number && items[i].Entry.Negative {
 				keys = append(keys, items[i].Ref.Key)

@@ -45,7 +45,7 @@ func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 		if ns := s.cfg.Caches.Get(x.Cache); ns != nil {
 			refs, examined = s.cfg.Store.AppendKeys(refs, slot, ns.Number)
 			if x.Table != 0 {
-				near := s.cfg.Store.AppendSlot(nil, slot, cache.NearOnly)
+				near := s.cfg.Store.AppendWithoutValues(nil, slot, cache.NearOnly)
 				refs, examined = appendRefs(refs, near, ns.Number), examined+len(near)
 			}
 		}

@@ -1,0 +1,141 @@
+package cache
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// stopSweeper leaves the sweeps to the test. Unlike Close, it leaves the segments mapped.
+func stopSweeper(s *Store) {
+	s.stop()
+	s.sweeper.Wait()
+}
+
+// keepAllHot takes the limit from a store's heap.
+func keepAllHot(t *testing.T, s *Store) {
+	s.hotBytes.Add(-s.budget)
+	t.Cleanup(func() { s.hotBytes.Add(s.budget) })
+}
+
+func isCold(s *Store, kind Kind, ref Ref) bool {
+	sh := s.lock(ref.Hash)
+	defer sh.unlock()
+	r := sh.find(kind, &ref)
+	return r != nil && r.isCold()
+}
+
+func makeCold(s *Store, kind Kind, ref Ref) {
+	sh := s.lock(ref.Hash)
+	defer sh.unlock()
+	if r := sh.find(kind, &ref); r != nil && !r.isCold() {
+		sh.freeze(r)
+	}
+}
+
+// valueOf returns a value that only this key and version have.
+func valueOf(ref Ref, version uint64, size int) []byte {
+	text := fmt.Sprint(ref.Key, "@", version, " ")
+	return bytes.Repeat([]byte(text), size/len(text)+1)[:size]
+}
+
+func TestColdRecordKeepsItsParts(t *testing.T) {
+	s, _ := open(t, Config{})
+	version := uint64(0)
+	for kind := range Kind(kindCount) {
+		for _, tags := range [][]uint64{nil, {7}, make([]uint64, 50)} {
+			for _, size := range []int{nilValue, 0, 1, 8, maxInline + 1, 100_000} {
+				for _, keyLen := range []int{0, 1, 8, 9, MaxKey} {
+					version++
+					ref := Ref{Hash: mix(version), Cache: 3, Key: string(valueOf(Ref{}, version, keyLen))}
+					e := Entry{Kind: kind, Version: version, Generation: 3, Expires: time.Hour, Tags: tags, RaisesFloor: true}
+					if size != nilValue {
+						e.Value = valueOf(Ref{}, version, size)
+					}
+					if kind == Near {
+						e.LeaseEnd, e.Extended = time.Minute, true
+					}
+					put(t, s, ref, e)
+					makeCold(s, kind, ref)
+					if got, _ := s.Peek(ref, kind); !isCold(s, kind, ref) || !reflect.DeepEqual(got, e) {
+						t.Fatalf("a cold %s record with %d tags, a key of %d bytes and a value of %d has changed", kind, len(tags), keyLen, size)
+					}
+					if kind == Near && s.NearVersion(ref) != version {
+						t.Fatal("NearVersion misses a cold copy")
+					}
+					if hit, ok := get(s, kind, ref); kind != Staged && (!ok || !reflect.DeepEqual(hit.Value, e.Value)) {
+						t.Fatalf("Get of a cold %s record with a value of %d bytes: %v, %d bytes", kind, size, ok, len(hit.Value))
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestWhatLeavesTheStoreOutlivesItsSegment(t *testing.T) {
+	s, _ := open(t, Config{})
+	keepAllHot(t, s)
+	ref := numbered(1, 1)
+	slot := int(ref.Hash % Slots)
+	want := Entry{Version: 1, Value: valueOf(ref, 1, 100), Tags: []uint64{5}}
+	put(t, s, ref, want)
+	makeCold(s, Owned, ref)
+	peeked, _ := s.Peek(ref, Owned)
+	items := s.AppendSlot(nil, slot, OwnedOnly)
+	piece, _ := s.AppendPiece(nil, slot, &Piece{})
+	keys, _ := s.AppendKeys(nil, slot, 1)
+	keys, _ = s.AppendTagged(keys, slot, 1, 5, false)
+	hit, _ := get(s, Owned, ref)
+	s.Free()
+	got := []any{peeked, items, piece, keys, hit.Value}
+	if !reflect.DeepEqual(got, []any{want, []Item{{ref, want}}, []Item{{ref, want}}, []Ref{ref, ref}, want.Value}) {
+		t.Errorf("after the segments were freed: %v", got)
+	}
+}
+
+// All keys fit, so no read may miss while records freeze, thaw and move.
+func TestReadsWhileRecordsMove(t *testing.T) {
+	const keys, steps = 1500, 20_000
+	s, _ := open(t, Config{Budget: 1 << 20, MaxValue: 32 << 10})
+	size := func(version uint64) int { return 300 + int(mix(version)%300) }
+	var stored [keys]atomic.Uint64
+	write := func(i int) {
+		ref, version := numbered(1, i), stored[i].Load()+1
+		if _, err := s.Put(ref, Entry{Version: version, Value: valueOf(ref, version, size(version))}); err != nil {
+			t.Error(err)
+		}
+		stored[i].Store(version)
+	}
+	for i := range keys {
+		write(i)
+	}
+	var all sync.WaitGroup
+	all.Go(func() {
+		for step := range steps {
+			write(rand.IntN(keys))
+			s.sweepSlot(step)
+		}
+	})
+	for range 2 {
+		all.Go(func() {
+			for range steps {
+				i := rand.IntN(1 + rand.IntN(keys))
+				ref, atLeast := numbered(1, i), stored[i].Load()
+				hit, ok := get(s, Owned, ref)
+				if !ok || hit.Version < atLeast || !bytes.Equal(hit.Value, valueOf(ref, hit.Version, size(hit.Version))) {
+					t.Errorf("key %d after version %d: %v, version %d, %.20q", i, atLeast, ok, hit.Version, hit.Value)
+					return
+				}
+			}
+		})
+	}
+	all.Wait()
+	if st := s.Stats(); st.ColdBytes < st.Bytes/2 {
+		t.Errorf("few records were cold: %+v", st)
+	}
+}

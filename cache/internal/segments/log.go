@@ -1,0 +1,174 @@
+// Package segments keeps byte strings in large blocks of memory that the garbage collector does not look at.
+//
+// A [Log] is a map from keys to entries. An entry has a short head, which may be rewritten, and a value. Entries of all
+// sizes are appended to one segment, so no memory belongs to a size. A long entry has a segment of its own.
+//
+// Segments are compacted, used again and unmapped, so a pointer into one would soon show another entry. Therefore
+// bytes only cross this package's border by a copy: no function returns a pointer, a slice or an address of
+// a segment, takes a callback, or keeps a slice of its caller. A test checks the signatures. The bytes of an entry are
+// overwritten when it is deleted or moved.
+package segments
+
+import (
+	"encoding/binary"
+	"maps"
+	"math"
+)
+
+// Key names an entry. The entries of a group can be listed.
+type Key struct {
+	Group uint32 // below Config.Groups
+	ID    uint32
+}
+
+// Config sizes a Log.
+type Config struct {
+	Groups       int // at most 65,535
+	SegmentBytes int // a power of two
+	MaxMappings  int // further segments are on the heap
+}
+
+// Log is not safe for concurrent use. Its memory is only returned by Tidy and Unmap.
+type Log struct {
+	cfg      Config
+	groups   []group
+	segments []segment // a released one has no memory
+	tail     int       // the number of the segment that is being filled, or none
+	spare    block     // of a released segment, for the next tail
+	memory   memory
+
+	used, dead int // the sums of all segments
+}
+
+type group struct {
+	entries map[uint32]address // by ID
+	most    int                // entries that the map has had; a map never shrinks
+}
+
+// address counts steps of alignment bytes, as if all segments had Config.SegmentBytes.
+type address uint32
+
+const (
+	alignment = 8
+	none      = -1
+)
+
+// frame is an entry in its segment. It begins with the group and the head's length in two bytes each, and the
+// ID and the value's length in four. The head and the value follow.
+type frame []byte
+
+const (
+	framing = 12
+	// deleted is the group of a frame that has no entry any more.
+	deleted = math.MaxUint16
+)
+
+var order = binary.LittleEndian
+
+func (f frame) key() Key      { return Key{Group: uint32(order.Uint16(f)), ID: order.Uint32(f[4:])} }
+func (f frame) headLen() int  { return int(order.Uint16(f[2:])) }
+func (f frame) valueLen() int { return int(order.Uint32(f[8:])) }
+
+func frameLen(head, value int) int {
+	return (framing + head + value + alignment - 1) &^ (alignment - 1)
+}
+
+// New returns an empty log.
+func New(cfg Config) *Log {
+	return &Log{cfg: cfg, tail: none, memory: memory{maxMappings: cfg.MaxMappings}}
+}
+
+// Add stores a copy of an entry. It returns false if the key has one, the head has 64 KiB or more, or the log has
+// run out of addresses, which takes 4 GiB at least.
+func (l *Log) Add(key Key, head, value []byte) bool {
+	if l.groups == nil {
+		l.groups = make([]group, l.cfg.Groups)
+	}
+	g := &l.groups[key.Group]
+	if _, taken := g.entries[key.ID]; taken || len(head) > math.MaxUint16 || l.isFull() {
+		return false
+	}
+	bytes := frameLen(len(head), len(value))
+	l.compact(gapShare, bytes)
+	at, f := l.allocate(bytes)
+	order.PutUint16(f, uint16(key.Group))
+	order.PutUint16(f[2:], uint16(len(head)))
+	order.PutUint32(f[4:], key.ID)
+	order.PutUint32(f[8:], uint32(len(value)))
+	copy(f[framing:], head)
+	copy(f[framing+len(head):], value)
+	if g.entries == nil {
+		g.entries = make(map[uint32]address)
+	}
+	g.entries[key.ID] = at
+	g.most = max(g.most, len(g.entries))
+	return true
+}
+
+// find returns the frame of a key, or nil.
+func (l *Log) find(key Key) (address, frame) {
+	if l.groups == nil {
+		return 0, nil
+	}
+	at, ok := l.groups[key.Group].entries[key.ID]
+	if !ok {
+		return 0, nil
+	}
+	return at, l.frameAt(at)
+}
+
+// HeadLen returns the length of an entry's head, or 0 if there is no entry.
+func (l *Log) HeadLen(key Key) int {
+	if _, f := l.find(key); f != nil {
+		return f.headLen()
+	}
+	return 0
+}
+
+// Read copies the beginning of an entry's head to head, and that of its value to value.
+func (l *Log) Read(key Key, head, value []byte) {
+	if _, f := l.find(key); f != nil {
+		copy(head, f[framing:][:f.headLen()])
+		copy(value, f[framing+f.headLen():][:f.valueLen()])
+	}
+}
+
+// Rewrite replaces the beginning of an entry's head.
+func (l *Log) Rewrite(key Key, head []byte) {
+	if _, f := l.find(key); f != nil {
+		copy(f[framing:][:f.headLen()], head)
+	}
+}
+
+// Delete removes an entry.
+func (l *Log) Delete(key Key) {
+	at, f := l.find(key)
+	if f == nil {
+		return
+	}
+	l.erase(at, f)
+	g := &l.groups[key.Group]
+	delete(g.entries, key.ID)
+	switch left := len(g.entries); {
+	case left == 0:
+		*g = group{}
+	case left < g.most/4:
+		*g = group{entries: maps.Collect(maps.All(g.entries)), most: left}
+	}
+}
+
+// IDs returns the IDs of a group's entries, in no order.
+func (l *Log) IDs(group uint32) []uint32 {
+	if l.groups == nil {
+		return nil
+	}
+	entries := l.groups[group].entries
+	ids := make([]uint32, 0, len(entries))
+	for id := range entries {
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// MappedBytes returns the memory that the log has outside the heap.
+func (l *Log) MappedBytes() int64 { return l.memory.mappedBytes }
