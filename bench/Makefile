@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-overload bench-quick one build node micro vet
+.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick one build node micro vet
 
 bench: build node ## all published tables and charts, in 36 minutes at most, or 52 with TRACES; rewrites results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),52m -traces "$(TRACES)",35m30s) -node $(BIN)/peercache $(ARGS)
@@ -26,9 +26,6 @@ bench-replay: build ## the trace files TRACES on full caches, 5 rounds; replaces
 
 bench-hang: build ## what a paused replica costs the others, 5 rounds; replaces the table of hang in results/
 	$(BIN)/bench -bench hang -only 'for good' -update $(ARGS)
-
-bench-overload: build ## full links and processors, 5 rounds; replaces their tables in results/
-	$(BIN)/bench -bench links,busy,overload -update $(ARGS)
 
 bench-quick: build ## one short round of everything (5 minutes); writes results/quick/
 	$(BIN)/bench -quick -out results/quick $(ARGS)

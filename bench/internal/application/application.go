@@ -32,7 +32,7 @@ const (
 
 const (
 	// ownObjects and objectsPerRequest are the application's live heap, and what a request allocates.
-	ownObjects        = 72_000
+	ownObjects        = 128_000
 	objectsPerRequest = 64
 	// bytesPerRequest is how much a filling application writes between two requests.
 	bytesPerRequest = 32 << 10
@@ -60,6 +60,8 @@ type Served struct {
 	// Resident is the most bytes during the requests. Peak is the most since the start, so it includes the filling.
 	Resident int64 `json:"resident"`
 	Peak     int64 `json:"peak"`
+	// Managed is the most during the requests that a GOMEMLIMIT would count. It leaves out the program's code.
+	Managed int64 `json:"managed"`
 	// Request and Collection are CPU times. That of a request includes its share of the collections.
 	Request    time.Duration `json:"request"`
 	Collection time.Duration `json:"collection"`
@@ -178,16 +180,12 @@ func (p *process) fill(size int) (any, error) {
 func (p *process) serve(atLeast time.Duration) (s Served, err error) {
 	// In the long run, Go returns what only the filling has needed. The first collection then finds the heap at its usual size.
 	debug.FreeOSMemory()
-	if _, _, err := p.requests(1, 0); err != nil {
+	if _, err := p.requests(1, 0); err != nil {
 		return s, err
 	}
-	before := load.CPU()
-	count, resident, err := p.requests(leastCollections, atLeast)
-	if err != nil {
+	if s, err = p.requests(leastCollections, atLeast); err != nil {
 		return s, err
 	}
-	s.Request = (load.CPU() - before) / time.Duration(count)
-	s.Resident = resident
 	if s.Peak, err = product.OwnPeakRSS(); err != nil {
 		return s, err
 	}
@@ -199,25 +197,27 @@ func (p *process) serve(atLeast time.Duration) (s Served, err error) {
 	return s, nil
 }
 
-// requests ends with a garbage collection, once both minimums are reached. It returns the most resident memory that it has seen.
-func (p *process) requests(collections uint64, atLeast time.Duration) (count int, resident int64, err error) {
+// requests ends with a garbage collection, once both minimums are reached. It sets Resident, Managed and Request.
+func (p *process) requests(collections uint64, atLeast time.Duration) (s Served, _ error) {
 	const batch = 128
-	began, first := time.Now(), load.GarbageSoFar().Collections
-	for seen := first; ; {
+	began, cpu, first := time.Now(), load.CPU(), load.GarbageSoFar().Collections
+	seen := first
+	for count := batch; ; count += batch {
 		for range batch {
 			if err := p.request(); err != nil {
-				return 0, 0, err
+				return s, err
 			}
 		}
-		count += batch
 		rss, err := product.RSS(os.Getpid())
 		if err != nil {
-			return 0, 0, err
+			return s, err
 		}
-		resident = max(resident, rss)
+		s.Resident = max(s.Resident, rss)
+		s.Managed = max(s.Managed, load.Managed())
 		now := load.GarbageSoFar().Collections
 		if now > seen && now-first >= collections && time.Since(began) >= atLeast {
-			return count, resident, nil
+			s.Request = (load.CPU() - cpu) / time.Duration(count)
+			return s, nil
 		}
 		seen = now
 	}

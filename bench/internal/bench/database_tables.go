@@ -24,14 +24,11 @@ var (
 	changesBenches    = []string{"changes", "changes12"}
 )
 
-var storefrontFigures = []shown{
-	{"CPU µs a request", cpuFigure},
-	{"Of that, the database", databaseFigure},
-	{"Queries a request", perRequestFigure},
-	{"A list, p50 µs", listFigure},
-	{"A list, p95 µs", slowListFigure},
-	{"A write, p50 µs", writeFigure},
-}
+var (
+	requestCPU        = shown{"CPU µs a request", cpuFigure}
+	databaseCPU       = shown{"Of that, the database", databaseFigure}
+	queriesPerRequest = shown{"Queries a request", perRequestFigure}
+)
 
 // storefrontTable has a column for each kind of cache, and ratios for some of ours.
 type storefrontTable struct {
@@ -81,22 +78,22 @@ func (t *storefrontTable) addWorkloads(all results, f shown) {
 
 func databaseSummary(all results) *report.Table {
 	t := newStorefrontTable(storefront.Local, storefront.Shared)
-	for _, f := range storefrontFigures {
-		t.addWorkloads(all, f)
-		if f.figure == cpuFigure {
-			t.addLine(all, workload{"database", emptyRequests.name, "Empty requests, 3 replicas"}, cpuFigure)
-			t.addLine(all, workload{"database12", emptyRequests.name, "The same, 12 replicas"}, cpuFigure)
-		}
-	}
+	t.addWorkloads(all, requestCPU)
+	t.addLine(all, workload{"database", emptyRequests.name, "Empty requests, 3 replicas"}, cpuFigure)
+	t.addLine(all, workload{"database12", emptyRequests.name, "The same, 12 replicas"}, cpuFigure)
+	t.addWorkloads(all, databaseCPU)
+	t.addWorkloads(all, queriesPerRequest)
 	return &t.Table
 }
 
 // databaseHeadline has all CPU times, and the other figures of the long tail, where a cache gains least.
 func databaseHeadline(all results) *report.Table {
 	t := newStorefrontTable(storefront.Local)
-	t.addWorkloads(all, storefrontFigures[0])
+	t.addWorkloads(all, requestCPU)
 	t.addTitle("The long tail on 3 replicas")
-	for _, f := range storefrontFigures[2:] {
+	for _, f := range []shown{
+		queriesPerRequest, {"A list, p50 µs", listFigure}, {"A list, p95 µs", slowListFigure}, {"A write, p50 µs", writeFigure},
+	} {
 		t.addLine(all, workload{"database", longTail.name, f.head}, f.figure)
 	}
 	return &t.Table

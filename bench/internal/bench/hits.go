@@ -57,6 +57,7 @@ func hits(ctx context.Context, r *Run) error {
 		row.CPU, row.TLS = 0, nil            // there is nothing to encrypt
 		for _, m := range find(field, row.Product, "", false).got[row.Callers] {
 			row.Record(hitFigure, 1e9/m.PerSecond())
+			row.Record("cpu_ns_per_get", float64(m.CPU)/float64(m.Ops))
 		}
 		r.Add(row)
 	}

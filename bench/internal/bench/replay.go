@@ -76,9 +76,7 @@ func (r *Run) replayWorkload(ctx context.Context, w replay.Workload) error {
 
 func replaySummary(all results) *report.Table {
 	t := &report.Table{Head: []string{"", "peercache", "Redis", "groupcache-go", "one exact LRU", "peercache ÷ Redis"}}
-	for _, part := range []shown{
-		{"Queries in 1,000 reads", queriesFigure}, {"Remote hits in 1,000 reads", remoteHitsFigure}, {"CPU µs a read", cpuFigure},
-	} {
+	for _, part := range []shown{{"Queries in 1,000 reads", queriesFigure}, {"Remote hits in 1,000 reads", remoteHitsFigure}} {
 		t.Add("**"+part.head+"**", "", "", "", "", "")
 		for _, ours := range all.where(func(r report.Row) bool { return r.Product == product.Peercache }) {
 			cells := []any{ours.Case}

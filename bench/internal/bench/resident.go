@@ -167,7 +167,7 @@ func (r *residentRound) inApplication(ctx context.Context, name string, c reside
 		start.Cache, start.HasRoom = product.Peercache, true
 	}
 	if c.limit > 0 {
-		start.Limit = r.alone.Resident + int64(c.limit*float64(r.memory))
+		start.Limit = r.alone.Managed + int64(c.limit*float64(r.memory))
 	}
 	child, err := r.Group.Start(application.Role, proc.Options{Name: name + ", " + c.name})
 	if err != nil {
@@ -180,7 +180,8 @@ func (r *residentRound) inApplication(ctx context.Context, name string, c reside
 	if name == application.NoCache {
 		err := ask(ctx, child, application.DoServe, r.Time, &r.alone, patience)
 		return report.Row{Product: name, Figures: map[string]float64{
-			"rss_mb": float64(r.alone.Resident) / 1e6, "request_us": micros(r.alone.Request), "collection_ms": millis(r.alone.Collection),
+			"rss_mb": float64(r.alone.Resident) / 1e6, "go_mb": float64(r.alone.Managed) / 1e6,
+			"request_us": micros(r.alone.Request), "collection_ms": millis(r.alone.Collection),
 		}}, err
 	}
 	for _, size := range append([]int{c.values.Size}, c.laterSizes...) {

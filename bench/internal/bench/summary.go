@@ -51,16 +51,16 @@ var summaries = []summary{
 		{"failed leaves", "leaves_failed"},
 		{"lost or stale", "lost_or_stale"},
 	}),
-	listing("hang", caseOf, slices.Concat(troubles, []shown{{"stale reads", "reads_stale"}, {"lost", "entries_lost"}})),
-	listing("links", caseOf, slices.Concat(troubles, []shown{{"refused writes", "writes_refused"}})),
-	listing("busy", productAndCase, []shown{{"ms a write", "writes_mean_ms"}, {"failed", "writes_failed"}}),
-	{"overload", []string{"overload"}, overloadSummary},
+	listing("hang", caseOf, []shown{
+		{"longest read, ms", "reads_longest_ms"},
+		{"longest write, ms", "writes_longest_ms"},
+		{"failed reads", "reads_failed"},
+		{"failed writes", "writes_failed"},
+		{"stale reads", "reads_stale"},
+		{"lost", "entries_lost"},
+	}),
 	{"redis", []string{"redis"}, redisSummary},
 	{"pubsub", []string{"pubsub"}, pubsubSummary},
-}
-
-var troubles = []shown{
-	{"longest read, ms", "reads_longest_ms"}, {"longest write, ms", "writes_longest_ms"}, {"failed reads", "reads_failed"}, {"failed writes", "writes_failed"},
 }
 
 // Summarize returns the README with the tables of these rows, and with the description of their run.
@@ -216,20 +216,6 @@ func viewsSummary(all results) *report.Table {
 		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), quotient(ours, redis, cpuFigure))
 	}
 	return t
-}
-
-// overloadSummary shows twice the peak. The charts have the other steps.
-func overloadSummary(all results) *report.Table {
-	twice := all.where(func(r report.Row) bool { return strings.HasSuffix(r.Case, ", 2 × the peak") })
-	name := func(r report.Row) string { return strings.TrimSuffix(productAndCase(r), ", 2 × the peak") }
-	return listRows(twice, name, []shown{
-		{"offered a second", "offered_per_second"},
-		{"done in time", "per_second"},
-		{"÷ the round's peak", shareOfPeak},
-		{"recovery, ms", "recovery_ms"},
-		{"refused", "writes_refused"},
-		{"failed", "writes_failed"},
-	})
 }
 
 func redisSummary(all results) *report.Table {

@@ -96,6 +96,23 @@ func TestBothPagesShowTheReplay(t *testing.T) {
 	wantIn(t, project, queries)
 }
 
+func TestBenchmarksShowWhatAFullCacheCosts(t *testing.T) {
+	kase := plainValues[0].name
+	round := func(resident, set float64) []report.Row {
+		return []report.Row{
+			{Product: product.Peercache, Case: kase, Figures: map[string]float64{residentFigure: resident, setFigure: set}},
+			{Product: withRoom, Case: kase, Figures: map[string]float64{setFigure: 100}},
+			{Product: product.Redis, Case: kase, Figures: map[string]float64{entryFigure: 230}},
+		}
+	}
+	r := Run{Name: "resident"}
+	r.Add(addRound(addRound(nil, round(1, 200)), round(3, 400))...)
+	benchmarks, _ := pagesWith(t, r.Rows...)
+	wantIn(t, benchmarks, kase+" | 2 (1–3), n=2 |")
+	wantIn(t, benchmarks, kase+" | | 230, n=2 |")
+	wantIn(t, benchmarks, kase+" | 100, n=2 | 300 (200–400), n=2 | 3.00 |")
+}
+
 func TestEachPublishedFailureIsInATable(t *testing.T) {
 	for _, step := range Published() {
 		if !slices.ContainsFunc(All(), func(b Bench) bool { return b.Name == step.Name }) {

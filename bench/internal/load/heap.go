@@ -27,6 +27,11 @@ func metric(name string) uint64 {
 	return sample[0].Value.Uint64()
 }
 
+// Managed returns the bytes that count for GOMEMLIMIT.
+func Managed() int64 {
+	return int64(metric("/memory/classes/total:bytes") - metric("/memory/classes/heap/released:bytes"))
+}
+
 // AgeHeap makes garbage until a collection has ended. The process then has the resident memory of one that
 // has run for long, and its calls do not pay for the first use of each page.
 func AgeHeap() {

@@ -25,10 +25,10 @@ func Machine() string {
 	return s
 }
 
-// Commit names the commit of the working tree, and says if the tree differs from it.
+// Commit names the commit of the working tree, and says if the tree differs from it in more than results and documents.
 func Commit() string {
 	hash, errHash := exec.Command("git", "rev-parse", "--short=8", "HEAD").Output()
-	changes, errChanges := exec.Command("git", "status", "--porcelain").Output()
+	changes, errChanges := exec.Command("git", "status", "--porcelain", "--", ":/", ":(top,exclude)bench/results", ":(top,exclude)*.md").Output()
 	if errHash != nil || errChanges != nil {
 		return "An unknown commit"
 	}
