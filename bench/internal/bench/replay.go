@@ -75,16 +75,13 @@ func (r *Run) replayWorkload(ctx context.Context, w replay.Workload) error {
 }
 
 func replaySummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "peercache", "Redis", "groupcache-go", "one exact LRU", "peercache ÷ Redis"}}
-	for _, part := range []shown{{"Queries in 1,000 reads", queriesFigure}, {"Remote hits in 1,000 reads", remoteHitsFigure}} {
-		t.Add("**"+part.head+"**", "", "", "", "", "")
-		for _, ours := range all.where(func(r report.Row) bool { return r.Product == product.Peercache }) {
-			cells := []any{ours.Case}
-			for _, p := range product.Replayers() {
-				cells = append(cells, cell(all.row(p.Name, ours.Case), part.figure))
-			}
-			t.Add(append(cells, quotient(ours, all.row(product.RedisLFU, ours.Case), part.figure))...)
+	t := &report.Table{Head: []string{"queries in 1,000 reads", "peercache", "Redis", "groupcache-go", "one exact LRU", "peercache ÷ Redis"}}
+	for _, ours := range all.where(func(r report.Row) bool { return r.Product == product.Peercache }) {
+		cells := []any{ours.Case}
+		for _, p := range product.Replayers() {
+			cells = append(cells, cell(all.row(p.Name, ours.Case), queriesFigure))
 		}
+		t.Add(append(cells, quotient(ours, all.row(product.RedisLFU, ours.Case), queriesFigure))...)
 	}
 	return t
 }
