@@ -58,6 +58,8 @@ type figures struct {
 	Budget  int64 `json:"budget"` // never 0
 	// NearBytes is the part of Bytes that near copies take. An older node does not say.
 	NearBytes int64 `json:"near_bytes"`
+	// MappedBytes is the memory outside Go's heap. An older node has none.
+	MappedBytes int64 `json:"mapped_bytes,omitempty"`
 }
 
 // hotRead is a hot key as the nodes tell each other. It is not masked, and may have any byte.
@@ -81,7 +83,7 @@ func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 	s, notReady := d.observe()
 	growing := growth.Of(d.node).Recent(time.Now())
 	r := report{
-		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget, s.Store.Near.Bytes},
+		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget, s.Store.Near.Bytes, s.Store.MappedBytes},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups, LimitedBy: s.BackupsLimitedBy, Fence: s.Fence,
 		Sampling: d.o.Sampler, Growing: growing[:min(len(growing), maxGrowing)],
 		Symptoms: symptoms.Of(d.node).Report(),

@@ -43,6 +43,11 @@ func (s *state) String() string {
 	}
 	align(&b, rows, 2)
 	b.WriteString("A node's entries include its backups, but not its near copies.\n")
+	for _, n := range s.Nodes {
+		if n.MappedBytes > 0 {
+			fmt.Fprintf(&b, "%s has %s outside Go's heap, where no heap profile shows it.\n", words.Printable(n.Name), size(n.MappedBytes))
+		}
+	}
 	if s.hasUnlistedEntries() {
 		b.WriteString("The entries include peercache's own, such as the record of the Redis patterns.\n")
 	}

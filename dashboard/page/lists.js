@@ -16,6 +16,7 @@ function showNodes(s) {
     const texts = [slots, entries, hits, latency, calls, memory].map(value)
     const [moving, full] = [bar(slots), bar(memory)]
     moving.parentElement.classList.add('moving')
+    const mapped = memory.appendChild(make('span', { className: 'state', title: 'Cold entries are outside Go’s heap, where no heap profile shows them' }))
     const row = make('tr', {}, who, slots, entries, hits, latency, calls, memory)
     return [row, n => {
       const known = n.budget > 0
@@ -30,6 +31,7 @@ function showNodes(s) {
       values.forEach((v, i) => text(texts[i], v))
       moving.parentElement.hidden = !known || done === 1 || !Object.keys(n.backing ?? {}).length
       moving.style.width = done * 100 + '%'
+      text(mapped, known && n.mapped_bytes ? `${size(n.mapped_bytes)} off heap` : '')
       full.parentElement.hidden = !known
       full.style.width = own / n.budget * 100 + '%'
     }]

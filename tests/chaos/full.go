@@ -141,7 +141,19 @@ func (w *fullShop) check(ctx context.Context) {
 		}
 	}
 	w.turnPagesOver(ctx)
+	w.checkCold(ctx)
 	w.audit(ctx)
+}
+
+// checkCold makes sure that the trial tests cold entries. Old releases have none.
+func (w *fullShop) checkCold(ctx context.Context) {
+	for _, n := range w.nodes {
+		bytes, ok, err := w.c.ColdBytes(ctx, n)
+		fleet.Must(err)
+		if ok && bytes < fullMemory/2 {
+			fleet.Must(fmt.Errorf("%s is full, and has only %d bytes of cold entries", n.Name, bytes))
+		}
+	}
 }
 
 // audit reads each session on one of the nodes.

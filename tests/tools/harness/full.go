@@ -64,6 +64,7 @@ func (s *Simulation) TurnOver() {
 	}
 	for _, n := range s.All() {
 		Eventually(s.T, "the node is full", func() bool { return n.Stats().Store.Owned.Evictions > 0 })
+		Eventually(s.T, "the node has cold entries", func() bool { return n.Stats().Store.ColdBytes > FullMemory/2 })
 	}
 	time.Sleep(pagesOfANode * pageEvery)
 }
