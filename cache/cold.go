@@ -16,7 +16,7 @@ import (
 // the record has that one stub, so the call compares and changes it like a hot record. Then the stub is written back.
 // Stubs are never used again, so one that is kept for too long cannot show another entry.
 //
-// A cold record has no decoded form. A stub is never in the index, and Get never returns one.
+// A cold record has no decoded form. A stub is never in the index.
 
 // coldRecords are those of a shard, whose lock guards them.
 type coldRecords struct {
@@ -144,49 +144,99 @@ func (s *shard) eachCold(slot int, kind Kind, wanted func(*record) bool, f func(
 	}
 }
 
-// whole returns a hot record itself, and for a stub a copy with the value. The record must not have been removed.
-func (s *shard) whole(r *record) *record {
+// valueOf returns the value of a hot record, or a copy of a cold one's. The record must not have been removed.
+func (s *shard) valueOf(r *record) []byte {
 	if !r.isCold() {
-		return r
+		return r.bytes()
 	}
+	if flipped(r.size) == nilValue {
+		return nil
+	}
+	value := make([]byte, r.valueLen())
+	s.cold.log.Read(s.keyOf(r.kind(), r.hash), nil, value)
+	return value
+}
+
+// entryOf returns the entry of a record, with its value.
+func (s *shard) entryOf(r *record) Entry {
+	e := r.entryWithoutValue()
+	e.Value = s.valueOf(r)
+	return e
+}
+
+// newStub is newRecord for a record that begins cold. A whole one would be garbage among the hot records
+// of its size, which would then keep much of the heap in use. The call must pass it to addStub.
+func (s *shard) newStub(ref *Ref, e *Entry) *record {
+	head := *e
+	head.Value = nil
+	r := newRecord(ref, &head)
+	if e.Value != nil && !e.Tombstone {
+		r.size = int32(len(e.Value))
+	}
+	r.size = flipped(r.size)
+	s.store.expectCold(e.Kind)
+	return r
+}
+
+// addStub is addToIndex for a new stub. The record is hot after all if the log does not take it.
+func (s *shard) addStub(stub *record, value []byte) {
+	value = value[:stub.valueLen()] // a tombstone has none
+	if !s.addToLog(stub, value) {
+		r := stub.withRoomForValue()
+		copy(r.bytes(), value)
+		s.addToIndex(r)
+	}
+}
+
+func (s *shard) addToLog(stub *record, value []byte) bool {
+	if !s.cold.log.Add(s.keyOf(stub.kind(), stub.hash), stub.memory(stub.headLen()), value) {
+		return false
+	}
+	s.cold.bytes += stub.cost()
+	return true
+}
+
+// expectCold must come before a record leaves the index for the log, or a reader could miss it.
+func (s *Store) expectCold(kind Kind) {
+	if !s.hadCold[kind].Load() { // hits read that cache line
+		s.hadCold[kind].Store(true)
+	}
+}
+
+// withRoomForValue returns a hot copy of a stub. The caller fills in its bytes.
+func (r *record) withRoomForValue() *record {
 	headLen := r.headLen()
-	c, memory := allocateRecord(headLen + r.valueLen())
+	hot, memory := allocateRecord(headLen + r.valueLen())
 	copy(memory, r.memory(headLen))
-	s.cold.log.Read(s.keyOf(r.kind(), r.hash), nil, memory[headLen:])
-	c.size = flipped(r.size)
-	return c
+	hot.size = flipped(r.size)
+	return hot
 }
 
 // freeze makes a hot record cold, if the log takes it. The call must not use r afterwards.
 func (s *shard) freeze(r *record) {
-	var room [32]uint64 // for most heads
 	headLen := r.headLen()
-	words := slices.Grow(room[:0], aligned(headLen)/word+1)
-	stub := (*record)(unsafe.Pointer(unsafe.SliceData(words)))
+	stub, head := allocateRecord(headLen)
 	*stub = record{ // field by field, because readers mark r meanwhile
 		hash: r.hash, version: r.version, generation: r.generation, expires: r.expires, size: flipped(r.size),
 		number: r.number, keyLen: r.keyLen, flags: r.flags &^ flagLarge, queue: r.queue, decodedAt: r.decodedAt,
 	}
 	stub.element.Store(r.element.Load())
-	head := stub.memory(headLen)
 	copy(head[headerBytes:], unsafe.Slice((*byte)(r.body()), headLen-headerBytes))
-	if !s.cold.log.Add(s.keyOf(r.kind(), r.hash), head, r.bytes()) {
-		return
+	if s.addToLog(stub, r.bytes()) {
+		s.store.expectCold(r.kind())
+		s.dropForm(r)
+		s.replaceInIndex(r, nil)
 	}
-	s.cold.bytes += r.cost()
-	if hadCold := &s.store.hadCold[r.kind()]; !hadCold.Load() { // before a reader can miss the record
-		hadCold.Store(true)
-	}
-	s.dropForm(r)
-	s.replaceInIndex(r, nil)
 }
 
 // thaw makes a record hot, and returns it. The call must not use r afterwards.
 func (s *shard) thaw(r *record) *record {
-	hot := s.whole(r)
-	if hot != r {
-		s.replaceCold(r, hot)
+	if !r.isCold() {
+		return r
 	}
+	hot := r.withRoomForValue()
+	s.cold.log.Read(s.keyOf(r.kind(), r.hash), nil, hot.bytes())
+	s.replaceCold(r, hot)
 	return hot
 }
 

@@ -18,9 +18,12 @@ func stopSweeper(s *Store) {
 }
 
 // keepAllHot takes the limit from a store's heap.
-func keepAllHot(t *testing.T, s *Store) {
-	s.hotBytes.Add(-s.budget)
-	t.Cleanup(func() { s.hotBytes.Add(s.budget) })
+func keepAllHot(t *testing.T, s *Store) { pretendHot(t, s, -s.budget) }
+
+// pretendHot makes a store believe that it has so many more bytes on the heap.
+func pretendHot(t *testing.T, s *Store, bytes int64) {
+	s.hotBytes.Add(bytes)
+	t.Cleanup(func() { s.hotBytes.Add(-bytes) })
 }
 
 func isCold(s *Store, kind Kind, ref Ref) bool {
@@ -45,7 +48,13 @@ func valueOf(ref Ref, version uint64, size int) []byte {
 }
 
 func TestColdRecordKeepsItsParts(t *testing.T) {
-	s, _ := open(t, Config{})
+	t.Run("frozen later", func(t *testing.T) { testColdRecordKeepsItsParts(t, 0) })
+	t.Run("cold from the start", func(t *testing.T) { testColdRecordKeepsItsParts(t, DefaultBudget) })
+}
+
+func testColdRecordKeepsItsParts(t *testing.T, hotBytes int64) {
+	s, clock := open(t, Config{})
+	pretendHot(t, s, hotBytes)
 	version := uint64(0)
 	for kind := range Kind(kindCount) {
 		for _, tags := range [][]uint64{nil, {7}, make([]uint64, 50)} {
@@ -68,7 +77,8 @@ func TestColdRecordKeepsItsParts(t *testing.T) {
 					if kind == Near && s.NearVersion(ref) != version {
 						t.Fatal("NearVersion misses a cold copy")
 					}
-					if hit, ok := get(s, kind, ref); kind != Staged && (!ok || !reflect.DeepEqual(hit.Value, e.Value)) {
+					want := Hit{Value: e.Value, Version: version, Kind: kind, Expires: e.Expires, At: clock.at, LeaseEnd: e.LeaseEnd}
+					if hit, ok := get(s, kind, ref); kind != Staged && !reflect.DeepEqual(hit, want) {
 						t.Fatalf("Get of a cold %s record with a value of %d bytes: %v, %d bytes", kind, size, ok, len(hit.Value))
 					}
 				}
@@ -79,12 +89,14 @@ func TestColdRecordKeepsItsParts(t *testing.T) {
 
 func TestWhatLeavesTheStoreOutlivesItsSegment(t *testing.T) {
 	s, _ := open(t, Config{})
-	keepAllHot(t, s)
+	pretendHot(t, s, s.budget)
 	ref := numbered(1, 1)
 	slot := int(ref.Hash % Slots)
 	want := Entry{Version: 1, Value: valueOf(ref, 1, 100), Tags: []uint64{5}}
 	put(t, s, ref, want)
-	makeCold(s, Owned, ref)
+	if !isCold(s, Owned, ref) {
+		t.Fatal("the record is hot")
+	}
 	peeked, _ := s.Peek(ref, Owned)
 	items := s.AppendSlot(nil, slot, OwnedOnly)
 	piece, _ := s.AppendPiece(nil, slot, &Piece{})

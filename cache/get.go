@@ -20,12 +20,7 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	}
 	r, f := s.index[kind].Load().find(s.probe(hash), hash, cacheNumber, key)
 	if r == nil {
-		if !s.hadCold[kind].Load() {
-			return false
-		}
-		if r, f = s.getLocked(kind, &Ref{Hash: hash, Cache: cacheNumber, Key: key}); r == nil {
-			return false
-		}
+		return s.hadCold[kind].Load() && s.getLocked(kind, &Ref{Hash: hash, Cache: cacheNumber, Key: key}, hit)
 	}
 	c := &s.caches[cacheNumber/pageLen].Load()[cacheNumber%pageLen] // as caches.of, but a cache with a record has its page
 	live := r.flags&^(flagRaisesFloor|flagTagged|flagAfterDelete|flagPinned|flagLarge) == uint8(kind) && r.generation >= c.generation.Load()
@@ -41,9 +36,7 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 		if kind == Near { // it may get a new lease
 			return false
 		}
-		if r, f = s.getLocked(Owned, &Ref{Hash: hash, Cache: cacheNumber, Key: key}); r == nil {
-			return false
-		}
+		return s.getLocked(Owned, &Ref{Hash: hash, Cache: cacheNumber, Key: key}, hit)
 	}
 	if !r.hasBothMarks() { // usually it has: avoid a write to memory that others read
 		r.touch()
@@ -63,17 +56,28 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	return true
 }
 
-// getLocked looks again with the shard locked, and removes an owned record that has ended. It returns no stub.
+// getLocked is Get with the shard locked. It finds cold records too, and removes an owned one that has ended.
 //
 //go:noinline
-func (s *Store) getLocked(kind Kind, ref *Ref) (*record, *form) {
+func (s *Store) getLocked(kind Kind, ref *Ref, hit *Hit) bool {
 	sh := s.lock(ref.Hash)
 	defer sh.unlock()
 	r := sh.use(kind, ref)
 	if r == nil {
-		return nil, nil
+		return false
 	}
-	return sh.whole(r), sh.formOf(r)
+	*hit = Hit{Value: sh.valueOf(r), Version: r.version, Kind: kind, Expires: r.expires}
+	if r.expires != 0 || kind == Near {
+		hit.At = sh.now() // as when it was found live
+	}
+	if kind == Near {
+		hit.LeaseEnd, _ = r.leaseEnd()
+	}
+	if f := sh.formOf(r); f != nil {
+		hit.Decoded = f.decoded
+		f.used.Store(true)
+	}
+	return true
 }
 
 // use returns the record of a live value, or nil, and counts as its use.

@@ -2,14 +2,14 @@ package cache
 
 // A byte on the heap takes about three bytes of the process, and a cold one little more than one. So hot records
 // and decoded forms have a limit, which falls as the budget fills: the free budget pays for the collector's share.
-// All records are hot until they take two fifths of the budget. In a full store, a sixteenth may be.
+// All records are hot until they take two fifths of the budget. In a full store, about a twentieth may be.
 //
 // The upper end of the limit is a margin for records that are read. Beyond the rest, new records are cold, and the
 // sweeper freezes those that nobody has read since it last came by. A cold record that is read often becomes hot, and
 // a hand makes room for it, as in CLOCK. So a record stays hot for as long as it is read between two turns of the hand.
 
 const (
-	// marginShare is the part of the budget, 1/32, that the margin takes. A full store has as much below it.
+	// marginShare is the part of the budget, 1/32, that the margin takes. A full store has half as much below it.
 	marginShare = 32
 	// readsPerThaw is after how many reads a cold record becomes hot on average, if the heap has little room.
 	readsPerThaw = 8
@@ -45,23 +45,20 @@ func (s *Store) margin() int64 { return s.budget / marginShare }
 
 // heapRoom returns by how many bytes the heap is below its limit.
 func (s *Store) heapRoom() int64 {
-	return 2*s.margin() + max(s.free.Load(), 0)/8*5 - s.hotBytes.Load()
+	return s.margin()/2*3 + max(s.free.Load(), 0)/3*2 - s.hotBytes.Load()
 }
 
 // heapRoom includes what the present call has changed.
 func (s *shard) heapRoom() int64 { return s.store.heapRoom() + s.heat.counted - s.hotBytes() }
 
-// place ends a Put. old is the record that r has replaced, or nil.
-func (s *shard) place(r, old *record) {
-	room, margin := s.heapRoom(), s.store.margin()
-	if room >= margin {
-		return
+// beginsHot reports whether a new record of that cost gets a place on the heap. old is the one that it replaces, or nil.
+func (s *shard) beginsHot(old *record, cost int64) bool {
+	room, margin := s.heapRoom()-cost, s.store.margin()
+	if old == nil || old.isCold() {
+		return room >= margin
 	}
-	isRead := old != nil && !old.isCold() && old.wasRead()
-	if !isRead || room < -margin {
-		s.freeze(r)
-	}
-	s.makeHeapRoom(r)
+	room += old.cost()
+	return room >= margin || old.wasRead() && room >= -margin
 }
 
 // noteRead counts a use of a record, and returns it. If it was cold, it may be hot now.

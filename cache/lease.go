@@ -10,7 +10,7 @@ import "bytes"
 // upper bound of it.
 func (s *shard) renewLease(ref *Ref, e *Entry) bool {
 	r := s.find(Near, ref)
-	if r == nil || r.version != e.Version || r.generation != e.Generation || r.negative() || e.Tombstone || !bytes.Equal(s.whole(r).bytes(), e.Value) {
+	if r == nil || r.version != e.Version || r.generation != e.Generation || r.negative() || e.Tombstone || !bytes.Equal(s.valueOf(r), e.Value) {
 		return false
 	}
 	r.lease().Store(max(r.lease().Load(), packLease(e)))

@@ -54,7 +54,7 @@ type modelMode struct {
 	share  int64
 	sameOf int  // keys with the same hash
 	owned  bool // mostly owned, few clears, few times to live
-	cold   bool // at each step, a random key becomes cold
+	cold   bool // at each step, a random key becomes cold, and some begin so
 }
 
 // runModel returns how many owned entries were evicted.
@@ -67,7 +67,7 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 		}
 	}
 	s, _ := open(t, Config{Budget: share, MaxValue: 300, Clock: func() time.Duration { return m.now }})
-	stopSweeper(s)                               // the model has no sweeper
+	stopSweeper(s)                // the model has no sweeper
 	s.allTombstones = fullCaches * minTombstones // nor a limit for all caches
 	if n := len(s.shards); share < 2*18_448 && n != 1 {
 		t.Fatalf("%d shards", n)
@@ -134,7 +134,13 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 				}
 			}
 			what = "put " + itemLine(ref, &e)
+			ballast := int64(0)
+			if mode.cold && rnd.IntN(3) == 0 { // so the record begins cold
+				ballast = share
+			}
+			s.hotBytes.Add(ballast)
 			r, err := s.Put(ref, e)
+			s.hotBytes.Add(-ballast)
 			if want, ok := m.put(ref, e); r != want || ok != (err == nil) {
 				t.Fatalf("step %d: %s = %d, %v; want %d, %v", step, what, r, err, want, ok)
 			}

@@ -63,7 +63,7 @@ func TestRecordKeepsItsParts(t *testing.T) {
 					if kind == Near {
 						e.LeaseEnd = 5
 					}
-					if r := newRecord(&ref, &e); r.ref() != ref || !reflect.DeepEqual(r.entry(), e) || cap(r.bytes()) != size {
+					if r := newRecord(&ref, &e); r.ref() != ref || !reflect.DeepEqual(new(shard).entryOf(r), e) || cap(r.bytes()) != size {
 						t.Fatalf("a %s record with %d tags, a key of %d bytes and a value of %d has changed them", kind, len(tags), keyLen, size)
 					}
 				}

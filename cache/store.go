@@ -185,7 +185,7 @@ func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 	sh := s.lock(ref.Hash)
 	defer sh.unlock()
 	if r := sh.live(kind, &ref); r != nil {
-		return sh.whole(r).entry(), true
+		return sh.entryOf(r), true
 	}
 	if d := sh.tombstone(kind, ref.Hash); d != nil {
 		return d.entry(kind, sh.now()), true

@@ -11,7 +11,6 @@ package segments
 
 import (
 	"encoding/binary"
-	"maps"
 	"math"
 )
 
@@ -31,18 +30,13 @@ type Config struct {
 // Log is not safe for concurrent use. Its memory is only returned by Tidy and Unmap.
 type Log struct {
 	cfg      Config
-	groups   []group
+	groups   []table
 	segments []segment // a released one has no memory
 	tail     int       // the number of the segment that is being filled, or none
 	spare    block     // of a released segment, for the next tail
 	memory   memory
 
 	used, dead int // the sums of all segments
-}
-
-type group struct {
-	entries map[uint32]address // by ID
-	most    int                // entries that the map has had; a map never shrinks
 }
 
 // address counts steps of alignment bytes, as if all segments had Config.SegmentBytes.
@@ -82,10 +76,10 @@ func New(cfg Config) *Log {
 // run out of addresses, which takes 4 GiB at least.
 func (l *Log) Add(key Key, head, value []byte) bool {
 	if l.groups == nil {
-		l.groups = make([]group, l.cfg.Groups)
+		l.groups = make([]table, l.cfg.Groups)
 	}
 	g := &l.groups[key.Group]
-	if _, taken := g.entries[key.ID]; taken || len(head) > math.MaxUint16 || l.isFull() {
+	if _, taken := g.get(key.ID); taken || len(head) > math.MaxUint16 || l.isFull() {
 		return false
 	}
 	bytes := frameLen(len(head), len(value))
@@ -97,11 +91,7 @@ func (l *Log) Add(key Key, head, value []byte) bool {
 	order.PutUint32(f[8:], uint32(len(value)))
 	copy(f[framing:], head)
 	copy(f[framing+len(head):], value)
-	if g.entries == nil {
-		g.entries = make(map[uint32]address)
-	}
-	g.entries[key.ID] = at
-	g.most = max(g.most, len(g.entries))
+	g.add(key.ID, at)
 	return true
 }
 
@@ -110,7 +100,7 @@ func (l *Log) find(key Key) (address, frame) {
 	if l.groups == nil {
 		return 0, nil
 	}
-	at, ok := l.groups[key.Group].entries[key.ID]
+	at, ok := l.groups[key.Group].get(key.ID)
 	if !ok {
 		return 0, nil
 	}
@@ -147,14 +137,7 @@ func (l *Log) Delete(key Key) {
 		return
 	}
 	l.erase(at, f)
-	g := &l.groups[key.Group]
-	delete(g.entries, key.ID)
-	switch left := len(g.entries); {
-	case left == 0:
-		*g = group{}
-	case left < g.most/4:
-		*g = group{entries: maps.Collect(maps.All(g.entries)), most: left}
-	}
+	l.groups[key.Group].remove(key.ID)
 }
 
 // IDs returns the IDs of a group's entries, in no order.
@@ -162,10 +145,12 @@ func (l *Log) IDs(group uint32) []uint32 {
 	if l.groups == nil {
 		return nil
 	}
-	entries := l.groups[group].entries
-	ids := make([]uint32, 0, len(entries))
-	for id := range entries {
-		ids = append(ids, id)
+	g := &l.groups[group]
+	ids := make([]uint32, 0, g.count)
+	for _, p := range g.places {
+		if p.after != 0 {
+			ids = append(ids, p.id)
+		}
 	}
 	return ids
 }

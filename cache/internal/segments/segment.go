@@ -132,7 +132,7 @@ func (l *Log) evacuate(number int) {
 		}
 		to, room := l.allocate(len(f))
 		copy(room, f)
-		l.groups[key.Group].entries[key.ID] = to
+		l.groups[key.Group].set(key.ID, to)
 		left -= len(f)
 		l.erase(from, f)
 	}
