@@ -126,7 +126,7 @@ type Config struct {
 	// entries on each. At most 128 bytes, printable; case does not matter. Default: unknown.
 	Zone string
 	// Memory is the budget in bytes for keys, values and a fixed overhead for each entry,
-	// copies included. A full node evicts. Decoded values use what entries leave free. Default 256 MiB.
+	// copies included. A full node evicts. Decoded values use a part of what entries leave free. Default 256 MiB.
 	// The minimum is 4 times MaxValue plus 17 kB, so about 4 MiB by default.
 	Memory int64
 	// MaxValue is the longest value in bytes. Default 1 MiB, at most 16 MiB. Above 1 MiB, it is

@@ -23,6 +23,13 @@ func TestStatusExplainsEntriesOfNoCache(t *testing.T) {
 	}
 }
 
+func TestStatusShowsMappedMemory(t *testing.T) {
+	s := &state{Nodes: []nodeState{{Name: "n1", figures: figures{Budget: 1 << 30, MappedBytes: 200 << 20}}, {Name: "n2"}}}
+	if got := s.String(); !strings.Contains(got, "n1 has 200 MiB outside Go's heap") || strings.Contains(got, "n2 has") {
+		t.Errorf("the status is:\n%s", got)
+	}
+}
+
 func TestStatusSaysHowToStartTheSampler(t *testing.T) {
 	if v, _ := freshness(nil); !strings.Contains(v.Text, "-sampler on") || !strings.Contains(v.Text, "Options.Sampler") {
 		t.Errorf("without a sampler the verdict is %+v", v)

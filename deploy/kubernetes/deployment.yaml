@@ -55,7 +55,7 @@ spec:
             - -join=peercache-peers
             - -secret-file=/etc/peercache/secret
             - -http-token-file=/etc/peercache/token
-            - -memory=512MiB
+            - -memory=600MiB
             - -leave-timeout=25s
           env:
             - name: POD_NAME

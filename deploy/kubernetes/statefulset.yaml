@@ -57,7 +57,7 @@ spec:
             - -secret-file=/etc/peercache/secret
             - -http-token-file=/etc/peercache/token
             - -fence=2 # a node that is cut off from the two others serves nothing
-            - -memory=512MiB
+            - -memory=600MiB
             - -leave-timeout=25s
           env:
             - name: POD_NAME

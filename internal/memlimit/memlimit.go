@@ -22,6 +22,10 @@ const overhead = 1.25
 // full returns what a full node with that budget needs.
 func full(budget int64) int64 { return int64(overhead * float64(min(budget, none/2))) }
 
+// A process without a memory limit keeps its cold entries outside the heap. It takes most while it fills up fast, because
+// Go returns the heap late. These are the parts of the budget that are then live on the heap, and outside it.
+const peakHeap, peakMapped = 0.5, 0.8
+
 // Container is the memory limit of a container, in bytes. It can change while the process runs.
 type Container int64
 
@@ -59,10 +63,14 @@ func (l Limits) Check(budget int64) error {
 		return err
 	}
 	live := float64(full(budget))
+	peak := min(live*l.growth, float64(l.soft))
+	if l.soft == none {
+		peak = min(peak, float64(budget)*(peakHeap*l.growth+peakMapped))
+	}
 	switch {
 	case l.soft != none && live > float64(l.soft):
-		return fmt.Errorf("GOMEMLIMIT is %d MiB, so the garbage collector will run all the time when the cache fills: lower Memory, or raise GOMEMLIMIT to 1.75 times Memory", l.soft>>20)
-	case l.container != none && min(live*l.growth, float64(l.soft)) > float64(l.container):
+		return fmt.Errorf("GOMEMLIMIT is %d MiB, so the garbage collector will run all the time when the cache fills: lower Memory, or raise GOMEMLIMIT to 1.5 times Memory", l.soft>>20)
+	case l.container != none && peak > float64(l.container):
 		return fmt.Errorf("the container's limit is %d MiB, and the heap may outgrow it when the cache fills: set GOMEMLIMIT to %d MiB, or lower Memory", l.container>>20, l.container>>20*7/8)
 	}
 	return nil

@@ -14,13 +14,14 @@ func TestCheck(t *testing.T) {
 	}{
 		{Limits{none, none, 2}, "<nil>"},
 		{Limits{none, none, 1e17}, "<nil>"},
-		{Limits{none, 640 * mib, 2}, "<nil>"},      // the guide's sizes
-		{Limits{448 * mib, 512 * mib, 2}, "<nil>"}, // with GOMEMLIMIT
-		{Limits{none, 512 * mib, 1.5}, "<nil>"},
+		{Limits{none, 461 * mib, 2}, "<nil>"},      // the guide's sizes
+		{Limits{384 * mib, 448 * mib, 2}, "<nil>"}, // with GOMEMLIMIT
+		{Limits{none, 400 * mib, 1.5}, "<nil>"},
 		{Limits{256 * mib, none, 2}, "GOMEMLIMIT is 256 MiB"},
 		{Limits{none, 256 * mib, 2}, "limit is 256 MiB, so the process may be killed"},
 		{Limits{306 * mib, 340 * mib, 2}, "limit is 340 MiB"}, // after Steer
-		{Limits{none, 512 * mib, 2}, "set GOMEMLIMIT to 448 MiB"},
+		{Limits{none, 448 * mib, 2}, "set GOMEMLIMIT to 392 MiB"},
+		{Limits{none, 512 * mib, 3}, "set GOMEMLIMIT to 448 MiB"},
 		{Limits{1024 * mib, 512 * mib, 2}, "set GOMEMLIMIT to 448 MiB"},
 	} {
 		if got := fmt.Sprint(c.Check(256 * mib)); !strings.Contains(got, c.want) {

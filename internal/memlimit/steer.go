@@ -24,7 +24,7 @@ const (
 func usable(container int64) int64 { return container / 10 * 9 }
 
 // Steer keeps the process near the size of a full node with that budget, for as long as it runs. Only a program may call it,
-// because it sets the memory limit of the whole process.
+// because it sets the memory limit of the whole process. So the cold entries are on the heap, where the limit counts them.
 //
 // A fixed limit would make the collector run without a pause while buffers are full. So the limit follows
 // the live heap after each collection.

@@ -69,7 +69,7 @@ func TestManifests(t *testing.T) {
 			if err == nil && prog == DemoNode {
 				goMemory, err = typed.Size(find(manifestGoMem)) // it stands for an application
 			}
-			if err != nil || c.Memory+c.Memory/8+buffers >= goMemory || goMemory >= limit || goMemory < c.Memory*7/4 || limit < 2*c.Memory {
+			if err != nil || c.Memory+c.Memory/8+buffers >= goMemory || goMemory >= limit || goMemory < c.Memory*3/2 || limit < goMemory*10/9 {
 				t.Errorf("-memory %d, GOMEMLIMIT %d, limit %d, error %v", c.Memory, goMemory, limit, err)
 			}
 		})
