@@ -1,3 +1,7 @@
+// These tests have one goroutine each, so the race detector would only make them slow.
+
+//go:build !race
+
 package cache
 
 import (
