@@ -205,7 +205,7 @@ func (s *syncer) onSynced(from Member, m *Message, now time.Duration, out *Out) 
 func (s *syncer) continueSync(now time.Duration, out *Out) {
 	y := s.sync
 	if len(y.waiting) == 0 && y.phase == syncCopies {
-		y.phase, y.waiting = syncFrees, s.oldHolders()
+		y.phase, y.waiting = syncFrees, s.toFree()
 		y.resend.start(now, s.shared.Resend)
 		s.sendSync(now, out)
 	}
@@ -235,4 +235,15 @@ func (s *syncer) oldHolders() (list []Member) {
 		}
 	}
 	return list
+}
+
+// toFree lists the members that get a Sync after the backups. With the fence, that is all of them if a backup was dropped. They
+// answer only with the same table. So a quorum has dropped that backup before a write bypasses it, and can tell it so later.
+func (s *syncer) toFree() []Member {
+	wasDropped := func(m Member) bool { return !slices.Contains(s.table.Members, m) }
+	if !s.shared.Fenced || !slices.ContainsFunc(s.holders, wasDropped) {
+		return s.oldHolders()
+	}
+	holds := func(m Member) bool { return m == s.shared.Self || slices.Contains(s.backups, m) }
+	return slices.DeleteFunc(slices.Clone(s.table.Members), holds)
 }

@@ -88,4 +88,5 @@ func (p Peer) HasDrops() bool       { return p.minor >= 7 } // Tags.DropUpTo
 
 // Protocol 5.8. Older members skip its codec.Wait.Tags.
 
-func (p Peer) HasKeyTags() bool { return p.minor >= 8 } // Want.Tags, which older owners cannot read; they give every tag to a miss
+func (p Peer) HasCutOffTime() bool { return p.minor >= 8 } // a node's terms say how long it has had no quorum
+func (p Peer) HasKeyTags() bool    { return p.minor >= 8 } // Want.Tags, which older owners cannot read; they give every tag to a miss

@@ -21,7 +21,7 @@ type Meetings struct{ m *Members }
 func (mt *Meetings) terms(id protocol.Member) (roster.Record, roster.Terms) {
 	mt.m.mu.Lock()
 	defer mt.m.mu.Unlock()
-	return mt.m.roster.Self(), mt.m.roster.Members.Terms(id, mt.m.cfg.Slots.EverServed(), mt.m.cfg.Authority.Behind())
+	return mt.m.roster.Self(), mt.m.roster.Terms(id, mt.m.cfg.Slots.EverServed(), mt.m.cfg.Authority.Behind())
 }
 
 // met lets a member into the table that has told its terms. It returns this node's record

@@ -113,7 +113,7 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	if finish != nil {
 		finish()
 	}
-	if finish != nil && (e.Table.HasNewcomers || len(e.Table.Members) <= timing.FewNodes) {
+	if finish != nil && (e.Table.HasNewcomers || m.cfg.Fence > 0 || len(e.Table.Members) <= timing.FewNodes) {
 		m.pinger.pings(nil)
 	}
 	for i := range e.Joined {
@@ -158,7 +158,7 @@ func (m *Members) warn(e *roster.Effects) {
 		log.Debug("cluster: taking all slots anew: members have served them apart, or one has dropped its entries")
 	}
 	if e.Forget {
-		log.Warn("cluster: the entries from before the pause of this process are dropped: other members may have overwritten them, and a merge could not tell")
+		log.Warn("cluster: the entries from before the pause or partition of this process are dropped: other members may have overwritten them, and a merge could not tell")
 	}
 	if e.Full {
 		log.Warn("cluster: there are too many members: one is ignored", "limit", gossip.MaxMembers)
@@ -203,7 +203,7 @@ func (m *Members) tellStateTo(receivers map[protocol.Member]*peers.Peer) {
 	self, served, behind := m.roster.Self(), m.cfg.Slots.EverServed(), m.cfg.Authority.Behind()
 	state := self.Append(nil, m.cfg.Peers.Credentials())
 	for id, p := range receivers {
-		terms := m.roster.Members.Terms(id, served, behind)
+		terms := m.roster.Terms(id, served, behind)
 		p.Queue(func(b []byte) []byte {
 			b, start := codec.OpenEntry(b, codec.EntryState)
 			return codec.CloseEntry(terms.Append(append(b, state...)), start)

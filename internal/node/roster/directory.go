@@ -66,6 +66,9 @@ func (d *Directory) Patience() time.Duration {
 	return max(d.patience, d.times().Failover)
 }
 
+// longestWait is Patience for the waits that are needed also if none applies.
+func (d *Directory) longestWait() time.Duration { return max(d.Patience(), d.times().Failover) }
+
 // timesOf returns the times that hold among these members.
 func timesOf(members []*Record) timing.Cluster {
 	failover := timing.Min

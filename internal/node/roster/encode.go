@@ -150,13 +150,22 @@ func decodeFields(d *codec.Decoder) Record {
 
 // Append encodes terms.
 func (t Terms) Append(b []byte) []byte {
-	return binary.AppendUvarint(append(b, codec.Flags(t.Known, t.Served, t.Behind)), t.Drops)
+	b = append(b, codec.Flags(t.Known, t.Served, t.Behind, t.CutOffFor > 0))
+	b = binary.AppendUvarint(b, t.Drops)
+	if t.CutOffFor > 0 {
+		b = codec.AppendDuration(b, t.CutOffFor)
+	}
+	return b
 }
 
 // DecodeTerms reads terms.
 func DecodeTerms(d *codec.Decoder) Terms {
 	flags := d.Byte()
-	return Terms{Known: flags&1 != 0, Served: flags&2 != 0, Behind: flags&4 != 0, Drops: d.Uvarint()}
+	t := Terms{Known: flags&1 != 0, Served: flags&2 != 0, Behind: flags&4 != 0, Drops: d.Uvarint()}
+	if flags&8 != 0 {
+		t.CutOffFor = d.Duration()
+	}
+	return t
 }
 
 // AppendMissing encodes missing members, and for how much longer each is missing.

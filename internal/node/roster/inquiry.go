@@ -62,7 +62,7 @@ func (q *Inquiry) begin(lastKnown time.Duration, goodbye bool) {
 		q.round++
 	}
 	if !q.open {
-		q.open, q.timeLeft, q.awayFrom = true, q.members.Patience(), lastKnown
+		q.open, q.timeLeft, q.awayFrom = true, q.members.longestWait(), lastKnown
 	}
 	q.awayFrom = min(q.awayFrom, lastKnown)
 	if q.pause.isResuming() {

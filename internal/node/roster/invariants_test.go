@@ -87,11 +87,11 @@ func (q *Quorum) broken() string {
 
 func (p *Pause) broken(e *Effects) string {
 	switch {
-	case e.Table != nil && (p.Behind() || p.copies == bypassed || p.copies == withdrawn):
+	case e.Table != nil && (p.Behind() || p.contact == returning || p.copies == bypassed || p.copies == withdrawn):
 		return "the slots get a table while the copies are held"
 	case e.Table != nil && e.Table.Resume.Drop && !e.Table.Anew:
 		return "copies are dropped, and the slots are not taken anew"
-	case !p.isResuming() && (p.lasted != 0 || p.before != nil):
+	case !p.isAbsent() && (p.lasted != 0 || p.before != nil):
 		return "an absence is remembered after its end"
 	}
 	return ""

@@ -24,16 +24,19 @@ type Terms struct {
 	Known  bool   // the other was in my table when I became active
 	Served bool   // I have served a slot
 	Drops  uint64 // how often I have taken the other out of my table
-	Behind bool   // my process was paused, and I do not know yet what I missed
+	Behind bool   // my process was paused, or I have lost the quorum of my fence, and I do not know yet what I missed
+	// CutOffFor is how long I have had no such quorum, or 0. Members before protocol 5.8 are not told.
+	CutOffFor time.Duration
 }
 
 // servedApart reports whether two members have served slots without each other's grants.
 func servedApart(a, b Terms) bool { return !a.Known && !b.Known && a.Served && b.Served }
 
 // Terms returns what this node tells a member. served and behind are for the fields of those names.
-func (d *Directory) Terms(id protocol.Member, served, behind bool) Terms {
-	t := Terms{Served: served, Behind: behind}
-	if o := d.others[id]; o != nil {
+func (r *Roster) Terms(id protocol.Member, served, behind bool) Terms {
+	o := r.Members.others[id]
+	t := Terms{Served: served, Behind: behind || r.Pause.contact != inTouch, CutOffFor: r.Pause.cutOffFor(o)}
+	if o != nil {
 		t.Known, t.Drops = o.known, o.byUs
 	}
 	return t
@@ -43,7 +46,8 @@ func (d *Directory) Terms(id protocol.Member, served, behind bool) Terms {
 // terms, as they were at that moment.
 func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind bool) Terms {
 	r.heard(now, FromItself, &rec)
-	mine := r.Members.Terms(rec.ID, served, behind)
+	r.Pause.checkQuorum(now)
+	mine := r.Terms(rec.ID, served, behind)
 	self, o := &r.Members.self, r.Members.others[rec.ID]
 	if o == nil || !o.InTable() || !self.InTable() || !self.fencedLike(&o.Settings) {
 		return mine
@@ -59,21 +63,25 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 	apart := servedApart(mine, theirs) && o.merge != mergeDone
 	// A member that is back and has not dropped this node has served nothing in its place.
 	stranger := apart && !o.isAdmitted() && o.merge != mergeDue
+	r.Pause.noteAlibi(o, theirs)
 	r.Pause.noteTerms(theirs, droppedUs || stranger)
 	if droppedUs || stranger { // it knows who has left meanwhile, and the addresses of those may be silent
 		r.out.Exchange = append(r.out.Exchange, o.ID)
 	}
 	if droppedUs && o.isAdmitted() {
+		r.Pause.noteMeeting(o, foundDropped, true, true)
 		r.Pause.noteBypass(now)
 	}
 	if !o.isAdmitted() {
 		// If both are catching up and each has dropped the other, neither may go on without the other's writes.
 		// The same goes for strangers that have heard of each other's loss.
 		mutual := behind && (droppedUs || stranger && r.Losses.IsAwaited(o.ID)) && !r.Members.knowsOlder()
+		mutual = mutual || r.Pause.contact != inTouch // it may need the other for a quorum
 		if theirs.Behind && !mutual {
 			return mine // its copies may be old: it comes into the table when it knows what it missed
 		}
 		r.Quorum.noteAdmission(o, now)
+		r.Pause.noteMeeting(o, metAnother, droppedUs || stranger || o.merge == mergeDue, droppedUs || stranger)
 		if !r.Pause.isResuming() && r.wave.defers(o, mine, theirs) {
 			o.on(termsDeferred)
 			return mine

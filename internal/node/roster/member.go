@@ -19,6 +19,7 @@ type other struct {
 	watch    watch         // Detector
 	lease    lease         // Quorum
 	question question      // Inquiry
+	alibi    alibi         // Pause
 	absentAt time.Duration // Losses: the member's own Losses.absentAt, as far as this node has heard
 }
 
@@ -147,6 +148,7 @@ type departed struct {
 	fate fate
 	at   time.Duration
 
+	inTouch     bool // its process seemed to have ended while its answer to a ping still counted
 	gossiped    bool // gossip still lists it
 	replaced    bool // another process has announced its name and address
 	redialing   bool // see Effects.Redial

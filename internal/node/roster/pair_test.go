@@ -77,7 +77,7 @@ func (p *pair) act(i int) {
 
 func (p *pair) ask(i int) {
 	e := p.ends[i]
-	p.mail = append(p.mail, letter{to: 1 - i, from: e.Members.self, terms: e.Members.Terms(e.other, true, false), link: e.link})
+	p.mail = append(p.mail, letter{to: 1 - i, from: e.Members.self, terms: e.Terms(e.other, true, false), link: e.link})
 }
 
 func (p *pair) hear(i int, from Source) {

@@ -17,9 +17,10 @@ func TestPartsWriteOnlyTheirOwnFields(t *testing.T) {
 		regexp.MustCompile(`\.watch\b`):    "*Detector",
 		regexp.MustCompile(`\.lease\b`):    "*Quorum",
 		regexp.MustCompile(`\.question\b`): "*Inquiry",
+		regexp.MustCompile(`\.alibi\b`):    "*Pause",
 		regexp.MustCompile(`\.absentAt$`):  "*Losses",
 
-		regexp.MustCompile(`\.(listing|standing|merge|phase|copies)$`):                    "a table of transitions",
+		regexp.MustCompile(`\.(listing|standing|merge|phase|copies|contact)$`):            "a table of transitions",
 		regexp.MustCompile(`(?i)\.(missing|losses|wave|quorum|pause|detector|inquiry)\.`): "that part",
 		regexp.MustCompile(`\.members\.`):                                                 "the Roster",
 	}

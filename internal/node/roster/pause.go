@@ -8,14 +8,15 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// Pause brings a node back after other members may have served its slots: it was paused, or learns that it was dropped. The
-// node keeps its last table until all members have answered or are gone. Then unmerged.go decides about its copies.
+// Pause brings a node back after other members may have served its slots: it was paused, learns that it was dropped, or
+// has lost the quorum of its fence (cutoff.go). The node keeps its last table until all members have answered or are
+// gone. Then unmerged.go decides about its copies.
 //
 // Meanwhile nobody may get an old copy from it. Members that have dropped it do not admit it while it is Behind. And when it
 // offers its copies for a merge, it counts that in Record.Resets, so that its table has a new digest.
 //
-// Invariants: the slots get no table while the node is Behind, or its copies are bypassed or withdrawn. Copies are dropped only
-// with a table whose slots are taken anew. A node that is not resuming remembers no absence.
+// Invariants: the slots get no table while the node is Behind, or is returning, or its copies are bypassed or withdrawn.
+// Copies are dropped only with a table whose slots are taken anew. A node that is not absent remembers no absence.
 type Pause struct {
 	members *Directory
 	losses  *Losses
@@ -23,6 +24,10 @@ type Pause struct {
 	inTable  []*other        // the other members of the last table; the pointers stay valid when one is dropped
 	replaced bool            // since that table, a member has said that it may have served this node's slots
 	forSlots protocol.Resume // goes with the next table
+
+	contact       contact
+	wantsMeetings bool // members may have refused to admit this node while it was cut off
+	quorumHistory
 	ownAbsence
 }
 
@@ -35,6 +40,11 @@ type ownAbsence struct {
 	informed      bool   // since then, a member has answered that is not Behind itself
 	since, lasted time.Duration
 	reports       map[protocol.Member][]Loss // see Reported
+
+	// These are for the fence.
+	wentOn   bool              // a member may have served without this node
+	listed   []protocol.Member // see noteListed
+	healedAt time.Duration     // when it last met a member from the other side of a partition
 
 	// These are from its beginning.
 	before     []*other          // inTable
@@ -49,6 +59,7 @@ const (
 	allAnswered  event = "each member has told its terms since, or is gone"
 	foundDropped event = "a member of this node's table has dropped it"
 	offered      event = "the verdict is to keep the copies, and they need a merge"
+	settled      event = "no copy waits for a merge, but the node still has no quorum"
 	heardOfMore  event = "members that this node has never heard may hold all newer copies of a slot"
 )
 
@@ -66,6 +77,7 @@ var phases = transitions[phase]{
 	{asking, allAnswered, judging},
 	{judging, woke, asking},
 	{judging, offered, caughtUp},
+	{judging, settled, caughtUp},
 }
 
 // copyState says how far the merge of a node's copies has come.
@@ -84,6 +96,9 @@ var copyStates = transitions[copyState]{
 	{bypassed, offered, merging},
 	{merging, heardOfMore, withdrawn},
 	{withdrawn, offered, merging},
+	{bypassed, settled, untouched},
+	{merging, settled, untouched},
+	{withdrawn, settled, untouched},
 }
 
 func (p *Pause) on(e event) {
@@ -95,7 +110,12 @@ func (p *Pause) on(e event) {
 func (p *Pause) Behind() bool { return p.phase != caughtUp }
 
 // isResuming reports whether an absence lasts. Unlike Behind, it stays true while the node serves again and its copies are merged.
-func (p *Pause) isResuming() bool { return p.Behind() || p.copies != untouched }
+func (p *Pause) isResuming() bool {
+	return p.Behind() || p.copies != untouched || p.contact == returning
+}
+
+// isAbsent is like isResuming, but is also true for a node that is cut off and has met nobody yet.
+func (p *Pause) isAbsent() bool { return p.isResuming() || p.contact == withoutQuorum }
 
 // hasOffered reports whether takes may have got copies from before the absence.
 func (p *Pause) hasOffered() bool { return p.copies == merging || p.copies == withdrawn }
@@ -105,12 +125,13 @@ func (p *Pause) wasLong() bool { return p.lasted >= timing.OwnOf(p.members.self.
 
 // begin takes the arguments of Roster.Paused.
 func (p *Pause) begin(number uint64, since, now time.Duration) {
-	if !p.isResuming() {
+	if !p.isAbsent() {
 		p.beginAbsence(since)
 	}
 	p.on(woke)
 	p.since = min(p.since, since) // a meeting may come before the watchdog runs
 	p.number, p.lasted, p.informed = number, now-p.since, false
+	p.checkQuorum(now)
 }
 
 func (p *Pause) beginAbsence(since time.Duration) {
@@ -138,10 +159,10 @@ func (p *Pause) Reported(by protocol.Member, list []Loss) {
 }
 
 // noteBypass notes that a member has gone on without this node, which had kept it in its table. So this node was paused,
-// starved or in a minority. Its copies wait for their merge in each case, but only a pause can make it drop them.
+// starved or in a minority. Its copies wait for their merge in each case. Without the fence, only a pause can make it drop them.
 func (p *Pause) noteBypass(now time.Duration) {
 	p.forSlots.Bypassed = true
-	if p.members.isPatient() && !p.isResuming() {
+	if p.members.isPatient() && !p.isAbsent() {
 		p.beginAbsence(now)
 		p.on(foundDropped)
 	}
@@ -161,7 +182,8 @@ type decision struct {
 
 // decide moves the absence on. Unless the verdict is holdCopies, the next table has to follow at once.
 func (p *Pause) decide(inquiring bool) decision {
-	if p.phase == asking {
+	p.checkQuorum(p.now)
+	if p.phase == asking || p.lacksReports() {
 		return decision{verdict: holdCopies}
 	}
 	verdict := p.judgeCopies(inquiring)
@@ -173,20 +195,45 @@ func (p *Pause) decide(inquiring bool) decision {
 		}
 		return decision{verdict: verdict, retake: withdraws}
 	}
+	if p.keepsTable() {
+		return decision{verdict: holdCopies}
+	}
+	if !p.isResuming() {
+		return decision{verdict: verdict}
+	}
 	drops := verdict == dropCopies
+	wasJudged := p.contact == returning || drops
 	replaced := p.replaced && (p.wasLong() || p.members.isPatient())
 	outdated := p.copies == bypassed || p.Behind() && (replaced || drops)
+	outdated = outdated || p.contact == returning && p.replaced || p.contact != inTouch && drops
 	p.forSlots.Unmerged = p.forSlots.Unmerged || outdated
 	if drops {
 		p.forSlots.Drop = true
 		p.forSlots.BesideOlder = p.besideOlder()
 	}
-	if !drops && (outdated || p.hasOffered()) {
+	areCurrent := p.isFenced() && !p.wentOn
+	if !drops && !areCurrent && (outdated || p.hasOffered()) {
 		p.on(offered)
 	} else {
-		p.ownAbsence = ownAbsence{}
+		p.endAbsence(drops)
+	}
+	if wasJudged {
+		p.noteVerdict()
 	}
 	return decision{verdict: verdict, retake: outdated || drops}
+}
+
+// endAbsence notes that no copy waits for a merge. A node that is cut off stays absent, but anew if it has dropped its copies.
+func (p *Pause) endAbsence(dropped bool) {
+	switch {
+	case p.contact == inTouch:
+		p.ownAbsence = ownAbsence{}
+	case dropped:
+		p.beginAbsence(p.now)
+		p.before = slices.DeleteFunc(slices.Clone(p.before), func(o *other) bool { return !p.isAdmitted(o.ID) })
+	default:
+		p.on(settled)
+	}
 }
 
 // noteTable takes the other members of the next table, and returns Table.Resume.
@@ -197,11 +244,11 @@ func (p *Pause) noteTable(members []*other) protocol.Resume {
 }
 
 // Merging reports whether this node may have copies from before a pause that wait for their merge.
-func (p *Pause) Merging() bool { return p.hasOffered() && !p.Behind() }
+func (p *Pause) Merging() bool { return p.hasOffered() && !p.Behind() && p.contact != returning }
 
 // Merged notes that no such copy is left.
 func (p *Pause) Merged() {
 	if p.Merging() {
-		p.ownAbsence = ownAbsence{}
+		p.endAbsence(false)
 	}
 }

@@ -61,6 +61,9 @@ func (r *Roster) Effects(overdue bool) Effects {
 		r.out.Others = r.Members.contacts()
 		r.relink = false
 	}
+	if r.Pause.lacksReports() && !r.Inquiry.open {
+		r.Inquiry.begin(r.Pause.since, false)
+	}
 	r.Inquiry.pursue(&r.out)
 	maySwitch := !overdue && r.finishResume()
 	if maySwitch {
@@ -72,8 +75,9 @@ func (r *Roster) Effects(overdue bool) Effects {
 	r.out.Quorum = r.Quorum.announce(maySwitch)
 	r.out.Awaits = r.Losses.awaitsAny()
 	r.out.KeepDeletions = r.Missing.keepsDeletions
+	meetsAll := r.Pause.takeMeetings()
 	for _, o := range r.Members.others {
-		if r.Members.self.InTable() && o.InTable() && o.standing == unmet {
+		if r.Members.self.InTable() && o.InTable() && (o.standing == unmet || meetsAll) {
 			o.on(termsAsked)
 			r.out.Meet = append(r.out.Meet, o.Record)
 		}
@@ -133,6 +137,7 @@ func (r *Roster) Tick(now time.Duration, seeks bool) {
 // Beat notes that this node has run for a while, and whether it has run on time. heard says whether a member has given a
 // sign of life since the last call.
 func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.Member) bool) {
+	r.Pause.checkQuorum(now)
 	overdue := r.Detector.countSilence(now, ran, onTime, heard)
 	ranOnTime := ran
 	if !onTime {

@@ -81,7 +81,7 @@ var startRules = map[string]func(*Roster) bool{
 		r.Advance(Active)
 		r.Met(t0, recordOf('f', Active), Terms{}, false, false)
 		r.Effects(false)
-		return r.Members.Terms('f', true, false).Known
+		return r.Terms('f', true, false).Known
 	},
 }
 

@@ -246,7 +246,7 @@ func TestStrangerWithoutRoom(t *testing.T) {
 	s.Effects(false)
 	s.run(t, `
 		11   gossip names b active             -> meet b`)
-	if b := member("b"); s.Members.Terms(b, true, false).Drops != 1 {
+	if b := member("b"); s.Terms(b, true, false).Drops != 1 {
 		t.Error("b does not hear that it was taken out")
 	}
 	s.Met(s.now, record("b", Active), Terms{Known: true, Served: true}, true, false)

@@ -105,12 +105,13 @@ func (w *world) checkRead(c contents, confirmed writeSet, awaitsSince time.Durat
 	if c.missed&^c.known != 0 {
 		w.fail(oldValue)
 	}
-	if c.values == confirmed || w.mayLose() || w.halves {
-		return
-	}
+	isExcused := w.mayLose() || w.halves
 	oldest := c.values & -c.values
-	if oldest != 0 && confirmed&^c.known > oldest {
+	if oldest != 0 && confirmed&^c.known > oldest && (w.fence > 0 || !isExcused) {
 		w.fail(staleRead)
+	}
+	if c.values == confirmed || isExcused {
+		return
 	}
 	if awaitsSince == 0 || c.began < awaitsSince {
 		w.fail(falseMiss)
@@ -121,6 +122,9 @@ func (w *world) checkRead(c contents, confirmed writeSet, awaitsSince time.Durat
 func (w *world) checkDrop(i int) {
 	dead := w.those(crashed).size()
 	if !w.holdsCopies(i) || w.abandoned || dead > 0 && w.leaves > 0 {
+		return
+	}
+	if w.fence > 0 && dead > w.backups && w.slowed != 0 { // the crashed nodes and their successors may have been a quorum
 		return
 	}
 	hasHeirs := dead-w.diedEarly.size() <= w.backups && 2*w.slowed.size() < w.founders && w.living()&^w.slowed != 0 && !w.halves
@@ -178,7 +182,8 @@ func (w *world) checkProgress(beats int) {
 	if isFirstFault && beats >= failoverBeats && 2*well.size() >= w.living().size() {
 		w.fail(slowFailover)
 	}
-	if beats >= patienceBeats+recoveryBeats {
+	mayWaitTwice := w.fence > 0 && w.beats >= beats+patienceBeats // two nodes that return may wait in turn
+	if beats >= patienceBeats+recoveryBeats && !mayWaitTwice {
 		w.fail(endlessWait)
 	}
 }
@@ -218,7 +223,8 @@ func (w *world) checkRecovery() {
 	}
 	living := w.living()
 	for i := range living.all() {
-		if w.nodes[i].awaitsSince != 0 && w.farewell != vanishing {
+		missedCrash := i >= w.founders && w.those(crashed) != 0 // a joiner does not dial a member that it has never heard
+		if w.nodes[i].awaitsSince != 0 && w.farewell != vanishing && !missedCrash {
 			w.fail(needlessWait)
 		}
 	}

@@ -67,8 +67,9 @@ func isToldToLeave(c byte) bool { return strings.IndexByte("lk", c) >= 0 }
 // deployed is what a process needs in a deploy.
 type deployed struct {
 	leaves     bool
-	copies     bool // it is joining, and turns active in the next phase
-	reconnects bool // it is cut off for one more beat, but already finds closed ports
+	copies     bool          // it is joining, and turns active in the next phase
+	reconnects bool          // it is cut off for one more beat, but already finds closed ports
+	activeFrom time.Duration // by then, the answers of a crashed predecessor have stopped counting
 	goodbye    *Record
 	goodbyeIn  [mostNodes]int // beats until the goodbye of another node arrives; 0: none is on its way
 	linkedFor  [mostNodes]int
@@ -179,7 +180,7 @@ func (w *world) deploy(i int) {
 	}
 	isLast := n.active&^(1<<i) == 0 && !w.hasSuccessor(i) && !n.AwaitsHeir()
 	switch state := n.Self().State; {
-	case state == Joining && !n.copies:
+	case state == Joining && !n.copies && w.now >= n.activeFrom:
 		n.Advance(Active)
 	case state == Active && n.leaves && !n.AwaitsHeir():
 		n.Advance(Leaving)

@@ -32,6 +32,7 @@ type replica struct {
 	active  bool // it has taken the slot
 	synced  bool // and the backups have its copy
 	wrote   bool // in this term
+	lost    bool // a holder of the last term was dropped
 }
 
 type slot struct {
@@ -84,6 +85,7 @@ func (w *world) switchSlots(i int, t *Table) {
 		owner, holders := w.slots[k].place(w.nodes[i].active, t.Backups)
 		r.active = r.active && owner == i && !t.Anew
 		r.synced = r.synced && r.active && holders == r.holders
+		r.lost = r.active && (r.lost || r.holders&^w.nodes[i].members != 0)
 		r.owner = owner
 		r.holders = holders
 	}
@@ -131,7 +133,9 @@ func (w *world) writeSlots(i int) {
 			s.merge(i, n.members, w.now)
 			n.served = true
 		}
-		if r.active && !r.synced {
+		// With the fence, all members hear of a lost backup. Its lease ends no sooner than that of the quorum.
+		awaitsAll := w.fence > 0 && r.lost && (agreeing != n.members || w.now < n.Members.table.Barred)
+		if r.active && !r.synced && !awaitsAll {
 			s.sync(i, n.members, agreeing)
 		}
 		if r.synced && !r.wrote && mayServe && s.backupsAccept(i, reached) {

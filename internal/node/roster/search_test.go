@@ -62,6 +62,9 @@ var searches = []bounds{
 	{name: "three pause", founders: 3, backups: 1, conditions: ".px", crashes: 1, phases: 3, lengths: []int{1, 10, 32}},
 	{name: "three cut", founders: 3, backups: 1, conditions: ".c", phases: 3, lengths: []int{1, 4, 10, 18}},
 	{name: "three fenced", founders: 3, backups: 1, fence: 2, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10, 32}},
+	{name: "three fenced, two restart", founders: 3, joiners: 2, backups: 1, fence: 2, conditions: ".pcx", crashes: 2, farewell: byWord, phases: 3, lengths: []int{11}},
+	{name: "five fenced", founders: 5, backups: 1, fence: 3, conditions: ".pcx", crashes: 2, phases: 2, lengths: []int{6, 11, 32}},
+	{name: "five fenced and cut", founders: 5, backups: 1, fence: 3, conditions: ".c", phases: 3, lengths: []int{2, 6, 11, 32}},
 	{name: "three and a joiner", founders: 3, joiners: 1, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
 	{name: "three and a wave", founders: 3, joiners: 2, wave: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
 	{name: "four", founders: 4, backups: 1, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10}},
@@ -90,7 +93,8 @@ func (w *world) nextPhases(past []string) []string {
 	}
 	return slices.DeleteFunc(list, func(p string) bool {
 		crashes := strings.Count(p, "x") + strings.Count(p, "q")
-		return strings.HasPrefix(last, p) || crashes > w.crashes || countLeavers(append(slices.Clip(past), p)) > w.leaves
+		exceedsFence := w.fence > 0 && len(p)-crashes-strings.Count(p, "-")-strings.Count(p, "o") >= 2*w.fence
+		return strings.HasPrefix(last, p) || exceedsFence || crashes > w.crashes || countLeavers(append(slices.Clip(past), p)) > w.leaves
 	})
 }
 

@@ -178,7 +178,10 @@ func (w *world) start(i int) {
 	if w.wave && i >= w.founders {
 		w.announceWave(i)
 	}
-	if !n.copies {
+	if w.fence > 0 && w.those(crashed) != 0 {
+		n.activeFrom = w.now + timing.Outwaited(timing.FenceFor)
+	}
+	if !n.copies && n.activeFrom == 0 {
 		n.Advance(Active)
 	}
 	w.apply(i)
@@ -336,7 +339,7 @@ func (w *world) unasked(i int) nodeSet {
 
 func (w *world) tellState(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
-	if terms := from.Members.Terms(idOf(j), from.served, from.suspended); terms.Known {
+	if terms := from.Terms(idOf(j), from.served, from.suspended); terms.Known {
 		if mine := to.Met(w.now, from.Self(), terms, to.served, to.suspended); mine.Drops > 0 {
 			to.toMeet.add(i)
 		}
@@ -348,7 +351,7 @@ func (w *world) tellState(i, j int) {
 
 func (w *world) meet(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
-	question := from.Members.Terms(idOf(j), from.served, from.suspended)
+	question := from.Terms(idOf(j), from.served, from.suspended)
 	answer := to.Met(w.now, from.Self(), question, to.served, to.suspended)
 	self := to.Self()
 	w.apply(j)

@@ -80,7 +80,7 @@ func (r *Roster) switchTable() *Table {
 		}
 	}
 	t.Resume = r.Pause.noteTable(others)
-	r.Losses.noteTable(others, r.Pause.isResuming())
+	r.Losses.noteTable(others, r.Pause.isAbsent())
 	moved := r.next.moved
 	r.next = nextTable{}
 	if !moved && !t.Anew && t.Ended == nil && t.Digest == last.Digest && slices.Equal(t.Reach, last.Reach) {

@@ -8,7 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// After a pause, the copies of this node may hold values that others have overwritten or deleted. A merge removes those
+// After an absence, the copies of this node may hold values that others have overwritten or deleted. A merge removes those
 // values if all that the others have written takes part in it. So the copies are a danger only if a member is out of reach
 // that may have served without this node, and whose writes no remaining member has. The node then waits for that member
 // while the patience lasts, and drops the copies that are not merged if it does not come.
@@ -30,7 +30,7 @@ func (p *Pause) judgeCopies(inquiring bool) verdict {
 	if !p.isResuming() {
 		return keepCopies
 	}
-	if !p.wasLong() {
+	if !p.wasLong() && !p.isFenced() {
 		return p.judgeWithoutPause()
 	}
 	if p.besideOlder() && p.outdatedBesideOlder() {
@@ -49,8 +49,8 @@ func (p *Pause) judgeCopies(inquiring bool) verdict {
 	return dropCopies
 }
 
-// judgeWithoutPause decides for a node that was not paused, or too briefly to be dropped for that. It waits if all holders
-// of a newer write may be silent.
+// judgeWithoutPause decides for a node without the fence that was not paused, or too briefly to be dropped for that. It may
+// have written too, so it keeps its copies. It waits if all holders of a newer write may be silent.
 func (p *Pause) judgeWithoutPause() verdict {
 	away := p.outOfReach()
 	if p.wasDropped() && len(away) > p.members.table.Backups && slices.ContainsFunc(away, p.mayCome) {
@@ -60,7 +60,12 @@ func (p *Pause) judgeWithoutPause() verdict {
 }
 
 // wasDropped reports whether a member has said that it has gone on without this node.
-func (p *Pause) wasDropped() bool { return p.replaced || p.hasOffered() }
+func (p *Pause) wasDropped() bool {
+	if p.isFenced() {
+		return p.wentOn
+	}
+	return p.replaced || p.hasOffered()
+}
 
 // outOfReach lists those that were members at some time since the pause began, and are not in the next table.
 func (p *Pause) outOfReach() (away []protocol.Member) {
@@ -70,6 +75,11 @@ func (p *Pause) outOfReach() (away []protocol.Member) {
 	for id, loss := range p.losses.lost {
 		recent := loss.At >= p.since || p.losses.IsAwaited(id)
 		if recent && !loss.settled && !slices.Contains(away, id) {
+			away = append(away, id)
+		}
+	}
+	for _, id := range p.namedByOthers() {
+		if p.isFenced() && !slices.Contains(away, id) {
 			away = append(away, id)
 		}
 	}
@@ -96,7 +106,7 @@ func (p *Pause) unheardMayHoldAll() bool {
 }
 
 func (p *Pause) mayCome(id protocol.Member) bool {
-	return p.losses.IsAwaited(id) || p.members.others[id].isUnheard()
+	return p.losses.IsAwaited(id) || p.members.others[id].isUnheard() || p.isFenced() && p.mayStillHeal(id)
 }
 
 func (p *Pause) isAdmitted(id protocol.Member) bool { return p.members.others[id].isAdmitted() }
@@ -113,9 +123,12 @@ func (p *Pause) cannotHaveServed(away []protocol.Member) bool {
 	return !p.wasDropped() && p.cannotHaveServedAlone(away)
 }
 
-// cannotHaveServedAlone reports whether these members are sure to have confirmed no write in a table of only themselves. Each was
-// in a minority that had to be patient, or has answered a ping since the pause while nobody had dropped this node.
+// cannotHaveServedAlone reports whether these members are sure to have confirmed no write in a table of only themselves. Without
+// the fence, each was in a minority that had to be patient, or has answered a ping since the pause while nobody had dropped this node.
 func (p *Pause) cannotHaveServedAlone(away []protocol.Member) bool {
+	if p.isFenced() {
+		return p.hasWitnessInEachQuorum() || p.allEndedInTouch(away)
+	}
 	if len(away) < p.members.self.Fence {
 		return true
 	}

@@ -1,0 +1,276 @@
+package roster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// With the fence, a node that is cut off writes nothing. So it is absent like a paused one, and unmerged.go judges its copies.
+//
+// No write bypasses a copy until all members of the owner's table, and so a quorum, have dropped the copy's node. A member
+// that has dropped a node does not answer its pings. So a node has missed nothing before the last pings that a quorum has
+// answered, and its absence begins with those. Before its table gains a member, it asks all whom it reaches, and waits for a verdict.
+
+// contact says whether a quorum may have gone on without a node. It changes only with the fence.
+type contact uint8
+
+const (
+	inTouch       contact = iota
+	withoutQuorum         // its table gains no member, and members that have dropped it do not admit it
+	returning             // the same, but the slots get no table until the verdict
+)
+
+// The events of contact. foundDropped is one too.
+const (
+	lostQuorum     event = "no quorum has answered for a lease, or the next table is below the fence"
+	regainedQuorum event = "a quorum of its table answers again, or the verdict has given it a table with a quorum"
+	heardQuorum    event = "a quorum of its table lives, and may be waiting for its verdict"
+	metAnother     event = "it has admitted a member"
+	judged         event = "the verdict is not holdCopies"
+)
+
+var contacts = transitions[contact]{
+	{inTouch, lostQuorum, withoutQuorum},
+	{inTouch, foundDropped, returning},
+	{withoutQuorum, regainedQuorum, inTouch},
+	{withoutQuorum, foundDropped, returning},
+	{withoutQuorum, heardQuorum, returning},
+	{withoutQuorum, metAnother, returning},
+	{returning, judged, withoutQuorum},
+}
+
+// quorumHistory is what a node with the fence remembers between its absences.
+type quorumHistory struct {
+	now    time.Duration // of the last event
+	sureAt time.Duration // nobody had gone on without this node by then; 0: it has never had a quorum
+	// seats is the size of the largest table in about a day. So many members may run, also if this node knows fewer.
+	seats   int
+	seatsAt time.Duration
+}
+
+// isFenced reports whether the rules of this file apply.
+func (p *Pause) isFenced() bool {
+	return p.members.self.Fence > 1 && p.members.self.InTable() && p.sureAt > 0 && !p.besideOlder()
+}
+
+// isBelowFence reports whether the next table has too few members to serve.
+func (p *Pause) isBelowFence() bool {
+	return 1+p.members.countOthers((*other).isAdmitted) < p.members.self.Fence
+}
+
+// hearsFence reports whether enough members of the next table give signs of life. One that sends no heartbeats is only probed
+// when it is overdue.
+func (p *Pause) hearsFence() bool {
+	isHeard := func(o *other) bool { return o.isAdmitted() && o.watch.silent < 2*p.members.table.Times.Overdue }
+	return 1+p.members.countOthers(isHeard) >= p.members.self.Fence
+}
+
+// checkQuorum begins or ends an absence by the answers to the pings.
+func (p *Pause) checkQuorum(now time.Duration) {
+	p.now = max(p.now, now)
+	fence, size := p.members.self.Fence, 1+len(p.inTable)
+	if fence < 2 || !p.members.self.InTable() {
+		return
+	}
+	if size >= p.seats || !p.isAbsent() && now >= p.seatsAt+MissingFor {
+		p.seats, p.seatsAt = size, now
+	}
+	if p.sureAt == 0 && size >= fence {
+		p.sureAt = now
+	}
+	p.sureAt = max(p.sureAt, p.lastAnswerOf(fence-1))
+	if p.isBelowFence() || p.now >= p.sureAt+p.members.table.Times.Quorum {
+		p.noteContact(lostQuorum)
+	} else {
+		p.noteContact(regainedQuorum)
+	}
+	if p.contact == inTouch {
+		return
+	}
+	p.losses.noteOwnAbsence(p.now)
+	if p.hearsFence() {
+		p.noteContact(heardQuorum)
+	} else if p.healedAt > 0 {
+		p.healedAt = p.now
+	}
+}
+
+// lastAnswerOf returns when the last pings were sent that so many members of the table have answered, or 0.
+func (p *Pause) lastAnswerOf(count int) time.Duration {
+	if len(p.inTable) < count {
+		return 0
+	}
+	times := make([]time.Duration, len(p.inTable))
+	for i, o := range p.inTable {
+		times[i] = o.lease.answeredAt
+	}
+	slices.Sort(times)
+	return times[len(times)-count]
+}
+
+func (p *Pause) noteContact(e event) {
+	if !p.isFenced() {
+		e = regainedQuorum
+	}
+	next := p.contact
+	contacts.apply(&next, e)
+	if next != inTouch && !p.isAbsent() {
+		p.beginAbsence(p.sureAt)
+	}
+	if next == returning && p.contact != returning {
+		clear(p.reports)
+	}
+	if next != inTouch && p.contact == inTouch {
+		p.since = min(p.since, p.sureAt)
+	}
+	p.wantsMeetings = p.wantsMeetings || next < p.contact
+	contacts.apply(&p.contact, e)
+	if !p.isAbsent() {
+		p.ownAbsence = ownAbsence{}
+	}
+}
+
+// takeMeetings reports once that members may admit this node again.
+func (p *Pause) takeMeetings() bool {
+	wanted := p.wantsMeetings
+	p.wantsMeetings = false
+	return wanted
+}
+
+// noteMeeting is called when a member is admitted, or has dropped this node. apart says that one of the two has had a
+// table without the other, and replaced that the member has.
+func (p *Pause) noteMeeting(o *other, e event, apart, replaced bool) {
+	p.noteContact(e)
+	if !p.isFenced() || !p.isAbsent() {
+		return
+	}
+	if p.contact == returning {
+		clear(p.reports) // a member that was silent since its report may have changed sides
+	}
+	if apart {
+		p.healedAt = p.now
+	}
+	p.wentOn = p.wentOn || replaced && !p.hasAlibi(o)
+}
+
+// alibi says that a member has been in no quorum without this node since a time, because it was cut off. It admits this
+// node when it says so. So that stays true until it drops this node again.
+type alibi struct {
+	given bool
+	since time.Duration
+	drops uint64 // Terms.Drops
+}
+
+func (p *Pause) noteAlibi(o *other, theirs Terms) {
+	if !o.alibi.given || o.alibi.drops != theirs.Drops {
+		o.alibi = alibi{theirs.CutOffFor > 0, p.now - theirs.CutOffFor, theirs.Drops}
+	}
+}
+
+// hasAlibi reports whether a member has lost its quorum before it could drop this node.
+func (p *Pause) hasAlibi(o *other) bool {
+	return o.alibi.given && o.alibi.since < p.since+timing.OwnOf(p.members.self.Failover).Awake
+}
+
+// cutOffFor returns Terms.CutOffFor for a member, which may be nil.
+func (p *Pause) cutOffFor(o *other) time.Duration {
+	if p.contact == inTouch || o == nil || !compat.ForBoth(p.members.self.Speaks, o.Speaks).HasCutOffTime() {
+		return 0
+	}
+	return max(p.now-p.sureAt, 1)
+}
+
+// lacksReports reports whether a node that returns has yet to hear from a member of its next table.
+func (p *Pause) lacksReports() bool {
+	return p.contact == returning && p.members.anyOther(func(o *other) bool { return o.isAdmitted() && !p.hasReported(o.ID) })
+}
+
+func (p *Pause) hasReported(id protocol.Member) bool {
+	_, ok := p.reports[id]
+	return ok
+}
+
+// keepsTable reports whether the slots of a node without a quorum stay as they are. A take would serve nobody, and give the copies
+// a new term. If they were dropped later, their floors would then count against the other side's copies too (protocol/freed.go).
+// Only a join or a leave needs the table.
+func (p *Pause) keepsTable() bool {
+	joinsOrLeaves := func(o *other) bool { return o.State != Active }
+	isSteady := p.members.self.State == Active && !p.members.anyOther(joinsOrLeaves)
+	return p.contact == withoutQuorum && !p.isResuming() && isSteady
+}
+
+// noteVerdict is called when the slots may have the next table.
+func (p *Pause) noteVerdict() {
+	p.noteContact(judged)
+	if p.contact == withoutQuorum && !p.isBelowFence() {
+		p.sureAt = p.now
+		p.noteContact(regainedQuorum)
+	}
+}
+
+// noteListed notes that another node lists a member which this one has dropped.
+func (p *Pause) noteListed(id protocol.Member) {
+	if p.isAbsent() && !slices.Contains(p.listed, id) {
+		p.listed = append(slices.Clip(p.listed), id)
+	}
+}
+
+// namedByOthers lists the members that others still list, or have lost at a time when they may have dropped this node.
+// This node may have lost such a member before its absence.
+func (p *Pause) namedByOthers() []protocol.Member {
+	list := slices.Clone(p.listed)
+	for _, report := range p.reports {
+		for _, loss := range report {
+			isLate := loss.HeardAt >= p.since+timing.OwnOf(p.members.self.Failover).Dropped
+			if isLate && loss.ID != p.members.self.ID {
+				list = append(list, loss.ID)
+			}
+		}
+	}
+	return list
+}
+
+// hasWitnessInEachQuorum reports whether no quorum can have served without this node or a member that is here now. A new
+// process counts for nothing, because it does not know what its predecessor has done. If members have gone on, a leaving
+// one does not count either, because it holds none of their writes.
+func (p *Pause) hasWitnessInEachQuorum() bool {
+	witnesses := 1 + p.members.countOthers(func(o *other) bool {
+		ranAllAlong := p.memberBefore(o.ID) != nil || p.hasAlibi(o)
+		return o.isAdmitted() && ranAllAlong && (o.State == Active || !p.wentOn)
+	})
+	fence := p.members.self.Fence
+	return witnesses >= fence || p.seats-witnesses < fence
+}
+
+// allEndedInTouch reports whether the processes of these members have ended before they could serve without this node.
+// A firewall that rejects connections looks the same, until a member says that it has gone on.
+func (p *Pause) allEndedInTouch(away []protocol.Member) bool {
+	mayHaveServed := func(id protocol.Member) bool { return !p.endedInTouch(id) }
+	return !p.wentOn && !slices.ContainsFunc(away, mayHaveServed)
+}
+
+func (p *Pause) endedInTouch(id protocol.Member) bool {
+	g := p.members.gone[id]
+	return g != nil && g.inTouch && g.at >= p.since
+}
+
+// mayStillHeal reports whether a member is worth waiting for, although its patience has ended while this node was away.
+// Below the fence that costs nothing. And when one member is back from a partition, the others are likely to follow.
+func (p *Pause) mayStillHeal(id protocol.Member) bool {
+	g, isGivenUp := p.members.gone[id], p.isGivenUp(id)
+	mayBeRejected := !g.neverReturns() && slices.Contains(p.listed, id) && !isGivenUp
+	if g.seemsEnded() && !mayBeRejected {
+		return false
+	}
+	return !p.hearsFence() || !isGivenUp && p.healedAt > 0 && p.now < p.healedAt+p.members.longestWait()
+}
+
+// isGivenUp reports whether a member that was not cut off too has lost another, and awaits it no more.
+func (p *Pause) isGivenUp(id protocol.Member) bool {
+	isOver := func(x Loss) bool { return x.ID == id && x.WaitLeft <= 0 }
+	return p.members.anyOther(func(o *other) bool { return !p.hasAlibi(o) && slices.ContainsFunc(p.reports[o.ID], isOver) })
+}
