@@ -189,6 +189,15 @@ func (p *Pause) lacksReports() bool {
 	return p.contact == returning && p.members.anyOther(func(o *other) bool { return o.isAdmitted() && !p.hasReported(o.ID) })
 }
 
+// renewReports lets a node that waits for members ask again from time to time. The others may learn that these have ended.
+func (p *Pause) renewReports(inquiring bool) {
+	if inquiring {
+		p.askedAt = p.now
+	} else if p.contact == returning && p.now >= p.askedAt+p.members.table.Times.Silence {
+		clear(p.reports)
+	}
+}
+
 func (p *Pause) hasReported(id protocol.Member) bool {
 	_, ok := p.reports[id]
 	return ok

@@ -44,6 +44,7 @@ type ownAbsence struct {
 	// These are for the fence.
 	wentOn   bool              // a member may have served without this node
 	listed   []protocol.Member // see noteListed
+	askedAt  time.Duration     // when an inquiry was last open
 	healedAt time.Duration     // when it last met a member from the other side of a partition
 
 	// These are from its beginning.
@@ -188,6 +189,7 @@ func (p *Pause) decide(inquiring bool) decision {
 	}
 	verdict := p.judgeCopies(inquiring)
 	if verdict == holdCopies {
+		p.renewReports(inquiring)
 		// The others would reach the offered table by dropping the members that this node has only heard of since.
 		withdraws := p.copies == merging && p.unheardMayHoldAll()
 		if withdraws {

@@ -129,6 +129,11 @@ func (w *world) writeSlots(i int) {
 		if r.owner != i {
 			continue
 		}
+		for j := range (agreeing &^ r.holders).all() { // it is no stranger if it has never served, but it reports its old copy
+			if r.synced && s.at[j].unmerged && !w.nodes[j].served {
+				r.active, r.synced = false, false
+			}
+		}
 		if !r.active && mayTake && agreeing == n.members {
 			s.merge(i, n.members, w.now)
 			n.served = true
