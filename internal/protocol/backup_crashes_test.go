@@ -32,6 +32,17 @@ func backupCrashCases() []scenario {
 			want:    promises{setSurvives: true},
 		},
 		{
+			name:        "crash of the backup, fence, C holds nothing",
+			tables:      []tableSpec{{members: inABC | inD, owner: nodeA, backups: inB}, {members: inAC | inD, owner: nodeA, backups: inD}},
+			tableOrder:  [4][]int{{0, 1}, {0}, {0, 1}, {0, 1}},
+			switchAfter: [4][]need{{hasCrashed}, nil, {hasCrashed}, {hasCrashed}},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet}, writers: inA},
+			config:      settings{noNearCopies: true, fence: 3},
+			members:     churn{crash: inB},
+			want:        promises{setSurvives: true},
+		},
+		{
 			name:        "crash of the backup",
 			tables:      []tableSpec{ownAB, acAC},
 			tableOrder:  [4][]int{{0, 1}, {0}, {0, 1}},

@@ -24,7 +24,7 @@ func (s *history) Resume(r Resume, out *Out) {
 	if !r.Drop || !s.unmerged {
 		return
 	}
-	dropped := Copy{s.shared.Self, s.term, s.writes}
+	dropped := s.nameOfDropped()
 	s.Forget(out)
 	if !r.BesideOlder {
 		s.leaveRemnant(dropped)
@@ -51,10 +51,14 @@ func (s *history) Forget(out *Out) {
 			}
 		}
 	}
-	if s.syncer.awaitsDrain() { // a backup that was removed may have a confirmed write only as an offer
+	switch {
+	case s.isIdleDuplicate():
 		s.drop()
-	} else {
-		s.dropApart(Ancestor{s.term, s.shared.Self})
+		mem.ResetFloor(s.num)
+	case s.syncer.awaitsDrain(): // a backup that was removed may have a confirmed write only as an offer
+		s.drop()
+	default:
+		s.dropApart(Ancestor{s.nameOfDropped().Term, s.shared.Self})
 	}
 	mem.DropSlot(s.num, cache.NearOnly)
 	s.writer.abandonWrites(out)

@@ -186,6 +186,8 @@ type history struct {
 	gaps       uint64 // Memory.Gaps when the copy had none
 	unseenUpTo uint64 // Memory.Forgotten may lack writes up to this version, because only other members had them
 
+	idle idleCopy // see idle.go
+
 	// merged are all copies that were granted for an unfinished take. They no longer count, and the
 	// taker frees them. Members learn the list from its Sync, and forget it at its Done.
 	merged    []Copy

@@ -31,6 +31,8 @@ type Table struct {
 	// serve that this node has removed without a goodbye. Lost is when the last such member
 	// was removed, or negative if there is none.
 	Barred, Lost time.Duration
+	// BelowFence says that the members are too few to serve.
+	BelowFence bool
 	// Place returns the owner of a slot and then its backups.
 	Place func(slot int) []Member
 	// ExtraAt is the index of an extra backup in that list, or 0 if no slot has one. See extra.go.

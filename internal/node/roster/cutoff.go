@@ -13,7 +13,8 @@ import (
 //
 // No write bypasses a copy until all members of the owner's table, and so a quorum, have dropped the copy's node. A member
 // that has dropped a node does not answer its pings. So a node has missed nothing before the last pings that a quorum has
-// answered, and its absence begins with those. Before its table gains a member, it asks all whom it reaches, and waits for a verdict.
+// answered, and its absence begins with those. It goes on dropping members, because a table below the fence serves nobody.
+// But before its table gains a member, it asks all whom it reaches, and waits for a verdict.
 
 // contact says whether a quorum may have gone on without a node. It changes only with the fence.
 type contact uint8
@@ -45,17 +46,14 @@ var contacts = transitions[contact]{
 
 // quorumHistory is what a node with the fence remembers between its absences.
 type quorumHistory struct {
-	now    time.Duration // of the last event
-	sureAt time.Duration // nobody had gone on without this node by then; 0: it has never had a quorum
-	// seats is the size of the largest table in about a day. So many members may run, also if this node knows fewer.
-	seats   int
-	seatsAt time.Duration
+	now      time.Duration // of the last event
+	hasBegun bool          // this node may have copies that a quorum has written
+	sureAt   time.Duration // no quorum had gone on without these by then
+	heirAt   time.Duration // when it has joined a node without a quorum, whose absence it shares; 0: it has had one since
 }
 
 // isFenced reports whether the rules of this file apply.
-func (p *Pause) isFenced() bool {
-	return p.members.self.Fence > 1 && p.members.self.InTable() && p.sureAt > 0 && !p.besideOlder()
-}
+func (p *Pause) isFenced() bool { return p.hasBegun && p.members.self.InTable() && !p.besideOlder() }
 
 // isBelowFence reports whether the next table has too few members to serve.
 func (p *Pause) isBelowFence() bool {
@@ -72,17 +70,15 @@ func (p *Pause) hearsFence() bool {
 // checkQuorum begins or ends an absence by the answers to the pings.
 func (p *Pause) checkQuorum(now time.Duration) {
 	p.now = max(p.now, now)
-	fence, size := p.members.self.Fence, 1+len(p.inTable)
-	if fence < 2 || !p.members.self.InTable() {
+	if p.members.self.Fence < 2 {
 		return
 	}
-	if size >= p.seats || !p.isAbsent() && now >= p.seatsAt+MissingFor {
-		p.seats, p.seatsAt = size, now
+	if !p.hasBegun {
+		p.beginHistory()
 	}
-	if p.sureAt == 0 && size >= fence {
-		p.sureAt = now
+	if answeredAt := p.lastAnswerOf(p.members.self.Fence - 1); answeredAt > 0 {
+		p.sureAt = max(p.sureAt, answeredAt)
 	}
-	p.sureAt = max(p.sureAt, p.lastAnswerOf(fence-1))
 	if p.isBelowFence() || p.now >= p.sureAt+p.members.table.Times.Quorum {
 		p.noteContact(lostQuorum)
 	} else {
@@ -96,6 +92,21 @@ func (p *Pause) checkQuorum(now time.Duration) {
 		p.noteContact(heardQuorum)
 	} else if p.healedAt > 0 {
 		p.healedAt = p.now
+	}
+}
+
+// beginHistory waits for a table with a quorum, or with a member whose copies may be old already.
+func (p *Pause) beginHistory() {
+	p.sureAt = p.now
+	p.hasBegun = p.members.self.InTable() && 1+len(p.inTable) >= p.members.self.Fence
+	if p.hasBegun {
+		return
+	}
+	for _, o := range p.inTable {
+		if o.alibi.given {
+			p.hasBegun, p.heirAt = true, p.now
+			p.sureAt = min(p.sureAt, o.alibi.since)
+		}
 	}
 }
 
@@ -113,7 +124,7 @@ func (p *Pause) lastAnswerOf(count int) time.Duration {
 }
 
 func (p *Pause) noteContact(e event) {
-	if !p.isFenced() {
+	if !p.isFenced() && e != judged {
 		e = regainedQuorum
 	}
 	next := p.contact
@@ -129,6 +140,9 @@ func (p *Pause) noteContact(e event) {
 	}
 	p.wantsMeetings = p.wantsMeetings || next < p.contact
 	contacts.apply(&p.contact, e)
+	if p.contact == inTouch && e == regainedQuorum {
+		p.heirAt = 0
+	}
 	if !p.isAbsent() {
 		p.ownAbsence = ownAbsence{}
 	}
@@ -181,6 +195,9 @@ func (p *Pause) cutOffFor(o *other) time.Duration {
 	if p.contact == inTouch || o == nil || !compat.ForBoth(p.members.self.Speaks, o.Speaks).HasCutOffTime() {
 		return 0
 	}
+	if p.heirAt > 0 { // it does not know what its predecessor has done
+		return max(p.now-p.heirAt, 1)
+	}
 	return max(p.now-p.sureAt, 1)
 }
 
@@ -198,18 +215,11 @@ func (p *Pause) renewReports(inquiring bool) {
 	}
 }
 
+func (p *Pause) forgetReport(id protocol.Member) { delete(p.reports, id) }
+
 func (p *Pause) hasReported(id protocol.Member) bool {
 	_, ok := p.reports[id]
 	return ok
-}
-
-// keepsTable reports whether the slots of a node without a quorum stay as they are. A take would serve nobody, and give the copies
-// a new term. If they were dropped later, their floors would then count against the other side's copies too (protocol/freed.go).
-// Only a join or a leave needs the table.
-func (p *Pause) keepsTable() bool {
-	joinsOrLeaves := func(o *other) bool { return o.State != Active }
-	isSteady := p.members.self.State == Active && !p.members.anyOther(joinsOrLeaves)
-	return p.contact == withoutQuorum && !p.isResuming() && isSteady
 }
 
 // noteVerdict is called when the slots may have the next table.
@@ -247,13 +257,28 @@ func (p *Pause) namedByOthers() []protocol.Member {
 // process counts for nothing, because it does not know what its predecessor has done. If members have gone on, a leaving
 // one does not count either, because it holds none of their writes.
 func (p *Pause) hasWitnessInEachQuorum() bool {
-	witnesses := 1 + p.members.countOthers(func(o *other) bool {
-		ranAllAlong := p.memberBefore(o.ID) != nil || p.hasAlibi(o)
+	isHeir := p.heirAt > 0
+	witnesses := p.members.countOthers(func(o *other) bool {
+		ranAllAlong := p.memberBefore(o.ID) != nil && !isHeir || p.hasAlibi(o)
 		return o.isAdmitted() && ranAllAlong && (o.State == Active || !p.wentOn)
 	})
+	if !isHeir {
+		witnesses++
+	}
 	fence := p.members.self.Fence
 	return witnesses >= fence || p.seats-witnesses < fence
 }
+
+// countSeats returns how many members the cluster has, with those that are missing. A successor of these may have joined the
+// other side. Unknown nodes beyond that are not feared, or two nodes could not bear the loss of one.
+func (p *Pause) countSeats() int {
+	inTable := func(a Absence) bool { return p.memberBefore(a.ID) != nil }
+	return 1 + len(p.before) + len(slices.DeleteFunc(p.missing.List(p.now), inTable))
+}
+
+// mayPutOffVerdict reports whether the members may share their copies below the fence. None knows of newer writes, and
+// each is judged before it serves. A join or a leave would otherwise wait for the end of the partition.
+func (p *Pause) mayPutOffVerdict() bool { return p.isFenced() && p.isBelowFence() && !p.wentOn }
 
 // allEndedInTouch reports whether the processes of these members have ended before they could serve without this node.
 // A firewall that rejects connections looks the same, until a member says that it has gone on.

@@ -92,10 +92,6 @@ func (d *Detector) isDue(now time.Duration, o *other, silentMembers int) bool {
 	if d.witnesses() >= d.witnessesNeeded() {
 		return true
 	}
-	belowFence := 1+len(d.members.others)-silentMembers < fence
-	if belowFence && d.pause.isResuming() { // a drop would cost its copies, and it could not serve anyway
-		return false
-	}
 	return o.watch.waited >= d.members.Patience()
 }
 

@@ -150,7 +150,7 @@ func decodeFields(d *codec.Decoder) Record {
 
 // Append encodes terms.
 func (t Terms) Append(b []byte) []byte {
-	b = append(b, codec.Flags(t.Known, t.Served, t.Behind, t.CutOffFor > 0))
+	b = append(b, codec.Flags(t.Known, t.Served, t.Behind, t.CutOffFor > 0, t.Unlisted))
 	b = binary.AppendUvarint(b, t.Drops)
 	if t.CutOffFor > 0 {
 		b = codec.AppendDuration(b, t.CutOffFor)
@@ -161,7 +161,7 @@ func (t Terms) Append(b []byte) []byte {
 // DecodeTerms reads terms.
 func DecodeTerms(d *codec.Decoder) Terms {
 	flags := d.Byte()
-	t := Terms{Known: flags&1 != 0, Served: flags&2 != 0, Behind: flags&4 != 0, Drops: d.Uvarint()}
+	t := Terms{Known: flags&1 != 0, Served: flags&2 != 0, Behind: flags&4 != 0, Unlisted: flags&16 != 0, Drops: d.Uvarint()}
 	if flags&8 != 0 {
 		t.CutOffFor = d.Duration()
 	}

@@ -25,6 +25,8 @@ type Terms struct {
 	Served bool   // I have served a slot
 	Drops  uint64 // how often I have taken the other out of my table
 	Behind bool   // my process was paused, or I have lost the quorum of my fence, and I do not know yet what I missed
+	// Unlisted says that I do not list the other, as when it has refused my connections. So Known and Drops mean nothing.
+	Unlisted bool
 	// CutOffFor is how long I have had no such quorum, or 0. Members before protocol 5.8 are not told.
 	CutOffFor time.Duration
 }
@@ -36,6 +38,7 @@ func servedApart(a, b Terms) bool { return !a.Known && !b.Known && a.Served && b
 func (r *Roster) Terms(id protocol.Member, served, behind bool) Terms {
 	o := r.Members.others[id]
 	t := Terms{Served: served, Behind: behind || r.Pause.contact != inTouch, CutOffFor: r.Pause.cutOffFor(o)}
+	t.Unlisted = o == nil && r.Members.self.Fence > 0
 	if o != nil {
 		t.Known, t.Drops = o.known, o.byUs
 	}
@@ -53,6 +56,10 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 		return mine
 	}
 	r.Detector.beginWatch(o)
+	if theirs.Unlisted { // it asks for a meeting when it has found this node
+		r.Pause.forgetReport(o.ID)
+		return mine
+	}
 	if theirs.Behind {
 		r.Losses.noteAbsence(o, now)
 	}

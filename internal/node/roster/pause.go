@@ -19,6 +19,7 @@ import (
 // Copies are dropped only with a table whose slots are taken anew. A node that is not absent remembers no absence.
 type Pause struct {
 	members *Directory
+	missing *Missing
 	losses  *Losses
 
 	inTable  []*other        // the other members of the last table; the pointers stay valid when one is dropped
@@ -52,6 +53,7 @@ type ownAbsence struct {
 	completeAt time.Duration     // when all of those had last answered
 	leaving    []protocol.Member // those of them that owned nothing
 	awaited    []protocol.Member
+	seats      int // see countSeats
 }
 
 // The events of an absence. It ends from any state when no copy waits for a merge any more.
@@ -138,6 +140,9 @@ func (p *Pause) begin(number uint64, since, now time.Duration) {
 func (p *Pause) beginAbsence(since time.Duration) {
 	p.ownAbsence = ownAbsence{since: since, before: p.inTable, completeAt: since, awaited: p.losses.awaited()}
 	p.reports = make(map[protocol.Member][]Loss)
+	if p.isFenced() {
+		p.seats = p.countSeats()
+	}
 	for _, o := range p.before {
 		p.completeAt = min(p.completeAt, o.lease.answeredAt)
 		if !slices.Contains(p.members.table.Active, o.ID) {
@@ -196,9 +201,6 @@ func (p *Pause) decide(inquiring bool) decision {
 			p.on(heardOfMore)
 		}
 		return decision{verdict: verdict, retake: withdraws}
-	}
-	if p.keepsTable() {
-		return decision{verdict: holdCopies}
 	}
 	if !p.isResuming() {
 		return decision{verdict: verdict}

@@ -79,9 +79,9 @@ var pauseRules = map[string]func(*Pause) bool{
 	},
 	"served-below-fence": func(p *Pause) bool {
 		p.members.self.Fence = 3
+		p.members.others['b'].Speaks.Minor = 4 // so cutoff.go does not apply
 		p.begin(1, t0, resumedAt)
-		p.losses.lose(portClosed, 'd', 'e')
-		return p.judgeCopies(false) == keepCopies
+		return p.cannotHaveServedAlone([]protocol.Member{'d', 'e'})
 	},
 	"answer-after-pause-is-ignored": func(p *Pause) bool {
 		p.begin(1, t0, resumedAt)

@@ -146,6 +146,7 @@ func (r *Roster) newTable() *Table {
 	t.Lease = max(t.Times.Lease, r.Members.table.Times.Lease)
 	if r.Members.self.Fence > 0 {
 		t.Lost, t.Barred = r.Quorum.lostAt, r.Quorum.leaseEnd
+		t.BelowFence = len(t.Members) < r.Members.self.Fence
 	}
 	return t
 }

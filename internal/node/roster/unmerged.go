@@ -41,6 +41,8 @@ func (p *Pause) judgeCopies(inquiring bool) verdict {
 	}
 	away := p.outOfReach()
 	switch {
+	case p.mayPutOffVerdict():
+		return keepCopies
 	case p.ownedNothing(away), p.cannotHaveServed(away), p.writesSurviveElsewhere(away):
 		return keepCopies
 	case slices.ContainsFunc(away, p.mayCome):
@@ -74,7 +76,7 @@ func (p *Pause) outOfReach() (away []protocol.Member) {
 	}
 	for id, loss := range p.losses.lost {
 		recent := loss.At >= p.since || p.losses.IsAwaited(id)
-		if recent && !loss.settled && !slices.Contains(away, id) {
+		if recent && (!loss.settled || p.heirAt > 0) && !slices.Contains(away, id) {
 			away = append(away, id)
 		}
 	}

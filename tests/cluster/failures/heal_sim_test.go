@@ -91,7 +91,7 @@ func TestSimHealAfterPauseKeepsEntries(t *testing.T) {
 			nodes[0].Thaw()
 			if fence == 0 {
 				s.Apart(nodes[:1])
-			} else { // below the fence it waits for ever
+			} else { // below the fence it keeps its copies
 				time.Sleep(2 * cluster.DefaultPatience)
 			}
 			s.Net.Heal()

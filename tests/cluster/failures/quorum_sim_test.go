@@ -114,6 +114,50 @@ var quorumStories = []quorumStory{
 		m.Crash(false, m.nodes[:2]...)
 		m.Net.Heal()
 	}},
+	{"two of seven are cut off, and two others crash", 7, 4, 1, 35, func(m *majority, how sim.Cut) {
+		m.logOutWithout(2, how, 20*time.Second)
+		m.Crash(false, m.nodes[:2]...)
+		m.Net.Heal()
+	}},
+	{"a node joins the last one, and the others start apart", 5, 3, 1, 100, func(m *majority, how sim.Cut) {
+		m.Crash(false, m.nodes[:4]...)
+		m.startAgain(3)
+		time.Sleep(10 * time.Second)
+		m.cutOff(how, m.nodes[3:]...)
+		m.startAgain(0, 1, 2)
+		m.logOutWithout(2, how, time.Minute)
+		m.Crash(true, m.nodes[:2]...)
+		m.Net.Heal()
+	}},
+	{"a member returns on the other side", 3, 2, 1, 100, func(m *majority, how sim.Cut) {
+		m.Crash(false, m.nodes[0])
+		m.leave(2)
+		m.startAgain(2)
+		time.Sleep(10 * time.Second)
+		m.cutOff(sim.BlackHole, m.nodes[2])
+		m.startAgain(0)
+		m.logOutWithout(1, sim.BlackHole, time.Minute)
+		m.Crash(false, m.nodes[1])
+		m.cutOff(how, m.nodes[0])
+		m.startAgain(1)
+	}},
+	{"the minority restarts", 5, 3, 1, 0, func(m *majority, how sim.Cut) {
+		m.logOutWithout(2, how, 20*time.Second)
+		for _, place := range []int{3, 4} {
+			m.leave(place)
+			m.startAgain(place)
+			time.Sleep(20 * time.Second)
+			if m.nodes[place].Stats().SlotsActive == 0 {
+				m.Errorf("%s is not active", m.nodes[place].Name())
+			}
+		}
+		m.Net.Heal()
+	}},
+	{"one leaves, and another loses power", 3, 2, 1, 0, func(m *majority, _ sim.Cut) {
+		m.leave(0)
+		m.Crash(true, m.nodes[1])
+		m.startAgain(0)
+	}},
 	{"one crashes", 3, 2, 1, 0, func(m *majority, how sim.Cut) {
 		m.logOutWithout(1, how, 20*time.Second)
 		m.Crash(true, m.nodes[0])

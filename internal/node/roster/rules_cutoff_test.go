@@ -1,0 +1,136 @@
+package roster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+var cutOffRules = map[string]func(*Roster) bool{
+	"ignores-member-lost-again": func(r *Roster) bool {
+		r.returnToB()
+		r.Pause.Reported('b', []Loss{{ID: 'f', HeardAt: resumedAt}, {ID: 'g', HeardAt: t0}})
+		return slices.Equal(r.Pause.outOfReach(), []protocol.Member{'f'})
+	},
+	"leaver-is-witness": func(r *Roster) bool {
+		r.returnToB()
+		r.Losses.lose(fellSilent, 'd', 'e')
+		countsActive := r.Pause.hasWitnessInEachQuorum()
+		r.Members.others['c'].State = Leaving
+		return countsActive && !r.Pause.hasWitnessInEachQuorum()
+	},
+	"firewall-is-a-crash": func(r *Roster) bool {
+		r.setFence(3)
+		refusing := []protocol.Member{'c', 'd', 'e'}
+		for _, id := range refusing {
+			r.Refused(t0+beat, id)
+		}
+		looksLikeCrashes := r.Pause.allEndedInTouch(refusing)
+		r.meetB(Terms{Drops: 1})
+		return looksLikeCrashes && !r.Pause.allEndedInTouch(refusing)
+	},
+	"alibi-outlasts-drop": func(r *Roster) bool {
+		r.loseQuorum()
+		r.meetB(Terms{Drops: 1, CutOffFor: resumedAt - t0})
+		believed := !r.Pause.wasDropped()
+		r.meetB(Terms{Drops: 2})
+		return believed && r.Pause.wasDropped()
+	},
+	"ignores-alibi": func(r *Roster) bool {
+		r.loseQuorum()
+		r.meetB(Terms{Drops: 1, CutOffFor: resumedAt - t0})
+		return !r.Pause.wasDropped()
+	},
+	"trusts-terms-of-stranger": func(r *Roster) bool {
+		r.returnToB()
+		r.Pause.Reported('b', nil)
+		r.meetB(Terms{Drops: 1})
+		believed := r.Pause.hasReported('b')
+		r.Met(resumedAt, r.Members.others['c'].Record, Terms{Served: true}, true, false)
+		r.Pause.Reported('c', nil)
+		r.Met(resumedAt, r.Members.others['c'].Record, Terms{Served: true, Unlisted: true}, true, false)
+		return believed && !r.Pause.hasReported('c') && r.Terms('f', true, false).Unlisted
+	},
+	"returning-never-ends": func(r *Roster) bool {
+		r.returnToB()
+		r.Members.others['b'].Speaks.Minor = 4
+		r.Pause.noteVerdict()
+		return r.Pause.contact == inTouch
+	},
+	"heir-vouches-for-predecessor": func(r *Roster) bool {
+		r.joinBelowFence()
+		r.Pause.checkQuorum(resumedAt + beat)
+		return r.Terms('b', true, false).CutOffFor == beat
+	},
+	"heir-is-witness": func(r *Roster) bool {
+		r.joinBelowFence()
+		r.Pause.seats = 9
+		for _, id := range []protocol.Member{'c', 'd'} { // they have joined too, and this node meets them again
+			r.Pause.before = append(r.Pause.before, r.Members.list(id, Active, voter))
+		}
+		return !r.Pause.hasWitnessInEachQuorum()
+	},
+	"judges-without-reports": func(r *Roster) bool {
+		r.returnToB()
+		e := r.Effects(false)
+		return e.Table == nil && len(e.Ask) == 4
+	},
+	"admitted-before-verdict": func(r *Roster) bool {
+		r.loseQuorum()
+		terms := r.Terms('b', true, false)
+		return terms.Behind && terms.CutOffFor == resumedAt-t0
+	},
+	"one-silent-member-is-a-quorum": func(r *Roster) bool {
+		r.setFence(5)
+		r.Pause.checkQuorum(resumedAt)
+		r.Losses.lose(fellSilent, 'e')
+		return r.Pause.hasWitnessInEachQuorum()
+	},
+	"forgets-empty-seat": func(r *Roster) bool {
+		r.setFence(3)
+		r.Refused(t0, 'e')
+		r.Effects(false)
+		r.Pause.checkQuorum(resumedAt)
+		r.Losses.lose(fellSilent, 'c', 'd')
+		return !r.Pause.hasWitnessInEachQuorum() // c, d and a successor of e
+	},
+}
+
+func (r *Roster) setFence(fence int) {
+	r.Members.self.Fence = fence
+	for _, o := range r.Members.others {
+		o.Fence = fence
+	}
+	r.Pause.checkQuorum(t0)
+}
+
+// loseQuorum lets all members be silent from t0 to resumedAt.
+func (r *Roster) loseQuorum() {
+	r.setFence(3)
+	for _, o := range r.Members.others {
+		o.watch.silent = 3 * time.Second
+	}
+	r.Pause.checkQuorum(resumedAt)
+}
+
+// returnToB ends a partition in which b has gone on.
+func (r *Roster) returnToB() {
+	r.loseQuorum()
+	r.meetB(Terms{Drops: 1})
+}
+
+func (r *Roster) meetB(theirs Terms) {
+	theirs.Known, theirs.Served = true, true
+	r.Met(resumedAt, r.Members.others['b'].Record, theirs, true, false)
+}
+
+// joinBelowFence makes this node the heir of b, which is alone and has had no quorum since t0.
+func (r *Roster) joinBelowFence() {
+	r.Members.self.Fence = 3
+	r.Members.others = map[protocol.Member]*other{'b': r.Members.others['b']}
+	r.Members.others['b'].Fence = 3
+	r.switchTable()
+	r.meetB(Terms{CutOffFor: resumedAt - t0})
+	r.Pause.checkQuorum(resumedAt)
+}
