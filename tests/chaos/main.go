@@ -2,9 +2,9 @@
 // cuts the network between them. Meanwhile it reads, writes and deletes keys, and counts
 // what was lost or wrong.
 //
-//	go run ./tests/chaos                 # every trial once, about 18 minutes
+//	go run ./tests/chaos                 # every trial once, about 20 minutes
 //	go run ./tests/chaos -minutes 60     # repeat for an hour
-//	go run ./tests/chaos -short          # small clusters, about ten minutes
+//	go run ./tests/chaos -short          # small clusters, about 12 minutes
 //	go run ./tests/chaos -only split     # the trials whose name matches
 //	go run ./tests/chaos -from COMMITS   # upgrades from each of these commits to this version and back
 //	go run ./tests/chaos -only slow -rounds 10 -parallel 4   # busy, paused and cut off replicas
@@ -22,6 +22,7 @@
 //   - slow.go has the trials in which no process dies, deploy.go those with a deploy, and trouble.go runs one of these.
 //     visitors.go makes their calls, and history.go judges the answers.
 //   - crash.go, restart.go, returns.go and split.go are what happens to the nodes. full.go has the trials in which their memory is full.
+//   - quorum.go has the trials in which the nodes need a majority, and no logout may come back.
 //   - networks.go cuts the network, and table.go prints the results.
 //   - upgrade.go replaces the nodes with another version, which release.go builds.
 //     folders.go starts this version on the data folders of a release.
@@ -92,7 +93,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "chaos: -only:", err)
 		return 2
 	}
-	all := slices.Concat(trials(*short), fullTrials(), returnTrials(), slowTrials(*replicas, p.backups))
+	all := slices.Concat(trials(*short), fullTrials(), returnTrials(), quorumTrials(), slowTrials(*replicas, p.backups))
 	if *commits != "" {
 		all = upgradeTrials()
 	}

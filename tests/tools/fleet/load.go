@@ -253,9 +253,14 @@ func (l *Load) Check(ctx context.Context, n *Node) (exist int) {
 
 // list calls each with every key and its value on a node.
 func (l *Load) list(ctx context.Context, n *Node, each func(k int, value []byte, begin time.Time)) error {
-	for from := 0; from < len(l.keys); from += listLength {
+	return l.listFirst(ctx, n, len(l.keys), each)
+}
+
+// listFirst is list for the first so many keys.
+func (l *Load) listFirst(ctx context.Context, n *Node, count int, each func(k int, value []byte, begin time.Time)) error {
+	for from := 0; from < count; from += listLength {
 		var keys []string
-		for k := from; k < min(from+listLength, len(l.keys)); k++ {
+		for k := from; k < min(from+listLength, count); k++ {
 			keys = append(keys, keyOf(k))
 		}
 		list, err := json.Marshal(keys)

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -32,13 +33,30 @@ func (f *Fleet) StartAll(ctx context.Context, ended []*Node) ([]*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	seed := []*Node{{Gossip: ports.Addr(port)}}
+	gossipPorts := make([]int, len(ended))
+	gossipPorts[0] = port
+	return f.startAt(ctx, ended, gossipPorts, []*Node{{Gossip: ports.Addr(port)}})
+}
+
+// StartAgain is StartAll at the old addresses for gossip, where the other members look for the nodes. It is for
+// nodes with a network of their own, in which nobody else can have taken the ports.
+func (f *Fleet) StartAgain(ctx context.Context, ended, join []*Node) ([]*Node, error) {
+	var gossipPorts []int
+	for _, n := range ended {
+		addr, err := netip.ParseAddrPort(n.Gossip)
+		if err != nil {
+			return nil, err
+		}
+		gossipPorts = append(gossipPorts, int(addr.Port()))
+	}
+	return f.startAt(ctx, ended, gossipPorts, join)
+}
+
+func (f *Fleet) startAt(ctx context.Context, ended []*Node, gossipPorts []int, join []*Node) ([]*Node, error) {
 	nodes, errs := make([]*Node, len(ended)), make([]error, len(ended))
 	var starting sync.WaitGroup
 	for i, n := range ended {
-		own := port
-		starting.Go(func() { nodes[i], errs[i] = f.launch(ctx, n.Name, own, seed) }) // ends with launch
-		port = 0
+		starting.Go(func() { nodes[i], errs[i] = f.launch(ctx, n.Name, gossipPorts[i], join) }) // ends with launch
 	}
 	starting.Wait()
 	for _, n := range nodes {
