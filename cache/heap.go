@@ -78,6 +78,9 @@ func (s *shard) noteRead(r *record) *record {
 // makeHeapRoom moves the hand while the heap is beyond its limit, and reports whether it is within. The size of a
 // record bounds the work. It may freeze any record, so the call must not use a hot one afterwards.
 func (s *shard) makeHeapRoom(r *record) bool {
+	if s.heapRoom() >= 0 {
+		return true
+	}
 	elements := s.kinds[Owned].elements() + s.kinds[Near].elements() + s.kinds[Staged].elements()
 	steps := min(handSteps+r.valueLen()/bytesPerStep, elements) // so the hand meets no record twice
 	for ; steps > 0 && s.heapRoom() < 0; steps-- {

@@ -67,7 +67,7 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 		}
 	}
 	s, _ := open(t, Config{Budget: share, MaxValue: 300, Clock: func() time.Duration { return m.now }})
-	stopSweeper(s)                // the model has no sweeper
+	stopSweeper(s)                               // the model has no sweeper
 	s.allTombstones = fullCaches * minTombstones // nor a limit for all caches
 	if n := len(s.shards); share < 2*18_448 && n != 1 {
 		t.Fatalf("%d shards", n)
