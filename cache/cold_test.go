@@ -151,3 +151,26 @@ func TestReadsWhileRecordsMove(t *testing.T) {
 		t.Errorf("few records were cold: %+v", st)
 	}
 }
+
+// The log knows only 32 bits of a hash.
+func TestTwoHashesWithOneKeyInTheLog(t *testing.T) {
+	var first, second Ref
+	seen := make(map[uint32]uint64)
+	for hash := uint64(Slots); first.Hash == 0; hash += Slots {
+		id := uint32(mix(hash))
+		first, second = Ref{Hash: seen[id], Key: "first"}, Ref{Hash: hash, Key: "second"}
+		seen[id] = hash
+	}
+	s, _ := open(t, Config{})
+	pretendHot(t, s, s.budget)
+	for _, ref := range []Ref{first, second} {
+		put(t, s, ref, Entry{Version: 1, Value: []byte(ref.Key)})
+	}
+	if hit, _ := get(s, Owned, second); string(hit.Value) != "second" || isCold(s, Owned, second) || !isCold(s, Owned, first) {
+		t.Errorf("the second key has %q, or the wrong record is cold", hit.Value)
+	}
+	put(t, s, second, Entry{Version: 2, Tombstone: true})
+	if hit, _ := get(s, Owned, first); string(hit.Value) != "first" {
+		t.Errorf("after the second key was deleted, the first has %q", hit.Value)
+	}
+}
