@@ -67,11 +67,13 @@ func (p *Pause) hasWitnessInEachQuorum() bool {
 	return witnesses >= fence || p.seats-witnesses < fence
 }
 
-// countSeats returns how many members the cluster has, with those that are missing. A successor of these may have joined the
+// countSeats returns how many members the cluster has, with those that are unmet or missing. A successor of these may have joined the
 // other side. Unknown nodes beyond that are not feared, or two nodes could not bear the loss of one.
 func (p *Pause) countSeats() int {
 	inTable := func(a Absence) bool { return p.memberBefore(a.ID) != nil }
-	return 1 + len(p.before) + len(slices.DeleteFunc(p.missing.List(p.now), inTable))
+	missing := slices.DeleteFunc(p.missing.List(p.now), inTable)
+	unmet := p.members.countOthers(func(o *other) bool { return o.InTable() && !o.isAdmitted() })
+	return 1 + len(p.before) + unmet + len(missing)
 }
 
 // mayPutOffVerdict reports whether the members may share their copies below the fence. None knows of newer writes, and

@@ -181,6 +181,10 @@ func (p *Pause) cutOffFor(o *other) time.Duration {
 	return max(p.now-p.sureAt, 1)
 }
 
+// mustVoidTable reports whether others might get this node's copies before its verdict. Members that lose their quorum too
+// admit this node, and may arrive at the table that its slots still have.
+func (p *Pause) mustVoidTable() bool { return p.contact == returning && p.wentOn && !p.voided }
+
 // lacksReports reports whether a node that returns has yet to hear from a member of its next table.
 func (p *Pause) lacksReports() bool {
 	return p.contact == returning && p.members.anyOther(func(o *other) bool { return o.isAdmitted() && !p.hasReported(o.ID) })

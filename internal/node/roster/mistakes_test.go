@@ -67,6 +67,8 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"awaits-given-up-member", "five fenced", "pp...6 ..xc.32", noAgreement},
 	{"never-asks-again", "five fenced", "c....32 cxxcc6", noAgreement},
 	{"ignores-listed-member", "five fenced and cut", "cc...6 ..c..11 ..ccc11", staleRead},
+	{"keeps-table-from-before-cut", "five fenced and cut", "cc...6 ..c..11 ..ccc32", staleRead},
+	{"unmet-member-has-no-seat", "three fenced, two restart", "pcc--11 cc.--11 xx..-11", staleRead},
 
 	{"closed-port-is-a-crash", "three, two leave, by word", "lc.9", staleRead},
 	{"goodbye-lowers-quorum", "three, two leave, early", "lc.9", staleRead},

@@ -27,6 +27,7 @@ type Pause struct {
 	forSlots protocol.Resume // goes with the next table
 
 	contact       contact
+	voided        bool // see mustVoidTable
 	wantsMeetings bool // members may have refused to admit this node while it was cut off
 	quorumHistory
 	ownAbsence
@@ -189,6 +190,10 @@ type decision struct {
 // decide moves the absence on. Unless the verdict is holdCopies, the next table has to follow at once.
 func (p *Pause) decide(inquiring bool) decision {
 	p.checkQuorum(p.now)
+	if p.mustVoidTable() {
+		p.voided = true
+		return decision{verdict: holdCopies, retake: true}
+	}
 	if p.phase == asking || p.lacksReports() {
 		return decision{verdict: holdCopies}
 	}
@@ -243,6 +248,7 @@ func (p *Pause) endAbsence(dropped bool) {
 // noteTable takes the other members of the next table, and returns Table.Resume.
 func (p *Pause) noteTable(members []*other) protocol.Resume {
 	resume := p.forSlots
+	p.voided = false
 	p.inTable, p.replaced, p.forSlots = members, false, protocol.Resume{}
 	return resume
 }
