@@ -22,7 +22,8 @@ import (
 type coldRecords struct {
 	log   *segments.Log
 	stubs map[segments.Key]*record // of the present call
-	bytes int64                    // what the records cost
+	count int
+	bytes int64 // what the records cost
 }
 
 const (
@@ -119,21 +120,51 @@ func (s *shard) findCold(kind Kind, hash uint64) *record {
 	return nil
 }
 
+// glance shows one cold record after another in the same memory, so that a long search costs no stubs.
+type glance struct {
+	r    *record
+	head []byte
+}
+
+// at returns the record of a key in the log, or nil. The caller must not keep or change it.
+func (g *glance) at(s *shard, key segments.Key) *record {
+	if r := s.cold.stubs[key]; r != nil {
+		return r
+	}
+	headLen := s.cold.log.HeadLen(key)
+	if headLen == 0 {
+		return nil
+	}
+	if headLen > len(g.head) {
+		g.r, g.head = allocateRecord(headLen)
+	}
+	s.cold.log.Read(key, g.head, nil)
+	return g.r
+}
+
+// lookThrough calls f with every owned record of a queue. f must not keep or change it.
+func (s *shard) lookThrough(q queue, f func(*record)) {
+	var look glance
+	owned := &s.kinds[Owned]
+	for n, left := uint32(q), owned.lens[q]; left > 0; left-- {
+		n = owned.at(n).next
+		r := look.at(s, s.keyOf(Owned, owned.at(n).hash))
+		if r == nil || r.elementNumber() != n {
+			r = owned.record(n)
+		}
+		f(r)
+	}
+}
+
 // eachCold is each for the cold records, in an order that depends only on their hashes. If wanted is not nil, it
 // leaves records out before they cost a stub. wanted must not keep or change its record.
 func (s *shard) eachCold(slot int, kind Kind, wanted func(*record) bool, f func(*record)) {
 	group := s.groupOf(kind, uint64(slot))
 	ids := s.cold.log.IDs(group)
 	if wanted != nil {
-		var r *record
-		var head []byte
+		var look glance
 		ids = slices.DeleteFunc(ids, func(id uint32) bool {
-			key := segments.Key{Group: group, ID: id}
-			if headLen := s.cold.log.HeadLen(key); headLen > len(head) {
-				r, head = allocateRecord(headLen)
-			}
-			s.cold.log.Read(key, head, nil)
-			return !wanted(r)
+			return !wanted(look.at(s, segments.Key{Group: group, ID: id}))
 		})
 	}
 	slices.Sort(ids)
@@ -192,6 +223,7 @@ func (s *shard) addToLog(stub *record, value []byte) bool {
 	if !s.cold.log.Add(s.keyOf(stub.kind(), stub.hash), stub.memory(stub.headLen()), value) {
 		return false
 	}
+	s.cold.count++
 	s.cold.bytes += stub.cost()
 	return true
 }
@@ -245,6 +277,7 @@ func (s *shard) replaceCold(stub, r *record) {
 	key := s.keyOf(stub.kind(), stub.hash)
 	s.cold.log.Delete(key)
 	delete(s.cold.stubs, key)
+	s.cold.count--
 	s.cold.bytes -= stub.cost()
 	if r != nil {
 		s.addToIndex(r)

@@ -166,7 +166,7 @@ func (s *Store) limitNearCopies() {
 func (s *Store) unreadSkippedBytes() (bytes int64) {
 	for i := range s.shards {
 		sh := s.lock(uint64(i))
-		sh.kinds[Owned].eachIn(skipped, func(r *record) {
+		sh.lookThrough(skipped, func(r *record) {
 			if !r.touched() {
 				bytes += r.cost()
 			}

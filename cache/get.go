@@ -4,7 +4,8 @@ package cache
 // the caller's hit, which must be zero; on a miss the hit stays zero. Tombstones and staged entries are misses.
 //
 // Get does not allocate, unless the entry is cold: then it takes a lock and copies the value. Entries only become
-// cold when the store is about two fifths full, and one that is read often becomes hot again.
+// cold when they and their decoded values take about two fifths of the budget, and one that is read often becomes hot
+// again. From then on, a miss takes the lock too.
 //
 // This is the cost of a local hit, so it is written for speed. A hot hit takes no lock, and
 // usually writes nothing. It reads the clock only if the entry can end. The slow

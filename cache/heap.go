@@ -2,7 +2,7 @@ package cache
 
 // A byte on the heap takes about three bytes of the process, and a cold one little more than one. So hot records
 // and decoded forms have a limit, which falls as the budget fills: the free budget pays for the collector's share.
-// All records are hot until they take two fifths of the budget. In a full store, about a twentieth may be.
+// All records are hot until they and their forms take two fifths of the budget. In a full store, about a twentieth may be.
 //
 // The upper end of the limit is a margin for records that are read. Beyond the rest, new records are cold, and the
 // sweeper freezes those that nobody has read since it last came by. A cold record that is read often becomes hot, and
@@ -75,7 +75,7 @@ func (s *shard) noteRead(r *record) *record {
 	return r
 }
 
-// makeHeapRoom moves the hand while the heap is beyond its limit, and reports whether it is within. The size of a
+// makeHeapRoom moves the hand while the heap is beyond its limit, and reports whether r may be hot. The size of a
 // record bounds the work. It may freeze any record, so the call must not use a hot one afterwards.
 func (s *shard) makeHeapRoom(r *record) bool {
 	if s.heapRoom() >= 0 {
@@ -86,7 +86,19 @@ func (s *shard) makeHeapRoom(r *record) bool {
 	for ; steps > 0 && s.heapRoom() < 0; steps-- {
 		s.moveHand()
 	}
-	return s.heapRoom() >= 0
+	return s.heapRoom() >= 0 || s.hasFewHot(r)
+}
+
+// hasFewHot reports whether the shard's hot records would take less than its part of the margin, if all were like r. Then r
+// may be hot beyond the limit. Otherwise a few large values that are read often would keep all others cold.
+func (s *shard) hasFewHot(r *record) bool {
+	hot := -s.cold.count
+	for kind := range AllKinds.each {
+		for _, count := range s.kinds[kind].lens {
+			hot += count
+		}
+	}
+	return int64(hot+1)*r.cost() <= s.store.margin()/int64(len(s.store.shards))
 }
 
 // moveHand moves the hand to the next element. There must be one.

@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -293,5 +294,69 @@ func TestPiecesCopyOnlyTheirValues(t *testing.T) {
 		if i > 0 && items[i-1].Ref.Hash >= it.Ref.Hash || !bytes.Equal(it.Entry.Value, valueOf(it.Ref, it.Entry.Version, size)) {
 			t.Fatalf("entry %d is out of order, or has another value", i)
 		}
+	}
+}
+
+// A large value that is read all the time takes the whole heap, and never gives way.
+func TestLargeHotValueKeepsNoSmallOneCold(t *testing.T) {
+	s := openMapping(t)
+	fillPart(t, s, 1, 1.1, 1000)
+	large, small := Ref{Hash: 1 << 20, Cache: 2, Key: "large"}, Ref{Hash: 2 << 20, Cache: 2, Key: "small"}
+	put(t, s, large, Entry{Version: 1, Value: make([]byte, 1<<20)})
+	fillPart(t, s, 3, 0.1, 1000)
+	for range 50 * readsPerThaw {
+		get(s, Owned, large)
+	}
+	put(t, s, small, Entry{Version: 1, Value: make([]byte, 1000)})
+	if s.heapRoom() >= 0 || !isCold(s, Owned, small) {
+		t.Fatalf("the heap has room for %d bytes", s.heapRoom())
+	}
+	for range 50 * readsPerThaw {
+		get(s, Owned, large)
+		get(s, Owned, small)
+	}
+	if isCold(s, Owned, large) || isCold(s, Owned, small) {
+		t.Errorf("cold: the large value %v, the small one %v", isCold(s, Owned, large), isCold(s, Owned, small))
+	}
+}
+
+func TestSearchOfAFullReserveCopiesNoRecords(t *testing.T) {
+	s := openMapping(t)
+	s.Reserve(1, 0.7)
+	count := 0
+	for ; s.Admits(numbered(1, count), 100); count++ {
+		put(t, s, numbered(1, count), Entry{Version: 1, Value: make([]byte, 100), Pinned: true})
+	}
+	another := numbered(1, count)
+	allocations := testing.AllocsPerRun(1, func() {
+		s.clears.Add(1) // so that any entry may have ended
+		s.Admits(another, 100)
+	})
+	if cold := s.Stats().ColdBytes; cold == 0 || allocations > 100 {
+		t.Errorf("%v allocations for %d entries, of which %d bytes are cold", allocations, count, cold)
+	}
+}
+
+func TestPeekWithoutValueHasTheRest(t *testing.T) {
+	s := openMapping(t)
+	count := fillPart(t, s, 1, 0.99, 400)
+	for _, ref := range []Ref{numbered(1, 0), numbered(1, count-1)} { // a hot and a cold one
+		want, _ := s.Peek(ref, Owned)
+		want.Value = nil
+		if got, ok := s.PeekWithoutValue(ref, Owned); !ok || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+func TestSegmentsAreMappedAgainAfterALimit(t *testing.T) {
+	needsMapping(t)
+	s := openMapping(t)
+	debug.SetMemoryLimit(1 << 40)
+	fillPart(t, s, 1, 1.5, 1000)
+	debug.SetMemoryLimit(math.MaxInt64)
+	fillPart(t, s, 2, 4, 1000)
+	if st := s.Stats(); st.MappedBytes < st.ColdBytes*3/4 {
+		t.Errorf("%d of %d cold bytes are mapped", st.MappedBytes, st.ColdBytes)
 	}
 }

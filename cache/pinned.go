@@ -71,11 +71,11 @@ func (s *shard) expirePinned() {
 	}
 	due := never
 	var ended []*record
-	s.kinds[Owned].eachIn(pinned, func(r *record) {
+	s.lookThrough(pinned, func(r *record) {
 		if s.ended(r) == live {
 			due = min(due, r.until())
 		} else {
-			ended = append(ended, r)
+			ended = append(ended, s.kinds[Owned].record(r.elementNumber()))
 		}
 	})
 	for _, r := range ended {

@@ -178,14 +178,25 @@ func (s *Store) Close() {
 }
 
 // Peek returns a live entry or tombstone, and does not count as its use. It copies the value of a cold entry.
-func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
+func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) { return s.peek(ref, kind, true) }
+
+// PeekWithoutValue is Peek, but Value is nil. So it copies none.
+func (s *Store) PeekWithoutValue(ref Ref, kind Kind) (Entry, bool) {
+	return s.peek(ref, kind, false)
+}
+
+func (s *Store) peek(ref Ref, kind Kind, withValue bool) (Entry, bool) {
 	if kind >= kindCount {
 		return Entry{}, false
 	}
 	sh := s.lock(ref.Hash)
 	defer sh.unlock()
-	if r := sh.live(kind, &ref); r != nil {
+	r := sh.live(kind, &ref)
+	if r != nil && withValue {
 		return sh.entryOf(r), true
+	}
+	if r != nil {
+		return r.entryWithoutValue(), true
 	}
 	if d := sh.tombstone(kind, ref.Hash); d != nil {
 		return d.entry(kind, sh.now()), true

@@ -16,7 +16,7 @@ func (s *writer) SetAtOnce(c *WriteCall, now time.Duration) uint64 {
 		return 0
 	}
 	sh := s.shared
-	old, _ := sh.Memory.Peek(c.Ref, cache.Owned)
+	old, _ := sh.Memory.PeekWithoutValue(c.Ref, cache.Owned)
 	version, ok := sh.Clock.Next(s.history.newest(&old))
 	if !ok || !sh.mayWrite() {
 		return 0

@@ -31,7 +31,7 @@ func (s *taker) collect(out *Out) {
 		mem.DropSlot(s.num, cache.OwnedOnly)
 		return
 	}
-	items := mem.AppendSlot(nil, s.num, cache.OwnedOnly)
+	items := mem.AppendWithoutValues(nil, s.num, cache.OwnedOnly)
 	own.shrunk = len(items) < int(own.Have.Count)
 	for _, it := range items {
 		t.noteEntry(own, it.Ref, it.Entry.Version, it.Entry.Tombstone)
@@ -93,7 +93,7 @@ func (s *history) promote(want cache.Digest, listed []Item) {
 	}
 	for i := range listed {
 		it := &listed[i]
-		if e, _ := mem.Peek(it.Ref, cache.Owned); e.Version < it.Version {
+		if e, _ := mem.PeekWithoutValue(it.Ref, cache.Owned); e.Version < it.Version {
 			s.raiseFloor(it.Ref.Cache, it.Version)
 		}
 	}
@@ -220,7 +220,7 @@ func (s *history) put(ref cache.Ref, e cache.Entry) bool {
 		return true
 	}
 	s.whole = s.whole && err == nil
-	if old, ok := mem.Peek(ref, cache.Owned); !ok || old.Version < e.Version {
+	if old, ok := mem.PeekWithoutValue(ref, cache.Owned); !ok || old.Version < e.Version {
 		mem.Drop(ref, cache.OwnedOnly)
 		s.raiseFloor(ref.Cache, e.Version)
 	}

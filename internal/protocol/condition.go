@@ -83,7 +83,10 @@ func (s *writer) refusal(c *WriteCall) Status {
 		return 0
 	}
 	sh := s.shared
-	e, ok := sh.Memory.Peek(c.Ref, cache.Owned)
+	e, ok := sh.Memory.PeekWithoutValue(c.Ref, cache.Owned)
+	if c.Op == OpAdd {
+		e, ok = sh.Memory.Peek(c.Ref, cache.Owned)
+	}
 	found := ok && !e.Tombstone
 	read := &c.If.Read
 	cleared := sh.Generations.Of(c.Ref.Cache).Count

@@ -30,7 +30,7 @@ func (s *taker) deleteEnded(now time.Duration) {
 	if !s.knowsEnds() {
 		return
 	}
-	for _, it := range s.shared.Memory.AppendSlot(nil, s.num, cache.OwnedOnly) {
+	for _, it := range s.shared.Memory.AppendWithoutValues(nil, s.num, cache.OwnedOnly) {
 		e := &it.Entry
 		if e.Tombstone {
 			continue

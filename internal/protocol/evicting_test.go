@@ -60,6 +60,10 @@ func (e *evicting) AppendSlot(dst []cache.Item, slot int, kinds cache.Kinds) []c
 	return e.memory.AppendSlot(dst, slot, kinds)
 }
 
+func (e *evicting) AppendWithoutValues(dst []cache.Item, slot int, kinds cache.Kinds) []cache.Item {
+	return e.AppendSlot(dst, slot, kinds)
+}
+
 func (e *evicting) Digest(slot int, kinds cache.Kinds) cache.Digest {
 	if e.beforeDigest != nil && kinds == cache.OwnedOnly {
 		e.beforeDigest()

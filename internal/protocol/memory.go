@@ -9,9 +9,11 @@ import (
 // Memory is what a slot needs of the node's store. *cache.Store implements it.
 type Memory interface {
 	Peek(ref cache.Ref, kind cache.Kind) (cache.Entry, bool)
+	PeekWithoutValue(ref cache.Ref, kind cache.Kind) (cache.Entry, bool)
 	Put(ref cache.Ref, e cache.Entry) (cache.Result, error)
 	Drop(ref cache.Ref, kinds cache.Kinds) bool
 	AppendSlot(dst []cache.Item, slot int, kinds cache.Kinds) []cache.Item
+	AppendWithoutValues(dst []cache.Item, slot int, kinds cache.Kinds) []cache.Item
 	Digest(slot int, kinds cache.Kinds) cache.Digest
 	Promote(slot int)
 	DropSlot(slot int, kinds cache.Kinds)

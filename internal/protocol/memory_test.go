@@ -80,6 +80,20 @@ func (m *memory) Peek(_ cache.Ref, kind cache.Kind) (cache.Entry, bool) {
 	return m.entries[kind], m.has[kind]
 }
 
+func (m *memory) PeekWithoutValue(ref cache.Ref, kind cache.Kind) (cache.Entry, bool) {
+	e, ok := m.Peek(ref, kind)
+	e.Value = nil
+	return e, ok
+}
+
+func (m *memory) AppendWithoutValues(dst []cache.Item, slot int, kinds cache.Kinds) []cache.Item {
+	for _, it := range m.AppendSlot(nil, slot, kinds) {
+		it.Entry.Value = nil
+		dst = append(dst, it)
+	}
+	return dst
+}
+
 func (m *memory) Put(_ cache.Ref, e cache.Entry) (cache.Result, error) {
 	if m.cramped && e.Kind == cache.Staged {
 		return 0, cache.ErrFull

@@ -59,7 +59,7 @@ func (g *grant) tally(p *Piece) (fewer bool) {
 func (s *taker) dropDoubted(now time.Duration) {
 	t, mem := s.take, s.shared.Memory
 	if len(t.newestEntries) > 0 {
-		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
+		for _, it := range mem.AppendWithoutValues(nil, s.num, cache.OwnedOnly) {
 			x, e := t.newestEntries[it.Ref.Hash], &it.Entry
 			if e.Tombstone && !e.Negative {
 				continue

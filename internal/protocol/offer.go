@@ -161,7 +161,7 @@ func (s *backup) storeOffers(besideOlder bool) {
 }
 
 func (s *backup) storeOffer(o *offer, version, generation uint64, ttl, from time.Duration) {
-	old, _ := s.shared.Memory.Peek(o.ref, cache.Owned)
+	old, _ := s.shared.Memory.PeekWithoutValue(o.ref, cache.Owned)
 	c := WriteCall{Op: o.op, Ref: o.ref, Value: o.value, Tags: o.tags, TTL: ttl}
 	s.history.countWrite()
 	s.history.put(o.ref, s.history.entryOf(&c, &old, version, generation, from))

@@ -44,7 +44,7 @@ func (sh *Shared) mayWrite() bool { return sh.MayServe == nil || sh.MayServe() }
 func (s *history) Forget(out *Out) {
 	mem := s.shared.Memory
 	if s.term.held() {
-		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
+		for _, it := range mem.AppendWithoutValues(nil, s.num, cache.OwnedOnly) {
 			s.raiseFloor(it.Ref.Cache, it.Entry.Version)
 			if !it.Entry.Tombstone {
 				s.shared.countDoubted()

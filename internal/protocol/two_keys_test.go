@@ -193,6 +193,10 @@ func (m slowList) AppendSlot(dst []cache.Item, slot int, kinds cache.Kinds) []ca
 	return m.Memory.AppendSlot(dst, slot, kinds)
 }
 
+func (m slowList) AppendWithoutValues(dst []cache.Item, slot int, kinds cache.Kinds) []cache.Item {
+	return m.AppendSlot(dst, slot, kinds)
+}
+
 func loseUnderHighFloor(t *testing.T, own bool) {
 	const deferred, read = 1, 2
 	c := newStoreCluster(t)

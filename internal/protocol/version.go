@@ -10,7 +10,7 @@ import (
 // is above the key's last one, all that the slot has forgotten, and every version in a message.
 func (s *writer) version(k *key, w *write, now time.Duration) bool {
 	sh, c := s.shared, &w.call
-	old, _ := sh.Memory.Peek(c.Ref, cache.Owned)
+	old := s.before(w)
 	if w.kind == repair && old.Version != 0 && !s.history.hidesValue(&old) {
 		w.kind, w.entry = loadResult, old
 		return true
@@ -53,6 +53,16 @@ func (s *writer) version(k *key, w *write, now time.Duration) bool {
 	}
 	w.entry = s.history.entryOf(c, &old, version, generation, now)
 	return true
+}
+
+// before returns the entry that a write replaces. Only a repair needs its value, which is a copy if the entry is cold.
+func (s *writer) before(w *write) (old cache.Entry) {
+	if w.kind == repair {
+		old, _ = s.shared.Memory.Peek(w.call.Ref, cache.Owned)
+	} else {
+		old, _ = s.shared.Memory.PeekWithoutValue(w.call.Ref, cache.Owned)
+	}
+	return old
 }
 
 func hasValue(e *cache.Entry) bool { return e.Version != 0 && !e.Tombstone }

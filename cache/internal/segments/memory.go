@@ -8,8 +8,9 @@ import (
 
 // block is the memory of a segment.
 type block struct {
-	bytes  []byte
-	mapped bool
+	bytes    []byte
+	mapped   bool
+	forLimit bool // it is on the heap because the process had a memory limit
 }
 
 // memory gets and counts the blocks of a log. The system limits the mappings of a process, and Go's runtime
@@ -23,14 +24,15 @@ type memory struct {
 // would outgrow it. There the block is on the heap, as is one that would waste much of its pages.
 func (m *memory) get(bytes int) block {
 	fillsPages := inPages(bytes)-bytes <= bytes/2
-	if fillsPages && m.mappings < m.maxMappings && !hasMemoryLimit() {
+	hasLimit := hasMemoryLimit()
+	if fillsPages && m.mappings < m.maxMappings && !hasLimit {
 		if mapped := mapBytes(bytes); mapped != nil {
 			m.mappings++
 			m.mappedBytes += int64(inPages(bytes))
 			return block{bytes: mapped, mapped: true}
 		}
 	}
-	return block{bytes: make([]byte, bytes)}
+	return block{bytes: make([]byte, bytes), forLimit: hasLimit}
 }
 
 // free leaves a block of the heap to the collector. A mapping that the system does not take back still counts.

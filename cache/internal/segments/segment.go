@@ -89,7 +89,8 @@ func (l *Log) release(number int) {
 	if number == l.tail {
 		l.tail = none
 	}
-	if l.spare.bytes == nil && len(s.bytes) == l.cfg.SegmentBytes {
+	outlivesLimit := s.forLimit && !hasMemoryLimit()
+	if l.spare.bytes == nil && len(s.bytes) == l.cfg.SegmentBytes && !outlivesLimit {
 		l.spare = s.block
 	} else {
 		l.memory.free(s.block)
@@ -162,7 +163,7 @@ func (l *Log) moveToHeap(enough int) {
 	l.freeSpare()
 	for i := 0; i < len(l.segments) && enough > 0; i++ {
 		if old := l.segments[i].block; old.mapped {
-			l.segments[i].block = block{bytes: slices.Clone(old.bytes)}
+			l.segments[i].block = block{bytes: slices.Clone(old.bytes), forLimit: true}
 			l.memory.free(old)
 			enough -= len(old.bytes)
 		}

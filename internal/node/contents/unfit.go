@@ -37,7 +37,7 @@ func (a arrivals) add(it cache.Item) {
 // countUnfit counts the values that the slot lacks, unless they have ended. The slot's lock is held.
 func (c *Contents) countUnfit(a arrivals) {
 	for _, it := range a {
-		if _, has := c.cfg.Store.Peek(it.Ref, cache.Owned); has || it.Entry.Tombstone {
+		if _, has := c.cfg.Store.PeekWithoutValue(it.Ref, cache.Owned); has || it.Entry.Tombstone {
 			continue
 		}
 		e, number := &it.Entry, it.Ref.Cache

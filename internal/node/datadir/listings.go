@@ -117,7 +117,7 @@ func (m *Memory) DropMissed(x *Missed) (dropped int) {
 	}
 	var items []cache.Item
 	for num := range cache.Slots {
-		items = m.Store.AppendSlot(items[:0], num, cache.AllKinds)
+		items = m.Store.AppendWithoutValues(items[:0], num, cache.AllKinds)
 		for i := range items {
 			it := &items[i]
 			if !it.Entry.Tombstone && x.Covers(m.Caches.Name(it.Ref.Cache), it) && m.Store.Drop(it.Ref, cache.AllKinds) {
