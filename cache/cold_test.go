@@ -2,9 +2,11 @@ package cache
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -172,5 +174,31 @@ func TestTwoHashesWithOneKeyInTheLog(t *testing.T) {
 	put(t, s, second, Entry{Version: 2, Tombstone: true})
 	if hit, _ := get(s, Owned, first); string(hit.Value) != "first" {
 		t.Errorf("after the second key was deleted, the first has %q", hit.Value)
+	}
+}
+
+func TestAppendBufferedListsWhatAppendSlotDoes(t *testing.T) {
+	s, _ := open(t, Config{Budget: 8 << 20})
+	stopSweeper(s)
+	for i := range 20_000 {
+		ref := numbered(1, i)
+		e := Entry{Version: 1, Value: valueOf(ref, 1, i%500), Tags: make([]uint64, i%3), Tombstone: i%50 == 0}
+		if i%7 == 0 {
+			e.Value = nil
+		}
+		put(t, s, ref, e)
+	}
+	if s.Stats().ColdBytes == 0 {
+		t.Fatal("no record is cold")
+	}
+	byHash := func(a, b Item) int { return cmp.Compare(a.Ref.Hash, b.Ref.Hash) }
+	var buffer Buffer
+	for slot := range Slots {
+		got, want := s.AppendBuffered(nil, slot, &buffer), s.AppendSlot(nil, slot, OwnedOnly)
+		slices.SortFunc(got, byHash)
+		slices.SortFunc(want, byHash)
+		if len(got)+len(want) > 0 && !reflect.DeepEqual(got, want) {
+			t.Fatalf("slot %d: got %+v, want %+v", slot, got, want)
+		}
 	}
 }

@@ -124,7 +124,7 @@ func (s *Slot) Restore(x Saved) { s.history.Restore(x) }
 
 func (s *Slot) Resume(r Resume, out *Out) { s.history.Resume(r, out) }
 
-func (s *Slot) Save(list []cache.Item) (Saved, []cache.Item) { return s.history.Save(list) }
+func (s *Slot) Save() Saved { return s.history.Save() }
 
 func (s *Slot) Term() Term { return s.history.Term() }
 

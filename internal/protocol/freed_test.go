@@ -40,7 +40,8 @@ func TestFreedFloorIsNotSaved(t *testing.T) {
 
 	next := newStoreCluster(t)
 	for old, m := range map[Member]Member{1: 3, 2: 4} {
-		saved, items := c.nodes[old].slot.Save(nil)
+		saved := c.nodes[old].slot.Save()
+		items := c.nodes[old].shared.Memory.AppendSlot(nil, 0, cache.OwnedOnly)
 		mem := next.nodes[m].shared.Memory
 		for _, it := range items {
 			if _, err := mem.Put(it.Ref, it.Entry); err != nil {

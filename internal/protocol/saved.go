@@ -1,7 +1,5 @@
 package protocol
 
-import "github.com/peercache/peercache/cache"
-
 // When all members stop, each saves its copies, and the next run of each restores them. That is like a pause in which all
 // owners were replaced. The first takes then ask all members, as always.
 
@@ -15,9 +13,9 @@ type Saved struct {
 	Origin Origin
 }
 
-// Save appends the entries of this node's copy to a list. The slot must have no owner. A write that waits for its backups
-// is among the entries, because it may still be confirmed. So are this node's offers.
-func (s *history) Save(list []cache.Item) (Saved, []cache.Item) {
+// Save describes this node's copy. If there is one, the caller saves the slot's owned entries with it. The slot must have
+// no owner. A write that waits for its backups is among the entries, because it may still be confirmed. So are this node's offers.
+func (s *history) Save() Saved {
 	if s.hasRemnant() {
 		s.drop()
 	}
@@ -27,10 +25,7 @@ func (s *history) Save(list []cache.Item) (Saved, []cache.Item) {
 			s.store(w)
 		}
 	}
-	if s.term.held() {
-		list = s.shared.Memory.AppendSlot(list, s.num, cache.OwnedOnly)
-	}
-	return Saved{s.term, s.known, s.origin}, list
+	return Saved{s.term, s.known, s.origin}
 }
 
 // Restore makes the slot's entries in memory this node's copy. The node must not be in a table yet.

@@ -160,7 +160,11 @@ func (m *Memory) describe() (list []string) {
 	}
 	for num := range cache.Slots {
 		m.Slots.Look(num, func(s *protocol.Slot) {
-			state, items := s.Save(nil)
+			state := s.Save()
+			var items []cache.Item
+			if s.Holds() {
+				items = m.Store.AppendSlot(nil, num, cache.OwnedOnly)
+			}
 			list = append(list, fmt.Sprint(num, state, m.Store.Floors(num).Rest))
 			for _, w := range m.Store.Floors(num).Caches {
 				list = append(list, fmt.Sprint("floor ", name(w.Cache), w.Version))

@@ -86,9 +86,15 @@ func (m *Memory) save(w *frameWriter, file uint64, now time.Duration) (values in
 	}
 	s.tags(m.Store.AppendTagWatermarks(nil, 0))
 	var items []cache.Item
+	var buffer cache.Buffer
 	for num := 0; num < cache.Slots && s.err == nil; num++ {
 		var state protocol.Saved
-		m.Slots.Look(num, func(slot *protocol.Slot) { state, items = slot.Save(items[:0]) })
+		m.Slots.Look(num, func(slot *protocol.Slot) {
+			state, items = slot.Save(), items[:0]
+			if slot.Holds() {
+				items = m.Store.AppendBuffered(items, num, &buffer)
+			}
+		})
 		for i := range items {
 			if s.entry(&items[i], now); !items[i].Entry.Tombstone {
 				values++
