@@ -8,6 +8,9 @@
 // version, sends it to every backup, and only then shows it. A new owner takes the slot. It asks all members for their
 // copies, merges these, syncs its backups and frees all other copies. Each sync begins a new term.
 //
+// A version is a time of a hybrid logical clock. A sync replaces the backups' copies with the owner's. The fence is the
+// quorum that a user may set with Config.Fence.
+//
 // A Slot is one node's view of one slot, and a plain state machine. A call, a message, a table or the time goes in.
 // Messages, answers and requests to the surrounding node come out. It starts no goroutines, reads no clock, opens no
 // sockets and takes no locks. Its roles are types that own their fields, and roles.go has their states and invariants.
@@ -30,12 +33,12 @@
 //
 // While it has a backup lease from every member of its table, and the slot's holders have not changed since. It holds a
 // key back from the arrival of a write until the owner says that the write is visible. It answers with a miss only if it
-// has the key's tombstone, or has lost nothing since its last sync.
+// has the key's tombstone, or has lost nothing since its last sync. Otherwise the owner has to answer.
 //
 // # Which copy wins a merge?
 //
-// An owner confirms no write while another member of its table has an old copy. So only a partition or a pause can
-// leave a copy that misses a confirmed write. Crashes cannot.
+// An owner confirms no write until each other member of its table is its backup, or has dropped its copy. So only a
+// partition or a pause can leave a copy that misses a confirmed write. Crashes cannot.
 //
 // Every copy has a term, and the owner that raised it is its raiser. A new owner ignores a copy that is superseded: the
 // same raiser has made a later one, or an interrupted take has merged it. The remaining copies have the same term, or

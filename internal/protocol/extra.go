@@ -42,7 +42,7 @@ func (s *history) dropGaps(next *Table, out *Out) {
 	if !s.term.held() || slices.Contains(next.Members, s.term.Raiser) || !s.hasGaps() {
 		return
 	}
-	dropped := Copy{s.shared.Self, s.term, s.writes}
+	dropped := s.nameOfDropped()
 	s.Forget(out)
 	s.leaveRemnant(dropped)
 }

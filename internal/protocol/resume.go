@@ -21,6 +21,9 @@ func (s *history) Resume(r Resume, out *Out) {
 	if r.Unmerged {
 		s.unmerged = s.term.held()
 	}
+	if r.Unmerged && !r.Drop { // the merge may bring newer writes
+		s.idle = idleCopy{}
+	}
 	if !r.Drop || !s.unmerged {
 		return
 	}

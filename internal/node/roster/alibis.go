@@ -13,14 +13,15 @@ import (
 // alibi says that a member has been in no quorum without this node since a time, because it was cut off. It admits this
 // node when it says so. So that stays true until it drops this node again.
 type alibi struct {
-	given bool
-	since time.Duration
-	drops uint64 // Terms.Drops
+	given   bool
+	since   time.Duration
+	drops   uint64        // Terms.Drops
+	olderBy time.Duration // Terms.OlderBy
 }
 
 func (p *Pause) noteAlibi(o *other, theirs Terms) {
 	if !o.alibi.given || o.alibi.drops != theirs.Drops {
-		o.alibi = alibi{theirs.CutOffFor > 0, p.now - theirs.CutOffFor, theirs.Drops}
+		o.alibi = alibi{theirs.CutOffFor > 0, p.now - theirs.CutOffFor, theirs.Drops, theirs.OlderBy}
 	}
 }
 
@@ -64,7 +65,8 @@ func (p *Pause) hasWitnessInEachQuorum() bool {
 		witnesses++
 	}
 	fence := p.members.self.Fence
-	return witnesses >= fence || p.seats-witnesses < fence
+	hasCounted := p.seats > 0 // not if the absence is older than the first quorum
+	return witnesses >= fence || hasCounted && p.seats-witnesses < fence
 }
 
 // countSeats returns how many members the cluster has, with those that are unmet or missing. A successor of these may have joined the

@@ -14,6 +14,8 @@ import (
 // that has dropped a node does not answer its pings. So a node has missed nothing before the last pings that a quorum has
 // answered, and its absence begins with those. It goes on dropping members, because a table below the fence serves nobody.
 // But before its table gains a member, it asks all whom it reaches, and waits for a verdict.
+//
+// A node that joins a member without a quorum is its heir: it gets copies that may be old, and so shares the absence.
 
 // contact says whether a quorum may have gone on without a node. It changes only with the fence.
 type contact uint8
@@ -104,7 +106,7 @@ func (p *Pause) beginHistory() {
 	for _, o := range p.inTable {
 		if o.alibi.given {
 			p.hasBegun, p.heirAt = true, p.now
-			p.sureAt = min(p.sureAt, o.alibi.since)
+			p.sureAt = min(p.sureAt, o.alibi.since-o.alibi.olderBy)
 		}
 	}
 }

@@ -27,14 +27,15 @@
 //
 // Package authority enforces both, from Effects.Quorum and Pause.Behind.
 //
-// # What becomes of an absent node's copies?
+// # What becomes of the copies of a node that was paused or cut off?
 //
 // If nobody has gone on without the node, they stay as they are. Otherwise all members take their slots anew, which means
-// that each owner repeats the take, and the newer writes win that merge. But such writes may exist only on members that
-// are now out of reach, if those are more than the backups or may have served alone. The node then holds its copies back
-// while they may return, and drops them after that. Members that failed before they could drop it do not count (unmerged.go).
+// that each owner repeats the take, and the newer writes win that merge. But a newer write may be on no member that
+// the node can reach. That is so if more members are gone than a slot has backups, or if those may have served alone. The
+// node then waits for them during the patience, and drops its copies after that. Members that failed before they could
+// drop it do not count (unmerged.go, and alibis.go for the fence).
 //
-// If others have gone on for a pause of a day, it always drops them, because their deletions are forgotten.
+// After a pause of a day in which the others went on, it always drops its copies, because their deletions are forgotten.
 //
 // With the fence, a node that has lost its quorum has written nothing either, and the same rule judges it (cutoff.go). Without
 // the fence it may have, so it offers its copies for the merge. Then only a pause of 1.25 s or more can make it drop them.

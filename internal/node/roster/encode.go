@@ -154,6 +154,7 @@ func (t Terms) Append(b []byte) []byte {
 	b = binary.AppendUvarint(b, t.Drops)
 	if t.CutOffFor > 0 {
 		b = codec.AppendDuration(b, t.CutOffFor)
+		b = codec.AppendDuration(b, t.OlderBy)
 	}
 	return b
 }
@@ -164,6 +165,7 @@ func DecodeTerms(d *codec.Decoder) Terms {
 	t := Terms{Known: flags&1 != 0, Served: flags&2 != 0, Behind: flags&4 != 0, Unlisted: flags&16 != 0, Drops: d.Uvarint()}
 	if flags&8 != 0 {
 		t.CutOffFor = d.Duration()
+		t.OlderBy = d.Duration()
 	}
 	return t
 }

@@ -29,6 +29,8 @@ type Terms struct {
 	Unlisted bool
 	// CutOffFor is how long I have had no such quorum, or 0. Members before protocol 5.8 are not told.
 	CutOffFor time.Duration
+	// OlderBy is how much longer my copies have had none, because I have got them from a node that was cut off.
+	OlderBy time.Duration
 }
 
 // servedApart reports whether two members have served slots without each other's grants.
@@ -38,6 +40,9 @@ func servedApart(a, b Terms) bool { return !a.Known && !b.Known && a.Served && b
 func (r *Roster) Terms(id protocol.Member, served, behind bool) Terms {
 	o := r.Members.others[id]
 	t := Terms{Served: served, Behind: behind || r.Pause.contact != inTouch, CutOffFor: r.Pause.cutOffFor(o)}
+	if t.CutOffFor > 0 {
+		t.OlderBy = max(r.Pause.heirAt-r.Pause.sureAt, 0)
+	}
 	t.Unlisted = o == nil && r.Members.self.Fence > 0
 	if o != nil {
 		t.Known, t.Drops = o.known, o.byUs

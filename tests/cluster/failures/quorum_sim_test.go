@@ -73,6 +73,18 @@ func (m *majority) leave(places ...int) {
 	}
 }
 
+// roll restarts nodes one after the other.
+func (m *majority) roll(places ...int) {
+	for _, place := range places {
+		m.leave(place)
+		m.startAgain(place)
+		time.Sleep(20 * time.Second)
+		if m.nodes[place].Stats().SlotsActive == 0 {
+			m.Errorf("%s is not active", m.nodes[place].Name())
+		}
+	}
+}
+
 // look reads every session on a node, and counts the logouts that are back, the other sessions that are lost, and errors.
 func (m *majority) look(n *harness.SimNode) (back, lost, failed int) {
 	for i := range majoritySessions {
@@ -143,14 +155,14 @@ var quorumStories = []quorumStory{
 	}},
 	{"the minority restarts", 5, 3, 1, 0, func(m *majority, how sim.Cut) {
 		m.logOutWithout(2, how, 20*time.Second)
-		for _, place := range []int{3, 4} {
-			m.leave(place)
-			m.startAgain(place)
-			time.Sleep(20 * time.Second)
-			if m.nodes[place].Stats().SlotsActive == 0 {
-				m.Errorf("%s is not active", m.nodes[place].Name())
-			}
-		}
+		m.roll(3, 4)
+		m.Net.Heal()
+	}},
+	{"the minority restarts, and two others crash", 5, 3, 1, 100, func(m *majority, how sim.Cut) {
+		m.logOutWithout(2, how, 20*time.Second)
+		m.Crash(false, m.nodes[:2]...)
+		m.startAgain(0, 1)
+		m.roll(3, 4)
 		m.Net.Heal()
 	}},
 	{"one leaves, and another loses power", 3, 2, 1, 0, func(m *majority, _ sim.Cut) {
