@@ -79,3 +79,23 @@ func FuzzDecodeRecord(f *testing.F) {
 		}
 	})
 }
+
+// The loss report follows the terms, so an older member must get no more bytes than it reads.
+func TestTermsAreEncoded(t *testing.T) {
+	for _, want := range []Terms{
+		{Known: true, Served: true, Behind: true, Unlisted: true, Drops: 3},
+		{Behind: true, CutOffFor: time.Minute, OlderBy: time.Hour},
+	} {
+		b := want.Append(nil)
+		d := codec.NewDecoder(b)
+		if got := DecodeTerms(&d); got != want || d.More() || d.Failed() || want.CutOffFor == 0 && len(b) != 2 {
+			t.Errorf("%+v has %d bytes, and is read as %+v", want, len(b), got)
+		}
+	}
+	r := newRoster()
+	r.loseQuorum()
+	r.Members.others['b'].Speaks.Minor = 7
+	if terms := r.Terms('b', true, false); terms.CutOffFor != 0 || !terms.Behind {
+		t.Errorf("a member of protocol 5.7 is told %+v", terms)
+	}
+}
