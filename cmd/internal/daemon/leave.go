@@ -33,14 +33,15 @@ func untilSignals(signals <-chan os.Signal) (stop, halt context.Context, end fun
 // all went well. When halt ends, it does so at once.
 func (p *process) leave(halt context.Context, cfg config) bool {
 	err := p.leaveAndSave(halt, cfg, p.node.Leave)
-	if halt.Err() != nil {
+	halted := halt.Err() != nil
+	if halted {
 		p.log.Warn(p.program.says("ending at once"), "signal", context.Cause(halt))
 	} else if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) { // only the timeout can have canceled it
 		p.log.Error(p.program.says("the leave failed"), "err", err, "next", "raise -leave-timeout up to 30s, or stop fewer nodes at a time")
 	} else if err != nil {
 		p.log.Error(p.program.says("the leave failed"), "err", err)
 	}
-	return p.stopServers(halt) && err == nil
+	return p.stopServers(halt) && err == nil && !halted
 }
 
 // leaveAndSave calls Node.Leave. -leave-timeout bounds the handover, and only halt bounds a save.
