@@ -270,10 +270,25 @@ func writeToRedis(ctx context.Context, client *redis.Client, values application.
 		if p.Len()*values.Size < pipelineBytes {
 			continue
 		}
-		if _, err := p.Exec(ctx); err != nil {
+		if err := sendToFullRedis(ctx, p); err != nil {
 			return err
 		}
 	}
-	_, err := p.Exec(ctx)
+	return sendToFullRedis(ctx, p)
+}
+
+// sendToFullRedis repeats the writes that Redis refuses while it has not evicted enough yet.
+func sendToFullRedis(ctx context.Context, p redis.Pipeliner) error {
+	const attempts, pause = 100, 20 * time.Millisecond
+	sent, err := p.Exec(ctx)
+	for attempt := 1; attempt < attempts && redis.HasErrorPrefix(err, "OOM"); attempt++ {
+		time.Sleep(pause)
+		for _, write := range sent {
+			if write.Err() != nil {
+				p.Do(ctx, write.Args()...)
+			}
+		}
+		sent, err = p.Exec(ctx)
+	}
 	return err
 }
