@@ -65,7 +65,7 @@ func (p *Pause) hasWitnessInEachQuorum() bool {
 		witnesses++
 	}
 	fence := p.members.self.Fence
-	hasCounted := p.seats > 0 // not if the absence is older than the first quorum
+	hasCounted := p.seats > 0 && !isHeir // a node that has never had a quorum does not know how large the cluster is
 	return witnesses >= fence || hasCounted && p.seats-witnesses < fence
 }
 
@@ -74,8 +74,18 @@ func (p *Pause) hasWitnessInEachQuorum() bool {
 func (p *Pause) countSeats() int {
 	inTable := func(a Absence) bool { return p.memberBefore(a.ID) != nil }
 	missing := slices.DeleteFunc(p.missing.List(p.now), inTable)
-	unmet := p.members.countOthers(func(o *other) bool { return o.InTable() && !o.isAdmitted() })
+	unmet := p.members.countOthers(func(o *other) bool { return !o.isAdmitted() && (o.InTable() || p.replacesLost(o)) })
 	return 1 + len(p.before) + unmet + len(missing)
+}
+
+// replacesLost reports whether a node has the name and the address of a lost member, which is then missing no more.
+func (p *Pause) replacesLost(o *other) bool {
+	for _, g := range p.members.gone {
+		if !g.hasLeft() && o.replaces(&g.Record) {
+			return true
+		}
+	}
+	return false
 }
 
 // mayPutOffVerdict reports whether the members may share their copies below the fence. None knows of newer writes, and

@@ -63,9 +63,22 @@ var cutOffRules = map[string]func(*Roster) bool{
 		r.Pause.checkQuorum(resumedAt + beat)
 		return r.Terms('b', true, false).CutOffFor == beat
 	},
+	"heir-trusts-its-seats": func(r *Roster) bool {
+		r.joinBelowFence()
+		return !r.Pause.hasWitnessInEachQuorum()
+	},
+	"successor-has-no-seat": func(r *Roster) bool {
+		r.setFence(3)
+		successor := r.Members.others['e'].Record
+		successor.ID, successor.State = 'f', Joining
+		r.Refused(t0, 'e')
+		r.Heard(t0, FromItself, successor)
+		r.Effects(false)
+		r.Pause.checkQuorum(resumedAt)
+		return r.Pause.seats == 5
+	},
 	"heir-is-witness": func(r *Roster) bool {
 		r.joinBelowFence()
-		r.Pause.seats = 9
 		for _, id := range []protocol.Member{'c', 'd'} { // they have joined too, and this node meets them again
 			r.Pause.before = append(r.Pause.before, r.Members.list(id, Active, voter))
 		}

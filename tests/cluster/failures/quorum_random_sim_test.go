@@ -18,13 +18,21 @@ import (
 func TestSimQuorumUnderRandomFaults(t *testing.T) {
 	slow.Test(t)
 	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {
-		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
-			s.Quiet = true
-			size := 3 + 2*int(seed%2)
-			f := &quorumFaults{majority: newMajority(s, size, size/2+1, 1), r: rand.New(rand.NewPCG(seed, 84))}
-			f.play(10)
-		})
+		harness.Simulate(t, seed, sim.LAN(), strikeAQuorum)
 	})
+}
+
+// strikeAQuorum begins with a node that has missed logouts, because random faults seldom get that far.
+func strikeAQuorum(s *harness.Simulation) {
+	s.Quiet = true
+	size := 3 + 2*int(s.Seed%2)
+	f := &quorumFaults{majority: newMajority(s, size, size/2+1, 1), r: rand.New(rand.NewPCG(s.Seed, 84))}
+	f.logOutWithout(1+f.r.IntN(size/2), sim.BlackHole, 3*time.Second)
+	if f.r.IntN(2) == 0 {
+		f.hit("crash", 0)
+		f.hit([]string{"crash", "stop", "pause"}[f.r.IntN(3)], 1)
+	}
+	f.play(10)
 }
 
 type quorumFaults struct {
@@ -71,7 +79,7 @@ func (f *quorumFaults) strike() {
 	for _, i := range places {
 		hit = append(hit, f.nodes[i])
 	}
-	fault := []string{"cut", "cut", "heal", "crash", "stop", "start", "start", "pause", "resume"}[f.r.IntN(9)]
+	fault := []string{"cut", "cut", "heal", "crash", "crash", "stop", "start", "start", "pause", "resume"}[f.r.IntN(10)]
 	f.story = append(f.story, fmt.Sprint(fault, places))
 	switch fault {
 	case "cut":
@@ -104,7 +112,8 @@ func (f *quorumFaults) hit(fault string, place int) {
 	f.down = append(f.down, place)
 }
 
-// visit reads the sessions that are logged out on each running node, and tries to end some more.
+// visit reads the sessions that are logged out on each running node, and tries to end some more. It ends only those that
+// it finds: a quorum that has started empty may vanish unseen, which is an exception in the guarantees.
 func (f *quorumFaults) visit() {
 	var mu sync.Mutex // guards f.loggedOut
 	var calls sync.WaitGroup
@@ -126,6 +135,9 @@ func (f *quorumFaults) visit() {
 		for range 10 {
 			key := fmt.Sprint(f.r.IntN(majoritySessions))
 			calls.Go(func() {
+				if _, err := n.C.Get(ctx, key); err != nil {
+					return
+				}
 				err := n.C.Delete(ctx, key)
 				mu.Lock()
 				defer mu.Unlock()

@@ -165,6 +165,18 @@ var quorumStories = []quorumStory{
 		m.roll(3, 4)
 		m.Net.Heal()
 	}},
+	{"the others restart while the last one is paused", 5, 3, 1, 100, func(m *majority, _ sim.Cut) {
+		last := m.nodes[4]
+		last.Freeze()
+		m.logOutWithout(1, sim.BlackHole, 8*time.Second)
+		m.Crash(false, m.nodes[:4]...)
+		m.Net.Heal()
+		last.Thaw()
+		time.Sleep(20 * time.Second)
+		m.startAgain(0)
+		time.Sleep(10 * time.Second)
+		m.startAgain(1, 2, 3)
+	}},
 	{"one leaves, and another loses power", 3, 2, 1, 0, func(m *majority, _ sim.Cut) {
 		m.leave(0)
 		m.Crash(true, m.nodes[1])
