@@ -8,7 +8,7 @@ import (
 )
 
 // Minor is the newest minor version of the protocol.
-const Minor = 8
+const Minor = 9
 
 // Peer says which features a member knows. A node uses a feature only with members that know it.
 type Peer struct{ minor uint8 }
@@ -86,7 +86,7 @@ func (p Peer) HasCacheMarks() bool  { return p.minor >= 7 } // loads read the ma
 func (p Peer) HasLastHeard() bool   { return p.minor >= 7 } // a report of lost members says when each was last heard
 func (p Peer) HasDrops() bool       { return p.minor >= 7 } // Tags.DropUpTo
 
-// Protocol 5.8. Older members skip its codec.Wait.Tags.
+// Protocol 5.8, of v0.8.0. Older members skip its codec.Wait.Tags.
 
 func (p Peer) HasCutOffTime() bool { return p.minor >= 8 } // a node's terms say how long it has had no quorum
 func (p Peer) HasKeyTags() bool    { return p.minor >= 8 } // Want.Tags, which older owners cannot read; they give every tag to a miss
