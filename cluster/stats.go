@@ -101,6 +101,8 @@ type CacheStats struct {
 	HasLoader bool `json:"has_loader"`
 	// Local says that this is a cache of package local. Its hits count as HitsOwned, and its Bytes are what its Weigher says.
 	Local bool `json:"local,omitempty"`
+	// Drops counts how often such a cache has dropped all its values by itself. Stats.Local says why.
+	Drops uint64 `json:"drops,omitempty"`
 	// LostField names the exported fields of the values that the default codec leaves out, as for the tag
 	// json:"-". It lists up to 8, with commas. AllFields keeps them.
 	LostField string `json:"lost_field,omitempty"`
@@ -137,7 +139,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		s.CopiesMissing = ns.CopiesMissing(s.Evictions)
 	}
 	if opened := ns.Opened.Load(); opened != nil && opened.Local {
-		s.Local = true
+		s.Local, s.Drops = true, c.Local.Drops.Load()
 		s.Usage = cache.Usage{Entries: int(c.Local.Entries.Load()), Bytes: c.Local.Bytes.Load(), Evictions: c.Local.Evictions.Load()}
 	}
 	if parts.Members.View().Ring.Backups() == 0 {
@@ -229,7 +231,21 @@ type Stats struct {
 	Silent []string `json:"silent,omitempty"`
 	// InMinority says that this node serves nothing, because less than half of the members answer. It is false with Config.Fence.
 	InMinority bool `json:"in_minority"`
+	// Local is about all local caches of this node.
+	Local LocalStats `json:"local,omitzero"`
 	Traffic
+}
+
+// LocalStats say why a node's local caches have dropped their values, keep none, or cannot be changed.
+type LocalStats struct {
+	// Drops counts by reason how often they have dropped values that the application has not named. docs/metrics.md lists the reasons.
+	Drops          map[string]uint64 `json:"drops,omitempty"`
+	LastDrop       time.Time         `json:"last_drop,omitzero"`
+	LastDropReason string            `json:"last_drop_reason,omitempty"`
+	// OlderNode names a member or client of v0.8.0 or older. While there is one, every read of a local cache queries.
+	OlderNode string `json:"older_node,omitempty"`
+	// Unreached names a member that others list and this node cannot reach. While there is one, changes of local caches fail here.
+	Unreached string `json:"unreached,omitempty"`
 }
 
 // Stats returns the node's counters.
@@ -256,6 +272,7 @@ func (n *Node) Stats() Stats {
 	s.Patience = parts.Members.PatienceNow()
 	s.Silent = parts.Members.SilentNames()
 	s.InMinority = parts.Members.InMinority()
+	s.Local = LocalStats(n.node.Journal.Status())
 	s.FileAside, s.FilesMissing, s.SlotsLost = restart.Aside, restart.FilesMissing, restart.SlotsLost
 	s.DroppedInDoubt = parts.Slots.DroppedInDoubt()
 	s.Client, s.Clients = parts.Config.Client, parts.Clients.Count()

@@ -55,17 +55,17 @@ func (t *TextCache) Name() string { return t.name }
 
 // Delete is Cache.Delete for keys in the format of the package comment.
 func (t *TextCache) Delete(ctx context.Context, keys ...string) error {
-	return journal.Remove(ctx, t.removal(keys, nil, false))
+	return journal.Delete(ctx, t.removal(keys, nil, false))
 }
 
 // InvalidateTags is Cache.InvalidateTags.
 func (t *TextCache) InvalidateTags(ctx context.Context, tags ...string) error {
-	return errors.Join(checkTags(tags), journal.Remove(ctx, t.removal(nil, tags, false)))
+	return errors.Join(checkTags(tags), journal.Delete(ctx, t.removal(nil, tags, false)))
 }
 
 // Clear is Cache.Clear.
 func (t *TextCache) Clear(ctx context.Context) error {
-	return journal.Remove(ctx, t.removal(nil, nil, true))
+	return journal.Delete(ctx, t.removal(nil, nil, true))
 }
 
 // KeyFields returns the names of a struct key's fields in the order of its text, in lower case and without underscores.

@@ -19,6 +19,7 @@ import (
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/hotkeys"
+	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/node/loading"
@@ -142,7 +143,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
 		NearTTL: cfg.NearTTL, Patience: max(cfg.Patience, 0), Seeks: seeks, Client: cfg.Client, Folder: folder, Run: run,
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		NearLeases: &n.leases.Near, Extensions: &n.leases.Extensions, Rings: cfg.Env.Rings, Slots: n.slots, Peers: n.peers, Ends: n.ends, Merges: &n.merges,
+		NearLeases: &n.leases.Near, Extensions: &n.leases.Extensions, Rings: cfg.Env.Rings, Slots: n.slots, Peers: n.peers, Ends: n.ends,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, SwitchTakes: cfg.Env.SwitchTakes,
 		OnEffects: func(e *roster.Effects) time.Duration { return n.restarts.OnEffects(e) },
 		OnTick:    func() { n.restarts.OnTick() },
@@ -177,12 +178,17 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	n.Asks = asks.New(asks.Config{
 		HandleTimeout: cfg.HandleTimeout, Name: cfg.Name, Callbacks: n.callbacks, Gate: n.Gate, Log: n.log, Members: n.members,
 	})
+	n.Journal = journal.New(journal.Config{
+		ID: n.id, Authority: n.authority, Clock: n.clock, Entry: journalEntry{n}, Follower: n.follower, Gate: n.Gate, Leases: &n.leases,
+		Log: n.log, Members: n.members, Peers: n.peers, Tasks: n.tasks,
+	})
 	n.server = server.New(server.Config{
 		ID: n.id, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Store: n.store, Caches: n.caches,
 		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, BackupLeases: membership.BackupLeases, Meetings: membership.Meetings,
 		Pinger: n.pinger, Ends: n.ends, Restarts: n.restarts, Waves: n.waves, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
 		CheckValue: n.Gate.CheckValue, Ask: n.Asks.OnAsk, Service: n.onService, Observe: observeServe,
+		Changes: n.Journal.Serve, AdmitsToJournal: n.Journal.AdmitsToEntry,
 		DeleteAgain: func(ref cache.Ref, only protocol.Condition) { n.calls.DeleteAgain(ref, only) },
 	})
 }

@@ -60,11 +60,11 @@ func (n *Node) finishErrands(ctx context.Context) {
 	})
 	n.errands.Finish(ctx)
 	n.remover.AwaitRemovals(ctx)
-	n.journal.Load().AwaitFinished(ctx)
+	n.Journal.AwaitFinished(ctx)
 }
 
 func (n *Node) unfinishedRemovals() error {
-	return errors.Join(n.remover.UnfinishedRemovals(), n.journal.Load().Unfinished())
+	return errors.Join(n.remover.UnfinishedRemovals(), n.Journal.Unfinished())
 }
 
 // awaitClosed waits for Close, but not for long: a loader that ignores its context holds that up.
@@ -111,6 +111,7 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	if !isLast {
 		n.runOnLeave(handing)
 	}
+	n.Journal.HandOver(handing)
 	n.services.leave(handing)
 	if n.folder != nil {
 		var hungUp error

@@ -65,7 +65,6 @@ type Node struct {
 	folder    *datadir.Folder // nil without Config.DataDir
 	events    *events
 	members   *members.Members
-	merges    members.Merges
 	steps     *members.Steps
 	pinger    *members.Pinger
 	reach     *reach.Reach
@@ -77,6 +76,7 @@ type Node struct {
 	follower  *client.Follower // nil on a member
 	clients   *client.Clients
 	memory    memory.Reader
+	Journal   *journal.Journal
 	server    *server.Server
 	listener  *wire.Server
 	services  services
@@ -93,9 +93,6 @@ type Node struct {
 	permits   *permits.Permits
 	waits     *waiting.Waits
 	Typed     *typedcache.Caches
-
-	openingJournal sync.Mutex                      // held while journal is set
-	journal        atomic.Pointer[journal.Journal] // nil without a local cache
 
 	onLeave sync.Map // its keys are the functions of OnLeave
 	revoked latency.Histogram

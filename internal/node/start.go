@@ -99,6 +99,7 @@ func (n *Node) open(ctx context.Context) error {
 	if n.gossip, err = n.members.StartGossip(cfg); err != nil {
 		return err
 	}
+	n.tasks.Go(n.Journal.Follow)           // ends with the node
 	n.tasks.Go(func(ctx context.Context) { // ends with the node
 		n.alarm.Run(ctx, n.clock.Uptime, slots.TickEvery, func() {
 			n.cfg.Env.Stall()

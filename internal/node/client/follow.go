@@ -259,6 +259,14 @@ func (f *Follower) Coordinator() (chosen *peers.Peer) {
 	return chosen
 }
 
+// IsServedBy reports whether a member has its authority, as far as this client knows.
+func (f *Follower) IsServedBy(p *peers.Peer) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := f.sources[p]
+	return s != nil && s.serves
+}
+
 // Behind reports whether this node is a client that may have missed a clear more than reportFor ago.
 // On a member, f is nil.
 func (f *Follower) Behind() bool {

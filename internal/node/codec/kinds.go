@@ -40,6 +40,7 @@ const (
 	KindShare
 	KindLane
 	KindWave
+	KindChanges
 
 	KindCount = iota + 1
 )
@@ -88,6 +89,7 @@ var kinds = [KindCount]kind{
 	KindShare:      {name: "share", always: true},       // offers a connection; as a request, leaves one for the offered one
 	KindLane:       {name: "lane", always: true},        // one-way, opens a connection for large answers
 	KindWave:       {name: "wave", always: true},        // between the nodes that join or leave together, and their leader
+	KindChanges:    {name: "changes", always: true},     // of local caches; their ends may be one-way
 }
 
 // Known reports whether a node handles a kind.

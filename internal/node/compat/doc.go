@@ -38,4 +38,6 @@
 // Before 5.8, an owner gives every tag to a miss despite KeyTags, and a node caches no marked value until SourceLag is over.
 // With the fence, such a node offers its copies after any partition, and does not say since when it has had no quorum. So
 // old values may come back, and newer nodes may drop their copies without need.
+//
+// Before 5.9, a node takes no announcements of changes. Beside it, the local caches of newer nodes keep no values.
 package compat

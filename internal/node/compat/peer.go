@@ -90,3 +90,7 @@ func (p Peer) HasDrops() bool       { return p.minor >= 7 } // Tags.DropUpTo
 
 func (p Peer) HasCutOffTime() bool { return p.minor >= 8 } // a node's terms say how long it has had no quorum
 func (p Peer) HasKeyTags() bool    { return p.minor >= 8 } // Want.Tags, which older owners cannot read; they give every tag to a miss
+
+// Protocol 5.9.
+
+func (p Peer) HasAnnouncements() bool { return p.minor >= 9 } // KindChanges; older nodes keep the changes of local caches in an entry

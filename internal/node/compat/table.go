@@ -87,6 +87,14 @@ func (t *Table) check(known bool, purpose string) error {
 	return TooOld(purpose, t.oldest.Name, t.oldest.Speaks)
 }
 
+// WithoutAnnouncements names a node that lacks Peer.HasAnnouncements, and is empty if there is none.
+func (t *Table) WithoutAnnouncements() string {
+	if t.all.HasAnnouncements() {
+		return ""
+	}
+	return t.oldest.Name
+}
+
 // WithoutWideMessages names a member that lacks Peer.HasWideMessages, and is empty if there is none.
 func (t *Table) WithoutWideMessages() string {
 	if t.all.HasWideMessages() {

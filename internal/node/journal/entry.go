@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// The entry's value is a list of big-endian words of 64 bits. Replicas of different versions share it, so a new layout
-// needs another key. The value has:
+// Nodes of protocol 5.8 keep their changes in one entry of the cluster. Its value is a list of big-endian words of 64 bits:
 //
 //   - the head, which is random and new with each write;
 //   - the generation, which is random and new when the entry is created;
@@ -30,41 +29,11 @@ const (
 
 var errMalformed = errors.New("cluster: the journal of local caches is malformed: clear the cache \"peercache-changes\"")
 
-// change is one record of the entry. Its lists are never changed in place.
-type change struct {
-	id       uint64
-	lifetime time.Duration // of a running change
-	caches   []Name        // what a running change may widen to
-	names    []Name
-}
-
-func (c change) words() int { return 2 + len(c.caches) + len(c.names) }
-
 func wordsOf(changes []change) (sum int) {
 	for _, c := range changes {
 		sum += c.words()
 	}
 	return sum
-}
-
-// joinedWith returns a change that names what both name, and lasts as long as either.
-func (c change) joinedWith(other change) change {
-	c.lifetime = max(c.lifetime, other.lifetime)
-	c.caches = union(c.caches, other.caches)
-	c.names = union(c.names, other.names)
-	return c
-}
-
-// within widens a change that takes more than so many words: first to its caches, and then to everything.
-func (c change) within(words int) change {
-	if c.words() > words {
-		c.names = c.caches
-	}
-	if c.words() > words {
-		c.caches = []Name{everything}
-		c.names = c.caches
-	}
-	return c
 }
 
 // entry is the decoded value.
@@ -78,16 +47,12 @@ func newEntry() entry {
 	return entry{generation: rand.Uint64(), ended: []change{{id: rand.Uint64()}}}
 }
 
-func indexOf(changes []change, id uint64) int {
-	return slices.IndexFunc(changes, func(c change) bool { return c.id == id })
-}
-
 // begin adds a running change to an entry that has room for so many words, unless the change is there.
 //
 // If the running changes take too much room even so, they all become one, which no writer will end. It lasts as long as
 // each of them, and their writers still add their ends.
 func (e *entry) begin(c change, room int) {
-	if indexOf(e.running, c.id) >= 0 {
+	if slices.ContainsFunc(e.running, func(running change) bool { return running.id == c.id }) {
 		return
 	}
 	c = c.within(room / 4)
@@ -105,15 +70,14 @@ func (e *entry) begin(c change, room int) {
 	e.running = []change{all.within(room / 8)}
 }
 
-// remove takes the running changes with these IDs out, and returns what they named.
-func (e *entry) remove(ids []uint64) (removed change) {
-	for _, id := range ids {
-		if i := indexOf(e.running, id); i >= 0 {
-			removed = removed.joinedWith(e.running[i])
-			e.running = slices.Delete(e.running, i, i+1)
-		}
+// apply adds the beginning or the end of a change.
+func (e *entry) apply(c change, room int) {
+	if c.lifetime > 0 {
+		e.begin(c, room)
+		return
 	}
-	return removed
+	e.running = slices.DeleteFunc(e.running, func(running change) bool { return running.id == c.id })
+	e.end(c, room)
 }
 
 // end adds an ended change, and forgets the oldest ones. The ID is new, because a write may be repeated.
@@ -150,12 +114,7 @@ func (e *entry) encode() []byte {
 	return b
 }
 
-// hasHead reports whether a value is that of the write with this head.
-func hasHead(value []byte, head uint64) bool {
-	return len(value) >= wordBytes && binary.BigEndian.Uint64(value) == head
-}
-
-func decode(value []byte) (entry, error) {
+func decodeEntry(value []byte) (entry, error) {
 	words := make([]Name, len(value)/wordBytes)
 	for i := range words {
 		words[i] = Name(binary.BigEndian.Uint64(value[i*wordBytes:]))

@@ -27,14 +27,14 @@ func TestFormatStays(t *testing.T) {
 	}
 }
 
-func FuzzDecode(f *testing.F) {
+func FuzzDecodeEntry(f *testing.F) {
 	e := newEntry()
 	e.begin(change{id: 1, lifetime: time.Second, caches: []Name{2}, names: []Name{3}}, maxWords)
 	f.Add(e.encode())
 	f.Add(e.encode()[:56])
 	f.Add([]byte("not a journal"))
 	f.Fuzz(func(t *testing.T, value []byte) {
-		if e, err := decode(value); err == nil && !slices.Equal(e.encode(), value) {
+		if e, err := decodeEntry(value); err == nil && !slices.Equal(e.encode(), value) {
 			t.Errorf("%x becomes %x", value, e.encode())
 		}
 	})
@@ -53,8 +53,8 @@ func TestEntryStaysSmallAndComplete(t *testing.T) {
 			}
 			e.begin(c, room)
 			if r.IntN(2) == 0 {
-				e.remove([]uint64{id})
-				e.end(c, room)
+				c.lifetime = 0
+				e.apply(c, room)
 			} else {
 				running = append(running, c)
 			}
@@ -71,36 +71,5 @@ func TestEntryStaysSmallAndComplete(t *testing.T) {
 				t.Fatalf("with room for %d words, change %d is lost", room, c.id)
 			}
 		}
-	}
-}
-
-func TestHistoryIsBounded(t *testing.T) {
-	var h history
-	e, next := newEntry(), Name(1)
-	h.apply(e, 0, false)
-	changeNames := func(count int) {
-		for range count / 512 {
-			var c change
-			for range 512 {
-				c.names = append(c.names, next)
-				next++
-			}
-			e.end(c, maxWords)
-			h.apply(e, 0, false)
-		}
-	}
-	changedSince := func(tick Tick, name Name) bool {
-		return h.hasEndedSince(tick, []Name{name})
-	}
-	const unchanged = 1 << 40
-	changeNames(512)
-	first := h.now.tick
-	changeNames(maxRemembered)
-	if changedSince(first, unchanged) || !changedSince(first, 1000) {
-		t.Error("within the limit, the history is not exact")
-	}
-	changeNames(3 * maxRemembered)
-	if !changedSince(first, 1000) || len(h.newer)+len(h.older) > 2*maxRemembered {
-		t.Errorf("a change is forgotten, or %d names are too many", len(h.newer)+len(h.older))
 	}
 }

@@ -1,16 +1,24 @@
 package journal
 
 import (
+	"math/rand/v2"
 	"slices"
 	"time"
 )
 
-// Tick counts the entries that a node has applied. A value has the tick at which it was last known to be current.
+// Tick counts the beginnings and ends that a node has applied. A value has the tick at which it was last known to be current.
 type Tick uint64
 
-// maxRemembered is for how many changed names a node at least remembers when they changed. A value that nobody has
-// read while so many others changed is loaded again.
-const maxRemembered = 1 << 16
+const (
+	// maxRemembered is for how many changed names a node at least remembers when they changed. A value that nobody has
+	// read while so many others changed is loaded again.
+	maxRemembered = 1 << 16
+	// maxFinished is how many IDs of ended changes a node at least remembers.
+	maxFinished = 1 << 12
+	// maxRunningWords bounds the running changes, and maxRecentWords those that a member keeps for its clients.
+	maxRunningWords = 1 << 15
+	maxRecentWords  = 1 << 14
+)
 
 // moment is when a node has learnt of something.
 type moment struct {
@@ -18,89 +26,178 @@ type moment struct {
 	at   time.Duration
 }
 
-// history is what a node knows of changes. It is a state machine without a lock or a clock.
-type history struct {
-	now  moment // of the last entry
-	last entry  // zero before the first
+// running is a change that has begun. Its lifetime counts from its arrival, so no two clocks are compared.
+type running struct {
+	change
+	until time.Duration
+}
 
-	running   map[Name]bool
-	deadlines map[uint64]time.Duration // by the ID of a running change: when this node may end it
+// history is what a node knows of changes.
+type history struct {
+	tick Tick
+
+	running      map[uint64]running // by ID
+	runs         map[Name]int       // how many running changes have the name
+	runningWords int
+	nextExpiry   time.Duration // no running change expires earlier; 0: none runs
+
+	// finished has the IDs that their writers have ended. A catch-up may still bring the beginning of such a change.
+	finished, finishedEarlier map[uint64]bool
 
 	// newer and older have the last end of each name. Any name may have ended at the watermark, or before it.
 	newer, older map[Name]moment
 	newerSince   moment
 	watermark    moment
+
+	recent      []change // one for each of the last ticks
+	recentWords int
+
+	drops []change // the ends that have a reason, until the caller takes them
 }
 
-// lacksWrites reports whether an entry has lost writes that this node has seen.
-func (h *history) lacksWrites(e *entry) bool {
-	if h.now.tick == 0 || e.head == h.last.head {
-		return false
-	}
-	return e.generation != h.last.generation || e.counter <= h.last.counter
+func newHistory() history {
+	return history{running: make(map[uint64]running), runs: make(map[Name]int), finished: make(map[uint64]bool), newer: make(map[Name]moment)}
 }
 
-// apply takes the next entry. With dropAll, no earlier value counts any more.
-func (h *history) apply(e entry, now time.Duration, dropAll bool) {
-	h.now = moment{h.now.tick + 1, now}
-	place := -1
-	if count := len(h.last.ended); count > 0 {
-		place = indexOf(e.ended, h.last.ended[count-1].id)
+// apply takes the beginning or the end of a change.
+func (h *history) apply(c change, now time.Duration) {
+	if c.lifetime > 0 {
+		h.begin(c, now)
+		return
 	}
-	if place < 0 || dropAll {
-		h.watermark = h.now
-	} else {
-		h.noteEnded(e.ended[place+1:])
+	if c.id != 0 {
+		c = c.joinedWith(h.stopRunning(c.id))
+		h.noteFinished(c.id)
 	}
-	h.noteRunning(e.running)
-	h.last = e
+	h.end(c, now)
 }
 
-func (h *history) noteEnded(changes []change) {
-	if h.newer == nil || len(h.newer) >= maxRemembered {
-		if h.newerSince.tick > h.watermark.tick {
-			h.watermark = h.newerSince
+// begin adds a running change. If that takes over half of the room, it widens. If the running changes take all the room
+// even so, they become one, which no writer will end. It lasts as long as each of them.
+func (h *history) begin(c change, now time.Duration) {
+	if h.finished[c.id] || h.finishedEarlier[c.id] {
+		return
+	}
+	c.lifetime = max(c.lifetime, h.running[c.id].until-now)
+	c = c.joinedWith(h.stopRunning(c.id))
+	if h.runningWords+c.words() > maxRunningWords/2 {
+		c = c.widened()
+	}
+	if h.runningWords+c.words() > maxRunningWords {
+		for _, other := range h.allRunning(now) {
+			c = c.widened().joinedWith(other.widened())
+			h.stopRunning(other.id)
 		}
-		h.newerSince = h.now
+		c = c.within(maxChangeWords)
+		c.id = rand.Uint64()
+	}
+	h.running[c.id] = running{c, now + c.lifetime}
+	h.runningWords += c.words()
+	for _, name := range c.names {
+		h.runs[name]++
+	}
+	h.expectExpiry(now + c.lifetime)
+	h.advance(c)
+}
+
+// stopRunning takes a change out of the running ones, and returns what it named.
+func (h *history) stopRunning(id uint64) change {
+	r, ok := h.running[id]
+	if !ok {
+		return change{}
+	}
+	delete(h.running, id)
+	h.runningWords -= r.words()
+	for _, name := range r.names {
+		h.runs[name]--
+		if h.runs[name] == 0 {
+			delete(h.runs, name)
+		}
+	}
+	r.id, r.lifetime = 0, 0
+	return r.change
+}
+
+func (h *history) noteFinished(id uint64) {
+	if len(h.finished) >= maxFinished {
+		h.finishedEarlier, h.finished = h.finished, make(map[uint64]bool)
+	}
+	h.finished[id] = true
+}
+
+func (h *history) end(c change, at time.Duration) {
+	h.advance(c)
+	now := moment{h.tick, at}
+	if len(h.newer) >= maxRemembered {
+		h.watermark, h.newerSince = h.newerSince, now
 		h.older, h.newer = h.newer, make(map[Name]moment)
 	}
-	for _, c := range changes {
-		for _, name := range c.names {
-			h.newer[name] = h.now
+	for _, name := range c.names {
+		h.newer[name] = now
+	}
+	if c.why != "" {
+		h.drops = append(h.drops, c)
+	}
+}
+
+// advance gives a beginning or an end the next tick.
+func (h *history) advance(c change) {
+	h.tick++
+	h.recent = append(h.recent, c)
+	h.recentWords += c.words()
+	for h.recentWords > maxRecentWords {
+		h.recentWords -= h.recent[0].words()
+		h.recent[0] = change{}
+		h.recent = h.recent[1:]
+	}
+}
+
+func (h *history) expectExpiry(at time.Duration) {
+	if h.nextExpiry == 0 || at < h.nextExpiry {
+		h.nextExpiry = at
+	}
+}
+
+// expire ends the changes whose lifetime is over.
+func (h *history) expire(now time.Duration) {
+	if now < h.nextExpiry {
+		return
+	}
+	h.nextExpiry = 0
+	for id, r := range h.running {
+		if now >= r.until {
+			h.end(h.stopRunning(id), now)
+		} else {
+			h.expectExpiry(r.until)
 		}
 	}
 }
 
-// noteRunning counts a lifetime from when this node first sees the change, so no two clocks are compared.
-func (h *history) noteRunning(changes []change) {
-	known := h.deadlines
-	h.running, h.deadlines = make(map[Name]bool), make(map[uint64]time.Duration)
-	for _, c := range changes {
-		deadline, ok := known[c.id]
-		if !ok {
-			deadline = h.now.at + c.lifetime
-		}
-		h.deadlines[c.id] = deadline
-		for _, name := range c.names {
-			h.running[name] = true
-		}
+// allRunning returns the running changes with the rest of their lifetimes.
+func (h *history) allRunning(now time.Duration) (all []change) {
+	for _, r := range h.running {
+		r.lifetime = max(r.until-now, time.Millisecond)
+		all = append(all, r.change)
 	}
+	return all
 }
 
-// overdue returns the IDs of the running changes whose lifetime is over.
-func (h *history) overdue(now time.Duration) (ids []uint64) {
-	for id, deadline := range h.deadlines {
-		if now >= deadline {
-			ids = append(ids, id)
-		}
+// newsSince returns what a client lacks that has everything up to a tick, or nothing yet if that is 0.
+func (h *history) newsSince(since Tick, now time.Duration) []change {
+	switch missed := h.tick - since; {
+	case since == 0:
+		return append(h.allRunning(now), endOfEverything(dropSwitch))
+	case missed > Tick(len(h.recent)):
+		return append(h.allRunning(now), endOfEverything(dropOverflow))
+	default:
+		return slices.Clone(h.recent[len(h.recent)-int(missed):])
 	}
-	return ids
 }
 
 // isRunning reports whether a change with one of the names is running.
 func (h *history) isRunning(names []Name) bool {
-	running := func(name Name) bool { return h.running[name] }
-	return running(everything) || slices.ContainsFunc(names, running)
+	runs := func(name Name) bool { return h.runs[name] > 0 }
+	return runs(everything) || slices.ContainsFunc(names, runs)
 }
 
 // hasEnded reports whether a change with one of the names may have ended at a moment that isLate.
@@ -112,9 +209,14 @@ func (h *history) hasEnded(names []Name, isLate func(moment) bool) bool {
 		}
 		return known && isLate(end)
 	}
-	return isLate(h.watermark) || ended(everything) || slices.ContainsFunc(names, ended)
+	return h.watermark.tick > 0 && isLate(h.watermark) || ended(everything) || slices.ContainsFunc(names, ended)
 }
 
 func (h *history) hasEndedSince(since Tick, names []Name) bool {
 	return h.hasEnded(names, func(end moment) bool { return end.tick > since })
+}
+
+// isCurrent reports whether a value with these names, which was current at a tick, still is.
+func (h *history) isCurrent(since Tick, names []Name) bool {
+	return !h.isRunning(names) && !h.hasEndedSince(since, names)
 }

@@ -7,60 +7,135 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/client"
+	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 )
-
-// Entry is the cluster's entry that has the journal.
-type Entry interface {
-	// Peek returns the value if this node's memory has it, or else nil. It also returns the time on the node's clock.
-	Peek() (value []byte, now time.Duration)
-	// Get returns the value, or a miss.
-	Get(ctx context.Context) ([]byte, error)
-	// Edit replaces the value, which is nil if there is none. It waits for a failover, but has a deadline.
-	// It may call f several times. If f returns nil, nothing is written.
-	Edit(ctx context.Context, f func(old []byte) ([]byte, error)) error
-	// MaxBytes returns the length of the longest value.
-	MaxBytes() int
-	// Merges counts the times that the node has met members which went on without it. The count rises before and
-	// after each merge begins. Splits counts those merges before which the node may have written apart.
-	Merges() uint64
-	Splits() uint64
-}
 
 // Config is what the package needs of the node.
 type Config struct {
-	Entry Entry
-	Clock *hlc.Clock
-	Log   *slog.Logger
-	Tasks *tasks.Group
+	ID protocol.Member
+
+	Authority *authority.Authority
+	Clock     *hlc.Clock
+	Entry     Entry
+	Follower  *client.Follower // nil on a member
+	Gate      *gate.Gate
+	Leases    *authority.Leases
+	Log       *slog.Logger
+	Members   *members.Members
+	Peers     *peers.Peers
+	Tasks     *tasks.Group
 }
 
-// Journal is one node's view of the entry. Its methods may be called from any goroutine.
+// Journal is what one node knows of changes. Its methods may be called from any goroutine.
 type Journal struct {
 	cfg Config
 
-	// Only the goroutine of follow applies entries, so it applies them in their order.
-	applied atomic.Pointer[position]
-	next    atomic.Pointer[fetch] // has not begun yet
-	wanted  chan struct{}         // has room for one; filled when a reader waits for next
-	failing atomic.Bool           // the last fetch has failed, or the running one is slow
-	doubted atomic.Int64          // when a read last went on without the entry
+	// Reads need no lock for these copies of the ledger, which update makes.
+	tick, currentAt atomic.Uint64
+	nextExpiry      atomic.Int64
 
-	mu      sync.RWMutex // guards history, which only follow changes
-	history history
+	doubted atomic.Int64  // when a read last went on without knowing the changes
+	wake    chan struct{} // has room for one; filled when follow has work
+	opened  sync.Once
+	asking  asking       // only on a client
+	relays  atomic.Int64 // the announcements of clients that this member is making
 
-	untidy chan struct{} // has room for one; filled when tidy has work
-	owing  sync.Mutex    // guards owed, and is never held with mu
-	owed   debt
+	mu     sync.RWMutex // guards what follows, and is never held with owing
+	ledger ledger
+	caches map[Name]*openCache
+	status status
+	entry  entryLease
+
+	owing sync.Mutex // guards owed
+	owed  debt
 }
 
-// Open returns the journal of a node. Its two goroutines end with the node.
-func Open(cfg Config) *Journal {
-	j := &Journal{cfg: cfg, wanted: make(chan struct{}, 1), untidy: make(chan struct{}, 1)}
-	j.applied.Store(&position{splits: cfg.Entry.Splits()})
-	j.next.Store(newFetch())
-	cfg.Tasks.Go(j.follow)
-	cfg.Tasks.Go(j.tidy)
-	return j
+// New returns the journal of a node. A member has to call Follow.
+func New(cfg Config) *Journal {
+	return &Journal{cfg: cfg, ledger: newLedger(cfg.ID), caches: make(map[Name]*openCache), wake: make(chan struct{}, 1)}
+}
+
+// Open tells the journal of a local cache, and of the shape of its keys. The first call waits a moment for the node's
+// first catch-up, so that the first values can be kept.
+func (j *Journal) Open(name, keyShape string, counts registry.Counts) {
+	j.update(func(_ *table, now time.Duration) {
+		j.caches[Names(name).All()] = &openCache{name: name, counts: counts}
+		j.ledger.open(Names(name).shape(keyShape), now)
+	})
+	j.opened.Do(func() {
+		ctx, cancel := context.WithTimeout(j.cfg.Tasks.Context(), time.Second)
+		defer cancel()
+		tasks.Retry(ctx, time.Millisecond, gate.FirstRetry, func() bool {
+			return j.isClient() || j.currentAt.Load() != 0 || j.Status().OlderNode != ""
+		})
+	})
+	tasks.Signal(j.wake)
+}
+
+func (j *Journal) isClient() bool { return j.cfg.Follower != nil }
+
+// update lets f change the ledger. It gets the table under the lock, so all calls see the tables in their order.
+func (j *Journal) update(f func(t *table, now time.Duration)) {
+	j.mu.Lock()
+	notes := j.ledger.olderNotes
+	f(j.tableOf(j.cfg.Members.View()), j.cfg.Clock.Uptime())
+	j.tick.Store(uint64(j.ledger.tick)) // first, so a read that finds the node current has the tick of its catch-up
+	j.currentAt.Store(j.ledger.currentAt())
+	j.nextExpiry.Store(int64(j.ledger.nextExpiry))
+	if j.ledger.olderNotes != notes {
+		tasks.Signal(j.wake)
+	}
+	drops := j.countDrops()
+	j.mu.Unlock()
+	j.logDrops(drops)
+}
+
+func (j *Journal) tableOf(v *members.View) *table {
+	t := &table{
+		members: v.Table.Members, olderName: v.Compat.WithoutAnnouncements(), goodbyes: v.Outline.Goodbyes,
+		gaps: v.Gaps, outwaited: v.Table.Barred,
+	}
+	for _, id := range v.Table.MayReturn {
+		t.outwaited = max(t.outwaited, j.cfg.Leases.Until(id))
+	}
+	if t.olderName == "" {
+		return t
+	}
+	for _, rec := range v.Records() {
+		if !compat.ForPeer(rec.Speaks).HasAnnouncements() {
+			t.older = append(t.older, rec.ID)
+		}
+	}
+	return t
+}
+
+// Serve takes a request or a message of codec.KindChanges. It does not wait. If it returns nil, it calls done once.
+func (j *Journal) Serve(from protocol.Member, body []byte, done func([]byte, error)) error {
+	m, err := decodeMessage(body)
+	if err != nil {
+		return err
+	}
+	var a message
+	switch m.kind {
+	case forMembers:
+		return j.announceForClient(m.changes, done)
+	case wantsNews:
+		a = j.newsForClient(m.tick)
+	default:
+		if m.kind == catchUp {
+			j.cfg.Members.AwaitSwitch() // its sender takes the answer to say that this node's slots have the table too
+		}
+		j.update(func(t *table, now time.Duration) { a = j.ledger.answer(from, m, t, now) })
+	}
+	done(a.encode(), nil)
+	return nil
 }

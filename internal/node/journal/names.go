@@ -31,6 +31,8 @@ func (n Names) Tag(tag string) Name { return n.hash('t', tag) }
 // AnyTag names the values that count as having every tag. Each change of a tag has this name too.
 func (n Names) AnyTag() Name { return n.hash('a', "") }
 
+func (n Names) shape(fields string) shape { return shape{n.All(), n.hash('s', fields)} }
+
 func (n Names) hash(kind byte, text string) Name {
 	b := make([]byte, 0, 128)
 	b = append(b, kind, byte(len(n)))
@@ -48,6 +50,7 @@ type Removal struct {
 	counts  registry.Counts
 	cache   Names
 	names   []Name
+	shapes  []shape
 }
 
 // Removal returns the removal of some keys and tags of a cache, or of all its values.
@@ -68,6 +71,13 @@ func (j *Journal) Removal(cache string, counts registry.Counts, keys, tags []str
 	return r
 }
 
+// WithShape returns a removal whose keys are the texts of a type with that shape. It ends the whole cache on a replica
+// whose keys have another shape.
+func (r Removal) WithShape(fields string) Removal {
+	r.shapes = []shape{r.cache.shape(fields)}
+	return r
+}
+
 // Cache returns the name of the removal's cache.
 func (r Removal) Cache() string { return string(r.cache) }
 
@@ -76,6 +86,7 @@ func changeOf(removals []Removal) (c change) {
 	byCache := make(map[Names][]Name)
 	for _, r := range removals {
 		byCache[r.cache] = append(byCache[r.cache], r.names...)
+		c = c.joinedWith(change{shapes: r.shapes})
 	}
 	for cache, names := range byCache {
 		names = union(names)
@@ -83,19 +94,13 @@ func changeOf(removals []Removal) (c change) {
 		if slices.Contains(names, cache.AnyTag()) {
 			count--
 		}
+		part := change{caches: []Name{cache.All()}, names: names}
 		if count > MaxNames {
-			names = []Name{cache.All()}
+			part = part.widened()
 		}
 		if len(names) > 0 {
-			c = c.joinedWith(change{caches: []Name{cache.All()}, names: names})
+			c = c.joinedWith(part)
 		}
 	}
-	return c
-}
-
-// union returns a new, sorted list that has each name once.
-func union(lists ...[]Name) []Name {
-	all := slices.Concat(lists...)
-	slices.Sort(all)
-	return slices.Compact(all)
+	return c.within(maxChangeWords)
 }

@@ -9,28 +9,8 @@ import (
 
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
-	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/timing"
 )
-
-// edit changes the entry, or a new one if there is none, and returns the result. f gets the room in words, and reports
-// whether it has changed anything.
-func (j *Journal) edit(ctx context.Context, f func(e *entry, room int) bool) (e entry, err error) {
-	err = j.cfg.Entry.Edit(ctx, func(old []byte) (_ []byte, err error) {
-		e = newEntry()
-		if old != nil {
-			if e, err = decode(old); err != nil {
-				return nil, err
-			}
-		}
-		if !f(&e, min(maxWords, j.cfg.Entry.MaxBytes()/wordBytes)) {
-			return nil, nil
-		}
-		e.head = rand.Uint64()
-		e.counter++
-		return e.encode(), nil
-	})
-	return e, err
-}
 
 // Change is the part of one call that concerns local caches. One goroutine at a time may use it.
 type Change struct {
@@ -38,6 +18,8 @@ type Change struct {
 	caches  []registry.Counts
 	names   change
 	ids     []uint64 // under which it may be running
+	promise promise  // of the last Begin
+	inEntry bool     // a Begin may have written it into the entry
 }
 
 // NewChange returns the change of some removals, at least one, which must all belong to one node.
@@ -54,7 +36,7 @@ func NewChange(removals []Removal) *Change {
 	return c
 }
 
-// Remove ends the values that the removals name, on all replicas and with one write. After an error, the node goes on trying.
+// Remove ends the values that the removals name, on all replicas and with one announcement. After an error, the node goes on trying.
 func Remove(ctx context.Context, removals ...Removal) error {
 	if len(removals) == 0 {
 		return nil
@@ -65,45 +47,90 @@ func Remove(ctx context.Context, removals ...Removal) error {
 	return NewChange(removals).End(ctx, false)
 }
 
-// Begin adds the change to the running ones, for at least a lifetime from the start of the call. Another call renews it.
-// That needs a new ID, because a replica may be about to end the old one.
+// Delete is Remove for an application that has just committed. From now on, the other members drop the cache if this one dies.
+func Delete(ctx context.Context, r Removal) error {
+	j := r.journal
+	j.update(func(*table, time.Duration) { j.ledger.noteDeletes([]Name{r.cache.All()}) })
+	return Remove(ctx, r)
+}
+
+// Begin lets the change run on all members, for at least a lifetime from the start of the call. Another call renews it.
+// That needs a new ID, because an older node counts from when it first saw an ID.
 func (c *Change) Begin(ctx context.Context, lifetime time.Duration) error {
 	if len(c.names.names) == 0 {
 		return nil
 	}
-	running, earlier := c.names, c.ids
+	j, running := c.journal, c.names
 	running.id, running.lifetime = rand.Uint64(), lifetime
+	changes := append([]change{running}, endsOf(c.ids)...)
 	c.ids = append(c.ids, running.id)
-	_, err := c.journal.edit(ctx, func(e *entry, room int) bool {
-		e.remove(earlier)
-		e.begin(running, room)
-		return true
-	})
-	tasks.Signal(c.journal.wanted) // so that this node can write it back after a loss
+	c.promise = promise{until: j.cfg.Clock.Uptime() + timing.Held(lifetime), gaps: j.cfg.Members.View().Gaps.Count}
+	inEntry, err := j.announce(ctx, message{changes: changes})
+	c.inEntry = c.inEntry || inEntry
 	return err
 }
 
-// Withdraw counts a change whose commit has not run, and removes it from the entry in the background.
-func (c *Change) Withdraw(cause error) {
-	c.countFailure(cause)
-	c.journal.owe(debt{ids: c.ids})
+func endsOf(ids []uint64) (ends []change) {
+	for _, id := range ids {
+		ends = append(ends, change{id: id})
+	}
+	return ends
 }
 
-// End adds the change to the ended ones. If its commit may still take effect, it also stays running until its lifetime is
-// over. After an error, the node goes on trying.
+// Withdraw counts a change whose commit has not run, and ends it without waiting.
+func (c *Change) Withdraw(cause error) {
+	c.countFailure(cause)
+	switch {
+	case len(c.ids) == 0:
+	case c.inEntry || c.journal.isClient():
+		c.journal.owe(debt{ids: c.ids})
+	default:
+		c.journal.endWithoutWaiting(c.ids)
+	}
+}
+
+// End ends the change. If its commit may still take effect, it also stays running until its lifetime is over.
+// End waits for the members only if one of them may not count the change as running. After an error, the node goes on trying.
 func (c *Change) End(ctx context.Context, mayStillCommit bool) error {
-	d := debt{names: c.names, ids: c.ids, caches: c.caches}
+	j, d := c.journal, debt{names: c.names, ids: c.ids, caches: c.caches}
 	if mayStillCommit {
 		d.ids = nil
 	}
-	err := c.journal.pay(ctx, d)
+	if len(c.names.names) == 0 {
+		return nil
+	}
+	if c.stillRuns() {
+		j.endWithoutWaiting(d.ids)
+		return nil
+	}
+	_, err := j.announce(ctx, d.message())
 	if err != nil {
 		c.countFailure(err)
 	}
 	if err != nil && !errors.Is(err, failure.ErrClosed) {
-		c.journal.owe(d)
+		j.owe(d)
 	}
 	return err
+}
+
+// stillRuns is false on a client, which cannot tell whether the members have been replaced.
+func (c *Change) stillRuns() (runs bool) {
+	j := c.journal
+	if c.inEntry || j.isClient() {
+		return false
+	}
+	hasAuthority := j.cfg.Authority.MayAnswer()
+	j.update(func(t *table, now time.Duration) { runs = j.ledger.stillRuns(c.promise, t, hasAuthority, now) })
+	return runs
+}
+
+func (j *Journal) endWithoutWaiting(ids []uint64) {
+	if len(ids) == 0 {
+		return
+	}
+	m := message{changes: endsOf(ids)}
+	j.update(func(_ *table, now time.Duration) { j.ledger.applyAll(m.changes, now) })
+	j.sendToAll(m)
 }
 
 func (c *Change) countFailure(err error) {
@@ -112,112 +139,5 @@ func (c *Change) countFailure(err error) {
 	}
 	for _, counts := range c.caches {
 		counts.FailedWrites.Add(1)
-	}
-}
-
-// debt is what a node has to write to end some changes.
-type debt struct {
-	names  change
-	ids    []uint64          // of running changes to remove
-	caches []registry.Counts // whose RemovalsPending counts the debt
-	serial uint64            // rises with each addition
-}
-
-// maxOwedIDs bounds a debt. Other running changes end with their lifetime.
-const maxOwedIDs = 1024
-
-func (j *Journal) pay(ctx context.Context, d debt) error {
-	if len(d.names.names) == 0 && len(d.ids) == 0 {
-		return nil
-	}
-	_, err := j.edit(failure.WithRetries(ctx), func(e *entry, room int) bool {
-		e.remove(d.ids)
-		e.end(d.names, room)
-		return true
-	})
-	return err
-}
-
-// owe leaves a debt to tidy.
-func (j *Journal) owe(d debt) {
-	j.owing.Lock()
-	defer j.owing.Unlock()
-	j.owed.serial++
-	j.owed.names = j.owed.names.joinedWith(d.names).within(maxWords / 4)
-	if len(j.owed.ids) < maxOwedIDs {
-		j.owed.ids = slices.Concat(j.owed.ids, d.ids)
-	}
-	for _, counts := range d.caches {
-		if !slices.Contains(j.owed.caches, counts) {
-			j.owed.caches = append(j.owed.caches, counts)
-			counts.RemovalsPending.Add(1)
-		}
-	}
-	tasks.Signal(j.untidy)
-}
-
-// tidy pays the node's debt, and ends the changes whose lifetime is over. What fails is tried again at the next signal.
-// It is apart from follow, because a write waits for a replica that hangs, and reads must not.
-func (j *Journal) tidy(ctx context.Context) {
-	for {
-		select {
-		case <-j.untidy:
-			j.payOwed(ctx)
-			j.endOverdue(ctx)
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-func (j *Journal) payOwed(ctx context.Context) {
-	j.owing.Lock()
-	d := j.owed
-	j.owing.Unlock()
-	if j.pay(ctx, d) != nil {
-		return
-	}
-	j.owing.Lock()
-	defer j.owing.Unlock()
-	if j.owed.serial != d.serial { // paying a part twice does no harm
-		return
-	}
-	for _, counts := range d.caches {
-		counts.RemovalsPending.Add(-1)
-	}
-	j.owed = debt{serial: d.serial}
-}
-
-func (j *Journal) endOverdue(ctx context.Context) {
-	j.mu.RLock()
-	ids := j.history.overdue(j.cfg.Clock.Uptime())
-	j.mu.RUnlock()
-	if len(ids) == 0 {
-		return
-	}
-	_, _ = j.edit(failure.WithRetries(ctx), func(e *entry, room int) bool {
-		removed := e.remove(ids)
-		e.end(removed, room)
-		return len(removed.names) > 0 // or another replica was faster
-	})
-}
-
-// Unfinished returns an error if the node still owes the end of a change. A nil journal owes nothing.
-func (j *Journal) Unfinished() error {
-	if j == nil {
-		return nil
-	}
-	j.owing.Lock()
-	defer j.owing.Unlock()
-	if len(j.owed.caches) == 0 {
-		return nil
-	}
-	return errors.New("cluster: a failed removal from local caches was not finished, so old values may stay")
-}
-
-// AwaitFinished returns when the node owes nothing, or ctx has ended.
-func (j *Journal) AwaitFinished(ctx context.Context) {
-	for j.Unfinished() != nil && ctx.Err() == nil {
-		tasks.Sleep(ctx, followEvery)
 	}
 }

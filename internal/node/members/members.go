@@ -75,7 +75,6 @@ type Config struct {
 	Store      *cache.Store
 	Caches     *registry.Registry
 	Ends       *ends.Table
-	Merges     *Merges
 	Rings      *ring.Recent
 	Slots      *slots.Slots
 	Peers      *peers.Peers

@@ -58,7 +58,11 @@ func (m *Members) Heard(from roster.Source, records ...roster.Record) {
 func (m *Members) apply(e *roster.Effects) (finish func()) {
 	m.cfg.Clock.Raise(e.Raise)
 	m.cfg.Clock.Observe(e.Observe)
-	if e.Table != nil && e.Table.Anew { // until the switch is over, slots still serve values that others may have overwritten
+	gaps := m.View().Gaps
+	if e.Table != nil {
+		gaps = m.gapsWith(e.Table)
+	}
+	if e.Table != nil && e.Table.Anew || gaps != m.View().Gaps { // until the switch is over, the node still has values that others may have overwritten
 		m.cfg.Authority.RaiseQuorum(e.Quorum)
 		defer m.cfg.Authority.SetQuorum(e.Quorum)
 	} else {
@@ -78,7 +82,7 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	old := m.View()
 	if e.Table != nil {
 		began := m.cfg.Clock.Uptime()
-		finish = m.switchTable(e.Table)
+		finish = m.switchTable(e.Table, gaps)
 		m.news.beginRest(m.cfg.Clock.Uptime() - began + m.cfg.SwitchTakes)
 	}
 	if !e.Awaits { // only now, because a member that is back has its entries merged under this table
@@ -170,8 +174,7 @@ func (m *Members) warn(e *roster.Effects) {
 
 // switchTable gives the slots another table. The caller runs finish after it has released
 // mu.
-func (m *Members) switchTable(t *roster.Table) (finish func()) {
-	defer m.cfg.Merges.count(t)()
+func (m *Members) switchTable(t *roster.Table, gaps Gaps) (finish func()) {
 	old := m.View()
 	if m.complete() {
 		m.lost = losses{}
@@ -179,6 +182,7 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 	t.MayReturn = m.mayReturn()
 	v := newView(m.cfg.ID, t, m.cfg.Rings, m.cfg.Peers.Get)
 	v.Outline = m.roster.Outline(m.cfg.Clock.Uptime())
+	v.Gaps = gaps
 	if !t.Anew {
 		m.inheritGivers(v, old)
 	}

@@ -30,6 +30,7 @@ type View struct {
 	Compat   compat.Table   // what the versions of the members allow
 	Replaced chan struct{}  // closed when there is a newer view
 	Outline  roster.Outline // for clients
+	Gaps     Gaps
 
 	zones map[string]string // by name; nil: they do not count
 

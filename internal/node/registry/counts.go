@@ -43,6 +43,7 @@ type counters struct {
 type LocalUsage struct {
 	Entries, Bytes atomic.Int64
 	Evictions      atomic.Uint64
+	Drops          atomic.Uint64 // of all its values, which the application has not asked for
 }
 
 // NoteMiss counts a miss at the key's owner, if an eviction has caused it.

@@ -9,6 +9,9 @@ import (
 // CacheMarksPrefix begins the keys of those entries of MarksCache that have the marks of a whole cache.
 const CacheMarksPrefix = "*"
 
+// JournalKey is the entry of MarksCache in which nodes of protocol 5.8 keep the changes of local caches.
+const JournalKey = CacheMarksPrefix + "journal"
+
 // Admits reports whether there is room for a pinned value. The marks of a whole cache always have room, because
 // they stand in for those that have none. There is one such entry for each cache, and its writers bound its size.
 func (r *Registry) Admits(ref cache.Ref, valueBytes int) bool {

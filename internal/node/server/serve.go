@@ -84,6 +84,9 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		} else {
 			s.cfg.Service(c, r.Body)
 		}
+	case codec.KindChanges:
+		id := r.ID
+		err = s.cfg.Changes(from, r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindChanges, id, reply, err) })
 	case codec.KindAsk:
 		id := r.ID
 		err = s.cfg.Ask(s.traces.contextOf(s.cfg.Tasks.Context(), c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindAsk, id, reply, err) })
@@ -95,7 +98,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 
 // finish answers a request with a reply, or refuses it.
 func (s *Server) finish(from protocol.Member, c *wire.Conn, kind wire.Kind, id uint32, reply []byte, err error) {
-	if err == nil {
+	if err == nil && id != 0 {
 		s.replyWith(s.replierFor(kind), c, id, reply)
 	}
 	s.refuse(from, c, id, err)

@@ -17,7 +17,7 @@ func TestSimNeedsRulesOfLocalCaches(t *testing.T) {
 	// With these, random calls and faults lead to a read that is behind.
 	for _, mistake := range []string{
 		"local/no-begin", "local/ignores-running", "local/ignores-ended", "local/shares-named-query",
-		"local/ends-after-failure", "local/trusts-silence", "local/miss-lacks-tags", "local/ignores-lag",
+		"local/ends-after-failure", "local/miss-lacks-tags", "local/ignores-lag",
 	} {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make(mistake)
@@ -36,19 +36,28 @@ func TestSimNeedsRulesOfLocalCaches(t *testing.T) {
 		tell      func(*localStory)
 		violation string
 	}{
-		{"local/evicts-journal", fullNodeKeepsTheJournal, "has fetched the journal"},
 		{"local/change-never-ends", deadWritersChangeEnds, "the change has not ended"},
 		{"local/short-lifetime", deadWritersChangeEnds, "the change has ended early"},
-		{"local/keeps-earlier-round", pausedChangeIsRenewed, "has not ended"},
-		{"local/running-grows", failedCommitsStaySmall, "the journal has .* bytes"},
-		{"local/pause-is-a-split", pausedReplicaDropsItsOwn, "other replicas have dropped"},
-		{"local/ignores-missed-records", missedRecordsDropOwnValues, behind},
-		{"local/no-write-back", lostJournalIsRepaired, behind},
-		{"local/ignores-counter", olderJournalDropsAll, behind},
-		{"local/ignores-merge", mergeDropsValues, behind},
-		{"local/split-is-no-loss", runningChangeOutlastsAMerge, behind},
+		{"local/end-is-not-sent", changeTakesOneRoundTrip, "the change has not ended"},
+		{"local/end-always-waits", changeTakesOneRoundTrip, "the change took"},
 		{"local/no-retry", failedRemovalIsRepeated, behind},
-		{"local/waits-while-failing", cutOffReplicaQueries, "reads have waited"},
+		{"local/trusts-silence", cutOffReplicaQueries, behind},
+		{"local/leaver-serves", leaverQueries, behind},
+		{"local/ignores-merge", mergeDropsValues, behind},
+		{"local/ignores-replaced-members", othersAreReplacedDuringAPause, behind},
+		{"local/cut-off-is-a-split", cutOffReplicaDropsItsOwn, "other replicas have dropped"},
+		{"local/split-ends-nothing", mergeDropsValues, "nobody has ended everybody's values"},
+		{"journal/counts-any-list", onlyNeighboursReachEachOther, behind},
+		{"local/blocked-change-waits", onlyNeighboursReachEachOther, "Change returns"},
+		{"local/goodbye-is-a-crash", deployDropsNoValues, "replicas have dropped"},
+		{"local/no-handover", successorCannotAsk, behind},
+		{"local/waits-while-failing", clientDoesNotWaitForLong, "reads have waited"},
+		{"local/client-keeps-its-place", clientStaysWithItsMember, behind},
+		{"local/ignores-missed-records", clientNoticesWhatItMissed, behind},
+		{"local/caches-beside-older", upgradeAndRollback, behind},
+		{"local/no-takeover", upgradeAndRollback, behind},
+		{"local/admits-older-client", olderClientComesAndGoes, behind},
+		{"local/older-client-keeps-values", olderClientComesAndGoes, behind},
 	} {
 		t.Run(c.mistake, func(t *testing.T) {
 			mistakes.Make(c.mistake)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,35 +15,42 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-const journalKey = "*journal" // in marksCache
-
 // localStory is a cluster of four nodes with a source.
 type localStory struct {
 	*harness.Simulation
 	ctx     context.Context
 	db      source
 	timeout time.Duration
-	nodes   []*harness.SimNode // the journal's owner and its backup come first
+	nodes   []*harness.SimNode
 }
 
 var localStories = map[string]func(*localStory){
-	"a miss sends no message":                      localMissSendsNoMessage,
-	"a full node keeps its copy of the journal":    fullNodeKeepsTheJournal,
-	"a dead writer's change ends in time":          deadWritersChangeEnds,
-	"a change is renewed after a pause":            pausedChangeIsRenewed,
-	"a rollback ends a change at once":             localRollbackEndsAtOnce,
-	"failed commits cannot fill the journal":       failedCommitsStaySmall,
-	"a paused replica drops only its own values":   pausedReplicaDropsItsOwn,
-	"a replica notices the records that it missed": missedRecordsDropOwnValues,
-	"a deploy drops no values":                     deployDropsNoValues,
-	"a lost journal gets its running changes back": lostJournalIsRepaired,
-	"an older journal makes all drop their values": olderJournalDropsAll,
-	"the winning side of a merge drops its values": mergeDropsValues,
-	"a running change outlasts a merge":            runningChangeOutlastsAMerge,
-	"a lost write is noticed at an equal counter":  equalCounterIsALoss,
-	"a short deadline leaves time for the query":   shortDeadlineIsKept,
-	"a failed removal is repeated":                 failedRemovalIsRepeated,
-	"a replica that is cut off only queries":       cutOffReplicaQueries,
+	"a read sends no message":                    localReadSendsNoMessage,
+	"a change takes one round trip":              changeTakesOneRoundTrip,
+	"many deletes drop nothing else":             manyDeletesDropNothingElse,
+	"a dead writer's change ends in time":        deadWritersChangeEnds,
+	"a change is renewed after a pause":          pausedChangeIsRenewed,
+	"a rollback ends a change at once":           localRollbackEndsAtOnce,
+	"a paused replica drops only its own values": pausedReplicaDropsItsOwn,
+	"a cut-off replica drops only its own":       cutOffReplicaDropsItsOwn,
+	"a deploy drops no values":                   deployDropsNoValues,
+	"both sides of a merge drop their values":    mergeDropsValues,
+	"a running change outlasts a merge":          runningChangeOutlastsAMerge,
+	"a failed removal is repeated":               failedRemovalIsRepeated,
+	"a replica that is cut off only queries":     cutOffReplicaQueries,
+	"a replica that has left only queries":       leaverQueries,
+	"the others are replaced during a pause":     othersAreReplacedDuringAPause,
+	"the others are replaced during a partition": othersAreReplacedDuringAPartition,
+	"only neighbours reach each other":           onlyNeighboursReachEachOther,
+	"a relay mends a broken link":                relayCarriesChanges,
+	"a deleter's crash drops its caches":         deletersCrashDropsItsCaches,
+	"a client stays with its member":             clientStaysWithItsMember,
+	"a client notices what it has missed":        clientNoticesWhatItMissed,
+	"a client does not wait for a member":        clientDoesNotWaitForLong,
+	"all are replaced during a client's change":  membersAreReplacedDuringAChange,
+	"a leaver hands its changes over":            successorCannotAsk,
+	"an upgrade and a rollback":                  upgradeAndRollback,
+	"an older client comes and goes":             olderClientComesAndGoes,
 }
 
 func TestSimLocalStories(t *testing.T) {
@@ -57,23 +64,8 @@ func TestSimLocalStories(t *testing.T) {
 
 func newLocalStory(s *harness.Simulation) *localStory {
 	s.Quiet = true
-	s.Change = func(c *cluster.Config) { c.Memory = 8 << 20 }
-	x := &localStory{Simulation: s, ctx: context.Background(), timeout: changeTimeout}
-	all := s.Cluster(4)
+	x := &localStory{Simulation: s, ctx: context.Background(), timeout: changeTimeout, nodes: s.Cluster(4)}
 	s.BackedUp(1)
-	where := all[0].Where(marksCache, journalKey)
-	for _, name := range []string{where.Owner, where.Backups[0]} {
-		for _, n := range all {
-			if n.Name() == name {
-				x.nodes = append(x.nodes, n)
-			}
-		}
-	}
-	for _, n := range all {
-		if n != x.nodes[0] && n != x.nodes[1] {
-			x.nodes = append(x.nodes, n)
-		}
-	}
 	return x
 }
 
@@ -102,6 +94,7 @@ func (x *localStory) queriesFor(key string, caches ...*localCache) int64 {
 }
 
 func (x *localStory) isCached(key string, caches ...*localCache) bool {
+	time.Sleep(10 * time.Millisecond) // nobody waits for the end of a change
 	x.queriesFor(key, caches...)
 	return x.queriesFor(key, caches...) == 0
 }
@@ -122,22 +115,8 @@ func (x *localStory) change(n *harness.SimNode, c *localCache, key string, befor
 
 func nothing() {}
 
-func (x *localStory) journal(n *harness.SimNode) *cluster.Cache[[]byte] {
-	return harness.OpenBytes(x.T, n.Node, marksCache)
-}
-
-// fetchesDuring counts the reads that a node sends to others.
-func fetchesDuring(n *harness.SimNode, f func()) uint64 {
-	before := n.Stats().Requests["get"]
-	f()
-	return n.Stats().Requests["get"] - before
-}
-
-func localMissSendsNoMessage(x *localStory) {
+func localReadSendsNoMessage(x *localStory) {
 	c := x.open(x.nodes[3])[0]
-	if x.nodes[3].Stats().Requests["get"] == 0 {
-		x.Errorf("the node has never fetched the journal")
-	}
 	before := fmt.Sprint(x.nodes[3].Stats().Requests)
 	for _, key := range numberedKeys(1000) {
 		x.queriesFor(key, c, c)
@@ -147,26 +126,35 @@ func localMissSendsNoMessage(x *localStory) {
 	}
 }
 
-func fullNodeKeepsTheJournal(x *localStory) {
-	n, rows := x.nodes[3], x.open(x.nodes[0], x.nodes[3])
-	pages := harness.OpenBytes(x.T, n.Node, "pages")
-	addPage := func(key string) {
-		if err := pages.Set(x.ctx, key, make([]byte, 64<<10)); err != nil {
-			x.Errorf("Set: %v", err)
-		}
-	}
-	for _, key := range numberedKeys(400) {
-		addPage(key)
-	}
+func changeTakesOneRoundTrip(x *localStory) {
+	const oneWay = 5 * time.Millisecond
+	rows := x.open(x.nodes...)
+	x.MoveAway(x.nodes[0], oneWay)
+	begun := time.Now()
 	x.change(x.nodes[0], rows[0], "a", nothing, nothing)
-	fetches := fetchesDuring(n, func() {
-		for _, key := range numberedKeys(60) {
-			addPage("more" + key)
-			x.queriesFor("a", rows[1])
-		}
-	})
-	if evictions := n.Stats().Store.Owned.Evictions; fetches > 2 || evictions == 0 {
-		x.Errorf("the node has fetched the journal %d times, with %d evictions", fetches, evictions)
+	if took := time.Since(begun); took < 2*oneWay || took >= 3*oneWay {
+		x.Errorf("the change took %v", took)
+	}
+	if !x.isCached("a", rows...) || x.queriesFor("b", rows...) > 0 {
+		x.Errorf("the change has not ended, or has ended other values")
+	}
+}
+
+func manyDeletesDropNothingElse(x *localStory) {
+	rows := x.open(x.nodes...)
+	var workers sync.WaitGroup
+	for worker := range 8 {
+		workers.Go(func() {
+			for i := range 250 {
+				if err := rows[0].Delete(x.ctx, fmt.Sprint(worker, "-", i)); err != nil {
+					x.Errorf("Delete: %v", err)
+				}
+			}
+		})
+	}
+	workers.Wait()
+	if queries := x.queriesFor("b", rows...); queries > 0 {
+		x.Errorf("%d other replicas have dropped their values", queries)
 	}
 }
 
@@ -211,81 +199,42 @@ func localRollbackEndsAtOnce(x *localStory) {
 	}
 }
 
-func failedCommitsStaySmall(x *localStory) {
-	x.timeout = time.Minute
-	rows := x.open(x.nodes[0], x.nodes[3])
-	var writers sync.WaitGroup
-	for writer := range 10 {
-		writers.Go(func() {
-			for i := range 120 {
-				key := fmt.Sprint("key", writer*120+i)
-				err := x.nodes[0].Change(x.ctx, func(context.Context) error { return errConnection }, rows[0].ForKeys(key))
-				if err != errConnection {
-					x.Errorf("Change: %v", err)
-				}
-			}
-		})
+// dropsOnlyItsOwn checks a replica that was away during a change of "a".
+func (x *localStory) dropsOnlyItsOwn(rows []*localCache, away int) {
+	x.queriesFor("a", rows...)
+	x.Agreed()
+	time.Sleep(2 * x.timeout) // it may have got the beginning late, and no end
+	if !x.isCached("a", rows...) || x.nodes[away].Stats().Local.Drops["merge"] == 0 || rows[away].Stats().Drops == 0 {
+		x.Errorf("the replica caches nothing, or its drop does not show: %+v", x.nodes[away].Stats().Local)
 	}
-	writers.Wait()
-	if value, err := x.journal(x.nodes[0]).Get(x.ctx, journalKey); err != nil || len(value) > 16<<10 {
-		x.Errorf("the journal has %d bytes, %v", len(value), err)
-	}
-	x.queriesFor("key0", rows...)
-	x.db.change("key0")
-	x.queriesFor("key0", rows...)
-	time.Sleep(2*x.timeout + time.Second)
-	if !x.isCached("key0", rows...) {
-		x.Errorf("the failed commits have not ended")
-	}
-}
-
-// changeOften changes the key "a", and then more other keys than the journal keeps.
-func (x *localStory) changeOften(n *harness.SimNode, c *localCache) {
-	x.change(n, c, "a", nothing, nothing)
-	for _, key := range numberedKeys(130) {
-		if err := c.Delete(x.ctx, key); err != nil {
-			x.Errorf("Delete: %v", err)
-		}
-		time.Sleep(5 * time.Millisecond)
+	if queries := x.queriesFor("b", rows[1], rows[2]); queries > 0 {
+		x.Errorf("%d other replicas have dropped their values", queries)
 	}
 }
 
 func pausedReplicaDropsItsOwn(x *localStory) {
 	rows := x.open(x.nodes...)
-	for _, paused := range []int{3, 0} {
-		x.queriesFor("b", rows...)
-		x.nodes[paused].Freeze()
-		x.changeOften(x.nodes[2], rows[2])
-		x.nodes[paused].Thaw()
-		x.queriesFor("a", rows...)
-		x.Agreed()
-		x.BackedUp(1)
-		x.queriesFor("a", rows...)
-		if queries := x.queriesFor("b", rows[1], rows[2]); queries > 0 {
-			x.Errorf("%d other replicas have dropped their values", queries)
-		}
-	}
+	x.nodes[3].Freeze()
+	x.change(x.nodes[2], rows[2], "a", nothing, nothing)
+	x.nodes[3].Thaw()
+	x.dropsOnlyItsOwn(rows, 3)
 }
 
-// A client holds no copy of the journal, so no change waits for it.
-func missedRecordsDropOwnValues(x *localStory) {
-	client := x.StartClient("client", x.Addrs())
-	defer client.Close()
-	rows := x.open(x.nodes[2], client)
-	x.Isolate(client)
-	x.changeOften(x.nodes[2], rows[0])
+func cutOffReplicaDropsItsOwn(x *localStory) {
+	rows := x.open(x.nodes...)
+	x.Isolate(x.nodes[3])
+	x.change(x.nodes[2], rows[2], "a", nothing, nothing)
+	time.Sleep(4 * time.Second)
 	x.Net.Heal()
-	time.Sleep(5 * time.Second)
-	if !x.isCached("a", rows...) || x.queriesFor("b", rows[0]) > 0 {
-		x.Errorf("the client caches nothing, or the member has dropped its values")
-	}
+	x.dropsOnlyItsOwn(rows, 3)
 }
 
 func deployDropsNoValues(x *localStory) {
-	client := x.StartClient("client", x.Addrs())
-	defer client.Close()
-	rows := x.open(x.nodes[3], client)
+	rows := x.open(x.nodes[3])
 	for i, old := range x.nodes[:3] {
+		if err := x.open(old)[0].Delete(x.ctx, "a"); err != nil { // a goodbye spares the caches of a deleter
+			x.Errorf("Delete: %v", err)
+		}
 		n := x.Join(fmt.Sprint("new", i))
 		rows = append(rows, x.open(n)...)
 		x.Leave(old)
@@ -297,56 +246,26 @@ func deployDropsNoValues(x *localStory) {
 	}
 }
 
-func lostJournalIsRepaired(x *localStory) {
-	rows := x.open(x.nodes...)
-	x.change(x.nodes[3], rows[3], "a", func() {
-		time.Sleep(200 * time.Millisecond)
-		if err := x.journal(x.nodes[0]).Clear(x.ctx); err != nil {
-			x.Errorf("Clear: %v", err)
-		}
-		time.Sleep(300 * time.Millisecond)
-		x.queriesFor("a", rows...)
-	}, func() { x.queriesFor("a", rows...) })
-	if !x.isCached("a", rows...) {
-		x.Errorf("the change has not ended")
-	}
-}
-
-// The client has not seen the write that is lost, so only another replica can tell it.
-func olderJournalDropsAll(x *localStory) {
-	client := x.StartClient("client", x.Addrs())
-	defer client.Close()
-	rows, journal := x.open(x.nodes[2], client), x.journal(x.nodes[0])
-	older, _ := journal.Get(x.ctx, journalKey)
-	x.Isolate(client)
-	x.change(x.nodes[2], rows[0], "a", nothing, nothing)
-	x.queriesFor("a", rows[0])
-	if err := journal.Set(x.ctx, journalKey, older); err != nil {
-		x.Errorf("Set: %v", err)
-	}
-	x.queriesFor("a", rows[0])
-	x.Net.Heal()
-	time.Sleep(5 * time.Second)
-	x.queriesFor("a", rows...)
-}
-
-// split makes two halves that each have a copy of the journal, and waits until both serve.
+// split makes two halves, and waits until both serve.
 func (x *localStory) split() {
 	even, odd := []*harness.SimNode{x.nodes[0], x.nodes[2]}, []*harness.SimNode{x.nodes[1], x.nodes[3]}
 	x.Net.Split(harness.HostsOf(even), harness.HostsOf(odd), sim.BlackHole)
 	x.Apart(even, odd)
 }
 
-// The writer on the losing side is gone by the merge, so nobody writes anything back.
+// The writer is gone by the merge.
 func mergeDropsValues(x *localStory) {
 	rows := x.open(x.nodes[2], x.nodes[3])
 	x.split()
 	x.change(x.nodes[3], rows[1], "a", nothing, nothing)
 	x.Leave(x.nodes[3])
-	x.change(x.nodes[2], rows[0], "b", nothing, nothing) // so this side's journal wins
 	x.Net.Heal()
 	x.Agreed()
 	x.queriesFor("a", rows[0])
+	time.Sleep(3 * time.Second)
+	if drops := x.nodes[2].Stats().Local.Drops; drops["partition"] == 0 || !x.isCached("a", rows[0]) {
+		x.Errorf("nothing is cached, or nobody has ended everybody's values: %v", drops)
+	}
 }
 
 func runningChangeOutlastsAMerge(x *localStory) {
@@ -354,9 +273,6 @@ func runningChangeOutlastsAMerge(x *localStory) {
 	rows := x.open(x.nodes[2], x.nodes[3])
 	x.split()
 	x.change(x.nodes[3], rows[1], "a", func() {
-		for range 3 { // so the other side's journal wins, and has the higher counter
-			x.change(x.nodes[2], rows[0], "b", nothing, nothing)
-		}
 		x.Net.Heal()
 		x.Agreed()
 		time.Sleep(5 * time.Second)
@@ -397,7 +313,7 @@ func cutOffReplicaQueries(x *localStory) {
 	for range 100 {
 		x.queriesFor("a", rows[1])
 	}
-	if took, marked := time.Since(begun), rows[1].Stats().LoadsMarked; took > 100*time.Millisecond || marked != 100 {
+	if took, marked := time.Since(begun), rows[1].Stats().LoadsMarked; took > 0 || marked != 100 {
 		x.Errorf("100 reads have waited for %v, and %d were not stored", took, marked)
 	}
 	time.Sleep(3 * time.Second)
@@ -408,31 +324,109 @@ func cutOffReplicaQueries(x *localStory) {
 	}
 }
 
-// The Begin of the change is lost, and another write takes its counter.
-func equalCounterIsALoss(x *localStory) {
-	rows, journal := x.open(x.nodes[2], x.nodes[3]), x.journal(x.nodes[0])
-	other, _ := journal.Get(x.ctx, journalKey)
-	other = slices.Clone(other)
-	other[0]++  // the head
-	other[23]++ // the counter
-	x.change(x.nodes[3], rows[1], "a", func() {
-		time.Sleep(200 * time.Millisecond)
-		if err := journal.Set(x.ctx, journalKey, other); err != nil {
-			x.Errorf("Set: %v", err)
-		}
-		x.queriesFor("a", rows...)
-	}, func() { x.queriesFor("a", rows...) })
+func leaverQueries(x *localStory) {
+	for _, n := range x.nodes[2:] {
+		x.Leave(n)
+	}
+	rows := x.open(x.nodes[:2]...)
+	x.Leave(x.nodes[1])
+	x.change(x.nodes[0], rows[0], "a", nothing, nothing)
+	if got, err := rows[1].Get(x.ctx, "a"); err == nil && got < x.db.row("a") {
+		x.Errorf("the source has %d, and the replica that has left returns %d", x.db.row("a"), got)
+	}
 }
 
-func shortDeadlineIsKept(x *localStory) {
-	c := x.open(x.nodes[3])[0]
-	x.Isolate(x.nodes[3])
-	for range 100 {
-		ctx, cancel := context.WithTimeout(x.ctx, 50*time.Millisecond)
-		if _, err := c.Get(ctx, "a"); err != nil {
-			x.Errorf("a read has failed, although the source is healthy: %v", err)
-		}
-		cancel()
-		time.Sleep(30 * time.Millisecond)
+func othersAreReplacedDuringAPause(x *localStory) {
+	x.replaceOthers(x.nodes[3].Freeze, x.nodes[3].Thaw)
+}
+
+func othersAreReplacedDuringAPartition(x *localStory) {
+	x.replaceOthers(func() { x.Isolate(x.nodes[3]) }, x.Net.Heal)
+}
+
+// replaceOthers lets three nodes commit without the last one, and crash. So it never meets a member that went on without it.
+func (x *localStory) replaceOthers(goAway, comeBack func()) {
+	rows := x.open(x.nodes[0], x.nodes[3])
+	goAway()
+	x.change(x.nodes[0], rows[0], "a", nothing, nothing)
+	x.Crash(false, x.nodes[:3]...)
+	comeBack()
+	x.queriesFor("a", rows[1])
+	rows[0] = x.open(x.Join("new"))[0]
+	time.Sleep(cluster.DefaultPatience)
+	if !x.isCached("a", rows...) {
+		x.Errorf("nothing is cached")
+	}
+}
+
+func (x *localStory) breakLink(a, b int) {
+	x.Net.Split(harness.HostsOf(x.nodes[a:a+1]), harness.HostsOf(x.nodes[b:b+1]), sim.BlackHole)
+}
+
+// The first node drops the last, which keeps its authority.
+func onlyNeighboursReachEachOther(x *localStory) {
+	rows := x.open(x.nodes...)
+	x.breakLink(0, 2)
+	x.breakLink(0, 3)
+	x.breakLink(1, 3)
+	commit := func(context.Context) error {
+		x.db.change("a")
+		return nil
+	}
+	for range 4 {
+		_ = x.nodes[0].Change(x.ctx, commit, rows[0].ForKeys("a"))
+		x.queriesFor("a", rows...)
+		time.Sleep(time.Second)
+	}
+	begun := time.Now()
+	err := x.nodes[0].Change(x.ctx, commit, rows[0].ForKeys("a"))
+	last, named := x.nodes[3].Name(), x.nodes[0].Stats().Local.Unreached
+	if !errors.Is(err, cluster.ErrCommitNotRun) || !strings.Contains(err.Error(), last) || named != last || time.Since(begun) > 50*time.Millisecond {
+		x.Errorf("after %v, Change returns %v, and the status names %q", time.Since(begun), err, named)
+	}
+	x.change(x.nodes[1], rows[1], "a", nothing, nothing)
+	x.queriesFor("a", rows...)
+
+	x.Net.Heal()
+	x.Agreed()
+	time.Sleep(3 * time.Second)
+	if named := x.nodes[0].Stats().Local.Unreached; named != "" {
+		x.Errorf("the status still names %q", named)
+	}
+	x.change(x.nodes[0], rows[0], "a", nothing, nothing)
+}
+
+func relayCarriesChanges(x *localStory) {
+	rows := x.open(x.nodes...)
+	x.breakLink(0, 3)
+	for range 5 {
+		x.change(x.nodes[0], rows[0], "a", nothing, func() { x.queriesFor("a", rows...) })
+		time.Sleep(time.Second)
+	}
+}
+
+// A member that joins after the first Delete learns of the deleter in its catch-up.
+func deletersCrashDropsItsCaches(x *localStory) {
+	rows := x.open(x.nodes[0], x.nodes[1], x.nodes[2])
+	others := openLocal(x.T, x.nodes[2].Node, "others", localOptions{Load: x.db.load})
+	if err := rows[0].Delete(x.ctx, "b"); err != nil {
+		x.Errorf("Delete: %v", err)
+	}
+	x.change(x.nodes[1], rows[1], "b", nothing, nothing)
+	rows = append(rows[2:], x.open(x.Join("new"))...)
+	x.BackedUp(1)
+	x.Crash(false, x.nodes[1])
+	x.Agreed()
+	if queries := x.queriesFor("a", rows...); queries > 0 {
+		x.Errorf("%d other replicas have dropped their values, although the writer used Change", queries)
+	}
+	x.BackedUp(1)
+	x.queriesFor("b", others)
+	x.db.change("a")
+	x.Crash(true, x.nodes[0])
+	x.Agreed()
+	x.queriesFor("a", rows...)
+	if drops := x.nodes[2].Stats().Local.Drops; drops["crash"] != 1 || x.queriesFor("b", others) > 0 {
+		x.Errorf("another cache was dropped, or the drops are %v", drops)
 	}
 }

@@ -1,0 +1,85 @@
+package journal
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/node/gate"
+)
+
+// Follow keeps a member's journal in step with its tables, until ctx ends. It sets no timer while the node is current.
+func (j *Journal) Follow(ctx context.Context) {
+	pause := backoff.New(gate.FirstRetry, lastRetry)
+	for ctx.Err() == nil {
+		v := j.cfg.Members.View()
+		var wanted, hasCaches bool
+		var olderFor time.Duration
+		j.update(func(t *table, now time.Duration) {
+			j.ledger.noteTable(t, now)
+			wanted, olderFor = j.ledger.wantsCatchUp(t, now), j.ledger.olderUntil-now
+			hasCaches = len(j.caches) > 0
+		})
+		j.logOlder()
+		if hasCaches && len(v.Table.MayReturn) > 0 { // so that no Change has to find out whether the others still list them
+			j.owe(debt{})
+		}
+		var again <-chan time.Time
+		switch {
+		case wanted && j.catchUp(ctx) == nil:
+			pause.Reset()
+			continue
+		case wanted:
+			again = time.After(pause.Next())
+		case olderFor > 0:
+			again = time.After(olderFor)
+		}
+		select {
+		case <-again:
+		case <-v.Replaced:
+		case <-j.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// catchUp gets the running changes of all members, and drops this node's values.
+func (j *Journal) catchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, j.cfg.Gate.WriteTimeout())
+	defer cancel()
+	var began doubts
+	var wanted, owesTakeover, servedApart bool
+	j.update(func(t *table, now time.Duration) {
+		began, wanted = j.ledger.doubtsUnder(t), j.ledger.wantsCatchUp(t, now)
+		owesTakeover, servedApart = j.ledger.owesTakeover(t), j.ledger.mayHaveServedApart(t)
+	})
+	if !wanted {
+		return nil
+	}
+	r, err := j.tellMembers(ctx, message{kind: catchUp})
+	if err == nil && (owesTakeover || r.owesTakeover) {
+		err = j.takeOverEntry(ctx)
+	}
+	if err == nil && servedApart { // only now do all members have the merged table
+		_, err = j.tellMembers(ctx, message{changes: []change{endOfEverything(dropSplit)}})
+	}
+	if err == nil {
+		j.update(func(t *table, now time.Duration) { j.ledger.finishCatchUp(began, t, now) })
+	}
+	return err
+}
+
+// HandOver tells the other members the running changes, because a new member may not have asked this node yet.
+func (j *Journal) HandOver(ctx context.Context) {
+	var m message
+	j.update(func(t *table, now time.Duration) { m = j.ledger.handover(t, now) })
+	if j.isClient() || len(m.changes) == 0 && !m.owesTakeover {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, j.cfg.Members.View().Times.Failover)
+	defer cancel()
+	_, err := j.tellMembers(ctx, m)
+	if err != nil && len(m.changes) > 0 && len(j.cfg.Members.View().Table.Active) > 0 {
+		j.cfg.Log.Warn("cluster: left without handing over the running changes of local caches", "err", err)
+	}
+}

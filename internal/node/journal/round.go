@@ -1,0 +1,76 @@
+package journal
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// round collects the answers to one announcement, and says when no node can return a value without knowing of it.
+type round struct {
+	self      protocol.Member
+	lists     map[protocol.Member][]protocol.Member // the table in each member's last answer
+	outwaited time.Duration                         // from then on no member that the others have dropped answers a read
+
+	besideOlder  bool // a member has said that a client may use the entry
+	owesTakeover bool // a member has said so in a catch-up
+}
+
+func newRound(self protocol.Member) *round {
+	return &round{self: self, lists: make(map[protocol.Member][]protocol.Member)}
+}
+
+func (r *round) noteAnswer(from protocol.Member, a *message, now time.Duration) {
+	r.lists[from] = a.members
+	r.outwaited = max(r.outwaited, now+a.outwait)
+	r.besideOlder = r.besideOlder || a.olderFor > 0
+	r.owesTakeover = r.owesTakeover || a.owesTakeover
+}
+
+// obstacleIn returns the member that keeps an answer from counting, or 0. That is its sender, if it does not list this node.
+// Or it is a member that the sender lists and this node does not, because that one may serve and would not be told.
+func (r *round) obstacleIn(from protocol.Member, t *table) protocol.Member {
+	list, answered := r.lists[from]
+	if answered && !slices.Contains(list, r.self) {
+		return from
+	}
+	for _, id := range list {
+		if !t.has(id) {
+			return id
+		}
+	}
+	return 0
+}
+
+// obstacle returns a member that keeps any answer from counting, or 0.
+func (r *round) obstacle(t *table) protocol.Member {
+	for _, from := range t.members {
+		if id := r.obstacleIn(from, t); id != 0 {
+			return id
+		}
+	}
+	return 0
+}
+
+// lacking lists the members that have to be asked, or asked again.
+func (r *round) lacking(t *table) (list []protocol.Member) {
+	for _, id := range t.members {
+		if id == r.self || slices.Contains(t.older, id) {
+			continue
+		}
+		if _, answered := r.lists[id]; !answered || r.obstacleIn(id, t) != 0 {
+			list = append(list, id)
+		}
+	}
+	return list
+}
+
+// isOver needs a table that was read after the authority.
+func (r *round) isOver(t *table, hasAuthority bool, now time.Duration) bool {
+	outwaited := now >= max(r.outwaited, t.outwaited)
+	return hasAuthority && outwaited && t.has(r.self) && len(r.lacking(t)) == 0
+}
+
+// needsEntry reports whether an announcement must be written into the entry too. olderNode is what the ledger says after the round.
+func (r *round) needsEntry(olderNode string) bool { return r.besideOlder || olderNode != "" }

@@ -1,0 +1,53 @@
+package members
+
+import (
+	"slices"
+
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Gaps counts the tables before which members may have confirmed something without telling this node. A merge repairs
+// the entries, but package journal has to learn of these times from here. A node gets such a table before it gets its authority back.
+type Gaps struct {
+	Count       uint64 // 0: the node has never been in its table
+	Splits      uint64 // of those tables, the ones before which this node may have served apart
+	BesideOlder uint64 // and the ones with a node that takes no announcements
+	Why         string // of the last
+}
+
+// The values of Gaps.Why.
+const (
+	GapMerge = "merge"      // the node has met members that went on without it
+	GapAway  = "absence"    // it is new, has dropped its copies, or its members have changed while it had no authority
+	GapOlder = "older_node" // see Gaps.BesideOlder
+)
+
+// gapsWith returns the gaps under the next table. It is called with mu held.
+func (m *Members) gapsWith(t *roster.Table) Gaps {
+	old := m.View()
+	isNew := func(id protocol.Member) bool { return !old.Has(id) }
+	g := old.Gaps
+	if t.Merge == roster.WroteApart && slices.ContainsFunc(t.Members, isNew) { // it could confirm nothing without those that it listed
+		g.Splits++
+	}
+	// Members may have gone on without this node, and then have been replaced by nodes that know nothing of that.
+	changedInDoubt := !m.cfg.Authority.MayAnswer() && !slices.Equal(t.Members, old.Table.Members)
+	entersTable := isNew(m.cfg.ID) && slices.Contains(t.Members, m.cfg.ID)
+	switch {
+	case t.Compat.WithoutAnnouncements() != "":
+		g.BesideOlder++
+		g.Why = GapOlder
+	case t.Merge != roster.NoMerge:
+		g.Why = GapMerge
+	case t.Resume.Drop || changedInDoubt || entersTable:
+		g.Why = GapAway
+	default:
+		return g
+	}
+	g.Count++
+	return g
+}
+
+// AwaitSwitch returns when the slots have the table that View has last returned.
+func (m *Members) AwaitSwitch() { m.Self() }
