@@ -13,6 +13,8 @@ type Cache[V any] struct {
 	cache *typedcache.Cache[V]
 	n     *Node
 	cacheRef[V]
+
+	noRowsIsMiss bool // it comes from NewLoadingCache
 }
 
 // cacheRef lets node.Of find the cache behind a Cache. Its name keeps it out of the API.
@@ -23,6 +25,8 @@ type cacheRef[V any] = node.Ref[typedcache.Cache[V]]
 // was stored as another type, and that the Codec cannot decode, is a miss. On one node, a name can
 // be opened several times, but only with one type. Tools may also open any cache as []byte, and
 // get the encoded values.
+//
+// For a cache with a loader, use [NewLoadingCache], which has safer defaults.
 func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if n == nil {
 		return nil, errors.New("cluster: NewCache needs a node")
@@ -57,7 +61,7 @@ type Codec[V any] interface {
 }
 
 // AllFields returns a Codec that keeps every exported field, whatever its tags say, and tells nil from empty.
-// Use it for the rows of a database, because the default loses a field with the tag json:"-".
+// It is the default of NewLoadingCache, because JSON loses a field with the tag json:"-".
 //
 // A struct without exported fields, such as a decimal, is stored by its own marshaler. A time keeps its instant
 // and its offset, but not its zone's name. An integer with MarshalText or MarshalJSON is read by its name, so a release
@@ -67,6 +71,6 @@ type Codec[V any] interface {
 //
 // With Options.Load or LoadMany, a stored value that lacks a field of V is loaded again, and is not served if that fails.
 // Otherwise the field reads as zero, unless Options.MissOnMismatch is set. So set that if you load only with GetOrLoad.
-// A value in JSON is a miss, and so is one of AllFields for a replica with the default codec. A cache of strings or of
+// A value in JSON is a miss, and so is one of AllFields for a replica that uses JSON. A cache of strings or of
 // []byte stores them as they are.
 func AllFields[V any]() Codec[V] { return typedcache.AllFields[V]() }

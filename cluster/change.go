@@ -10,7 +10,7 @@ import (
 
 // Change runs commit, which changes the source of the targets, such as a database. Once the source has the change, no
 // read that begins later returns an older value, on any node, even if this process dies in that moment. There must be a
-// target, and each target's cache needs Options.ChangeTimeout. The commit must take effect within the shortest of these
+// target, and a cache from NewCache needs Options.ChangeTimeout. The commit must take effect within the shortest of these
 // times, which is also the deadline of its context.
 //
 // Run your statements in a transaction first, and let commit only commit it. A statement can wait for a lock, and the

@@ -18,7 +18,8 @@ const DefaultLoadTimeout = 10 * time.Second
 // Options say how a Cache treats its values. They should be the same on every node that
 // opens the cache. Each node logs a difference in TTL or Codec.
 //
-// Most caches need only TTL. In front of a database, also set Load, LoadContext, Codec and ChangeTimeout.
+// Most caches need only TTL, or a loader. The defaults below are those of NewCache. [NewLoadingCache] has its own
+// for TTL, NegativeTTL, ChangeTimeout, Codec and LoadContext.
 type Options[V any] struct {
 	// TTL is how long an entry lives. By default it lives until it is evicted. A loaded value ends up to a
 	// tenth earlier, so that values which came together do not end together.
@@ -90,12 +91,12 @@ type Options[V any] struct {
 	// its error as it is, and the others a *LoadError, which wraps the error on that node. Other nodes
 	// get only its text, which should not name a key.
 	//
-	// Load sees the values of that caller's context, but not its end: others may wait for the
+	// Load does not end with that caller's context, because others may wait for the
 	// result. Callers wait as long as their contexts allow, whatever Config.RequestTimeout is. A value
 	// that the cache cannot take goes to the callers, and is not stored.
 	//
-	// Many routers, such as chi, Echo, Gin and Fiber, use a part of the context again for later requests, so set
-	// LoadContext. Without it, Load gets a copy of a *gin.Context of Gin 1.10 or later. With another context
+	// Many routers, such as chi, Echo, Gin and Fiber, use a part of the context again for later requests, so use
+	// NewLoadingCache, or set LoadContext. Otherwise Load gets a copy of a *gin.Context of Gin 1.10 or later. With another context
 	// that is known to be reused, it runs within the call, also for a refresh: if the caller gives up, Load
 	// is canceled, and another caller loads. The cache cannot know every such context.
 	Load func(ctx context.Context, key string) (V, error)
@@ -137,9 +138,9 @@ type Options[V any] struct {
 	// MaxRefreshes is how many loaders may refresh values at the same time, through this handle. Further
 	// refreshes wait in the background. Loads of missing values do not count. Default 16. At most 1,024.
 	MaxRefreshes int
-	// LoadContext makes the context of a loader. Set it in every cache that has one. Without it, a loader sees all
-	// values of its caller's context, and may still run when the request has ended. It could then query in a
-	// transaction that is rolled back, or see the data of a later request. Load names the exceptions.
+	// LoadContext makes the context of a loader. With NewLoadingCache it is empty by default. With NewCache, a loader
+	// sees all values of its caller's context, and may still run when the request has ended. It could then query
+	// in a transaction that is rolled back, or see the data of a later request. Load names the exceptions.
 	//
 	// The function runs before the call returns, and ctx has the caller's values. Copy what the loader needs into
 	// context.Background, and leave out what ends with the request. Only the values of the result count.

@@ -32,6 +32,9 @@ func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 // After a miss, load goes on if ctx ends. With a context of Gin, Fiber or fasthttp it is canceled instead,
 // and its result is dropped. With any other context it must not use memory that a later request overwrites.
 func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx context.Context) (V, error)) (V, error) {
+	if c.noRowsIsMiss {
+		return c.cache.GetOrLoad(ctx, key, func(ctx context.Context) (V, error) { return noRowsAsMiss(load(ctx)) })
+	}
 	return c.cache.GetOrLoad(ctx, key, load)
 }
 

@@ -52,6 +52,14 @@ const orLocal = ", or use package local, which encodes nothing"
 
 var errTooDeep = fmt.Errorf("contains itself, or is nested more than %d levels deep. Set the back reference to nil%s", maxDepth, orLocal)
 
+func errNoEncoding(t reflect.Type) error {
+	return fmt.Errorf("is a %v, which has no encoding. Remove it from the type%s", t, orLocal)
+}
+
+func errMessage(t reflect.Type) error {
+	return fmt.Errorf("is the protobuf message %v. Use a Codec that calls proto.Marshal (docs/guide.md#protobuf)%s", t, orLocal)
+}
+
 // Coder encodes and decodes values. Any goroutine may use it.
 type Coder struct {
 	layouts  sync.Map // reflect.Type of a struct to *layout
@@ -126,7 +134,7 @@ func (e *encoder) write(v reflect.Value, depth int) error {
 	case kind == reflect.Interface:
 		return e.writeHeld(v.Elem(), depth)
 	default:
-		return fmt.Errorf("is a %v, which has no encoding. Remove it from the type%s", v.Type(), orLocal)
+		return errNoEncoding(v.Type())
 	}
 	return nil
 }
@@ -189,10 +197,8 @@ func (e *encoder) writeStruct(v reflect.Value, depth int) error {
 		return e.writeOpaque(v, layout)
 	}
 	err := e.writeFields(v, layout, depth)
-	if err != nil {
-		if _, isMessage := layout.receiver.MethodByName("ProtoReflect"); isMessage { // nobody can change its fields
-			return fmt.Errorf("is the protobuf message %v. Use a Codec that calls proto.Marshal (docs/guide.md#protobuf)%s", v.Type(), orLocal)
-		}
+	if err != nil && layout.isMessage() { // nobody can change its fields
+		return errMessage(v.Type())
 	}
 	return err
 }

@@ -99,6 +99,11 @@ func exportedNames(t reflect.Type, seen map[reflect.Type]bool) (names []string) 
 
 func (l *layout) isTime() bool { return l.receiver == reflect.TypeFor[*time.Time]() }
 
+func (l *layout) isMessage() bool {
+	_, isProtobuf := l.receiver.MethodByName("ProtoReflect")
+	return isProtobuf
+}
+
 // marshal returns the bytes of an opaque struct. It reads them back, because a marshaler
 // may mask a secret or round a number.
 func (c *Coder) marshal(l *layout, v reflect.Value) ([]byte, error) {

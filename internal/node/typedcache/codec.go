@@ -70,6 +70,14 @@ func (allFields[V]) explain(encoded []byte, err error) ([]byte, error) {
 	return encoded, err
 }
 
+// CheckType returns an error if the codec is AllFields, and can never keep a V.
+func CheckType[V any](codec Codec[V]) (err error) {
+	if all, ok := codec.(allFields[V]); ok {
+		_, err = all.explain(nil, all.coder.Check(reflect.TypeFor[V]()))
+	}
+	return err
+}
+
 // encodeFromLoader lets AllFields keep more than for a Set, because a replica that cannot read the value loads it again.
 func (c *Cache[V]) encodeFromLoader(v V) ([]byte, error) {
 	if all, ok := c.codec.(allFields[V]); ok {

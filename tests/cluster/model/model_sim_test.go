@@ -20,6 +20,20 @@ func TestSimModel(t *testing.T) {
 	})
 }
 
+func TestSimModelOfLoadingCache(t *testing.T) {
+	harness.EachSeed(t, 20, func(t *testing.T, seed uint64) {
+		p := drawPlan(seed)
+		p.opens = []constructor{turnedOff, newLoadingCache, newLoadingCache}[seed%3]
+		if seed%2 == 0 { // few plans would leave TTL to its default
+			delete(p.options, "TTL")
+			delete(p.options, "Fresh")
+		}
+		if p.execute(t).failed {
+			t.Error(p.shortestFailure(t))
+		}
+	})
+}
+
 // A cache within its reserve behaves as it does with free memory.
 func TestSimModelOnFullNodes(t *testing.T) {
 	harness.EachSeed(t, 3, func(t *testing.T, seed uint64) {
@@ -85,7 +99,7 @@ func (p plan) shortestFailure(t *testing.T) string {
 		delete(shorter.options, name)
 		try(shorter)
 	}
-	return fmt.Sprintf("with %v:\n%s", p.options, strings.Join(failure.trace, "\n"))
+	return fmt.Sprintf("with %v, %v:\n%s", p.opens, p.options, strings.Join(failure.trace, "\n"))
 }
 
 // without returns the plan without some steps. Their time may go to the step that follows.

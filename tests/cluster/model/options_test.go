@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 )
 
 type options = cluster.Options[int64]
@@ -105,6 +107,52 @@ func (d drawn) options() (o options) {
 		o.SourceLag = 0
 	}
 	return o
+}
+
+// constructor says how a plan opens its cache.
+type constructor int
+
+const (
+	newCache        constructor = iota
+	newLoadingCache             // with its defaults
+	turnedOff                   // NewLoadingCache, with a negative value for each duration that was not drawn and can be off
+)
+
+func (c constructor) String() string {
+	return []string{"NewCache", "NewLoadingCache", "NewLoadingCache and negative durations"}[c]
+}
+
+// options returns what the constructor is given, and the options of NewCache that must behave in the same way.
+func (c constructor) options(d drawn) (given, meant options) {
+	if c == newCache {
+		return d.options(), d.options()
+	}
+	given = d.options()
+	given.NeverEvict = false
+	if given.LoadMany == nil {
+		given.Load = choices["Load"][0].(func(context.Context, string) (int64, error))
+	}
+	meant = given
+	if meant.Codec == nil {
+		meant.Codec = cluster.AllFields[int64]()
+	}
+	if meant.LoadContext == nil {
+		meant.LoadContext = emptyContext
+	}
+	if c == turnedOff {
+		for _, name := range []string{"TTL", "NegativeTTL", "ChangeTimeout", "Fresh", "SourceLag", "KeepDeleted", "WriteTimeout"} {
+			if field := reflect.ValueOf(&given).Elem().FieldByName(name); field.IsZero() {
+				field.SetInt(-1)
+			}
+		}
+		return given, meant
+	}
+	if given.TTL == 0 && given.TTLOf == nil && given.Fresh == 0 {
+		meant.TTL = local.DefaultTTL
+	}
+	meant.NegativeTTL = cmp.Or(given.NegativeTTL, min(local.DefaultNegativeTTL, cmp.Or(given.TTL, local.DefaultTTL)))
+	meant.ChangeTimeout = cmp.Or(given.ChangeTimeout, local.DefaultChangeTimeout)
+	return given, meant
 }
 
 func (d drawn) String() string {

@@ -2,6 +2,7 @@ package model
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -58,6 +59,7 @@ type step struct {
 // plan is what a seed has drawn.
 type plan struct {
 	seed    uint64
+	opens   constructor
 	options drawn
 	steps   []step
 	full    bool // another cache fills the nodes
@@ -66,6 +68,8 @@ type plan struct {
 // run is one execution of a plan. Only the bubble's first goroutine uses it, apart from load.
 type run struct {
 	*model
+	opens   constructor
+	given   options // to the constructor
 	ctx     context.Context
 	start   time.Time
 	nodes   []*cluster.Node
@@ -86,7 +90,8 @@ type run struct {
 
 // execute runs a plan up to the first difference from the model.
 func (p plan) execute(t *testing.T) *run {
-	r := &run{model: newModel(p.options.options()), ctx: context.Background(), reads: map[string]seen{}}
+	given, meant := p.opens.options(p.options)
+	r := &run{model: newModel(meant), opens: p.opens, given: given, ctx: context.Background(), reads: map[string]seen{}}
 	harness.Simulate(t, p.seed, sim.LAN(), func(s *harness.Simulation) {
 		s.Quiet, s.Full = true, p.full
 		r.o.Reserve = max(r.o.Reserve, s.Reserve())
@@ -109,15 +114,20 @@ func (p plan) execute(t *testing.T) *run {
 }
 
 func (r *run) open(t *testing.T, n *cluster.Node) {
-	o := r.o
+	o := r.given
+	o.Reserve = r.o.Reserve
 	if o.Load != nil {
 		o.Load = r.loadOne
 	}
 	if o.LoadMany != nil {
 		o.LoadMany = r.load
 	}
-	c, err := cluster.NewCache(n, "model", o)
-	viewer, viewerErr := cluster.NewCache(n, "model", options{TTL: o.TTL, Codec: o.Codec})
+	open := cluster.NewLoadingCache[int64]
+	if r.opens == newCache {
+		open = cluster.NewCache[int64]
+	}
+	c, err := open(n, "model", o)
+	viewer, viewerErr := cluster.NewCache(n, "model", options{TTL: r.o.TTL, Codec: r.o.Codec})
 	if err := errors.Join(err, viewerErr); err != nil {
 		t.Fatal(err)
 	}
@@ -163,10 +173,13 @@ func (r *run) load(ctx context.Context, keys []string) (map[string]int64, error)
 
 func (r *run) loadOne(ctx context.Context, key string) (int64, error) {
 	values, err := r.load(ctx, []string{key})
-	if err == nil && len(values) == 0 {
-		err = cluster.ErrNotFound
+	switch {
+	case err != nil || len(values) > 0:
+		return values[key], err
+	case r.opens == newCache:
+		return 0, cluster.ErrNotFound
 	}
-	return values[key], err
+	return 0, sql.ErrNoRows
 }
 
 // sourceOf tells the model what load returns.

@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
@@ -66,6 +67,21 @@ func TestAllFieldsNamesTheCureForAOneof(t *testing.T) {
 	must(t, err)
 	if got, err := codec.Decode(encoded); err != nil || !proto.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
+	}
+}
+
+func TestLoadingCacheNeedsTheCodecForAnOpaqueMessage(t *testing.T) {
+	node, want := clustertest.Start(t, 1)[0], new(opaque.M1)
+	want.SetFoo(7)
+	o := cluster.Options[*opaque.M1]{Load: func(context.Context, string) (*opaque.M1, error) { return want, nil }}
+	if _, err := cluster.NewLoadingCache(node, "messages", o); err == nil || !strings.Contains(err.Error(), "guide.md#protobuf") {
+		t.Errorf("error %v, want one that names the guide's codec", err)
+	}
+	o.Codec = protoCodec[*opaque.M1]{}
+	messages, err := cluster.NewLoadingCache(node, "messages", o)
+	must(t, err)
+	if got, err := messages.Get(t.Context(), "k"); err != nil || !proto.Equal(got, want) || messages.Stats().NotStored > 0 {
+		t.Errorf("got %v, %v, want %v from the cache", got, err, want)
 	}
 }
 

@@ -1,0 +1,87 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/typedcache"
+)
+
+// The defaults of NewLoadingCache are those of package local.
+const (
+	loadingTTL           = time.Hour
+	loadingNegativeTTL   = time.Minute
+	loadingChangeTimeout = 5 * time.Second
+)
+
+// NewLoadingCache opens a shared cache in front of a database. It needs Options.Load or LoadMany. It is like [NewCache],
+// but gives these options a default:
+//
+//   - LoadContext: a loader sees none of its caller's context values, such as a transaction.
+//   - Codec: [AllFields]. A []byte or a string is stored as it is. [Add] does not work in such a cache.
+//   - TTL: an hour. With TTLOf or Fresh there is no default.
+//   - NegativeTTL: a minute, or TTL if that is shorter. So name the key of an inserted row in its Change too.
+//   - ChangeTimeout: 5 s, which allows [Node.Change].
+//
+// A negative duration turns its option off, except LoadTimeout, which cannot be off.
+//
+// If Load or the function of a GetOrLoad returns sql.ErrNoRows, the source has no value, and the callers get [ErrNotFound].
+// From LoadMany that error is a failure, because it does not say which key is missing.
+//
+// NewLoadingCache refuses a type of which AllFields could keep only the zero value. If just some values cannot be
+// kept, these are returned but not stored, and CacheStats.NotStored counts them.
+//
+// Moving a running cache here from NewCache takes two deploys, which docs/reference.md describes.
+func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
+	if n == nil {
+		return nil, errors.New("cluster: NewLoadingCache needs a node")
+	}
+	if o.Load == nil && o.LoadMany == nil {
+		return nil, errors.New("cluster: NewLoadingCache needs Options.Load or LoadMany")
+	}
+	o.setLoadingDefaults()
+	if err := typedcache.CheckType[V](o.Codec); err != nil {
+		return nil, err
+	}
+	if load := o.Load; load != nil {
+		o.Load = func(ctx context.Context, key string) (V, error) { return noRowsAsMiss(load(ctx, key)) }
+	}
+	c, err := NewCache(n, name, o)
+	if err != nil {
+		return nil, err
+	}
+	c.noRowsIsMiss = true
+	return c, nil
+}
+
+// setLoadingDefaults turns the options of NewLoadingCache into those of NewCache, where 0 means off.
+func (o *Options[V]) setLoadingDefaults() {
+	if o.LoadContext == nil {
+		o.LoadContext = func(context.Context) context.Context { return context.Background() }
+	}
+	if o.Codec == nil {
+		o.Codec = AllFields[V]()
+	}
+	if o.TTLOf == nil && o.Fresh <= 0 {
+		o.TTL = cmp.Or(o.TTL, loadingTTL)
+	}
+	if o.TTL > 0 && o.TTL < loadingNegativeTTL {
+		o.NegativeTTL = cmp.Or(o.NegativeTTL, o.TTL)
+	}
+	o.NegativeTTL = cmp.Or(o.NegativeTTL, loadingNegativeTTL)
+	o.ChangeTimeout = cmp.Or(o.ChangeTimeout, loadingChangeTimeout)
+	for _, d := range []*time.Duration{&o.TTL, &o.NegativeTTL, &o.ChangeTimeout, &o.Fresh, &o.SourceLag, &o.KeepDeleted, &o.WriteTimeout} {
+		*d = max(*d, 0)
+	}
+}
+
+// noRowsAsMiss replaces the error and does not wrap it, so that all callers get the same one, whoever has run the loader.
+func noRowsAsMiss[V any](v V, err error) (V, error) {
+	if errors.Is(err, sql.ErrNoRows) {
+		return v, ErrNotFound
+	}
+	return v, err
+}
