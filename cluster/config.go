@@ -26,7 +26,7 @@ import (
 const (
 	DefaultMemory         = 256 << 20
 	DefaultMaxValue       = 1 << 20
-	DefaultNearTTL        = 5 * time.Second
+	DefaultNearTTL        = 5 * time.Second // only while a cache is often written or members change, see Config.NearTTL
 	DefaultRequestTimeout = time.Second
 	DefaultJoinWait       = 2 * time.Second
 	DefaultBackups        = 1

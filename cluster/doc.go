@@ -37,29 +37,33 @@
 //
 //   - [Start] starts the node. Between machines, set the four fields above. Also set [Config].Memory,
 //     the node's budget for entries, and [Config].Logger, without which the node logs nothing.
-//   - [NewCache] opens a cache. [Options].TTL says how long its values live.
+//   - [NewCache] opens a cache that you fill yourself. [Options].TTL says how long its values live.
 //   - [Cache.Get], [Cache.Set] and [Cache.Delete] use it, and [IsMiss] tells a miss from a failure.
 //   - [Node.Ready] answers your readiness probe.
 //   - [Node.Leave] hands the entries to the other nodes. Call it before every exit.
 //
-// In front of a database, let a loader fill the cache, and commit inside [Node.Change]. No read is then
-// behind the database, even if a replica dies just after its commit:
+// # In front of a database
 //
-//	users, err := cluster.NewCache(node, "users", cluster.Options[User]{
-//		TTL:           time.Hour,
-//		Load:          queryUser,                 // runs once for all callers that miss
-//		Codec:         cluster.AllFields[User](), // JSON would lose fields with json:"-"
-//		ChangeTimeout: 5 * time.Second,           // allows Change
-//		// Keeps the request's values, such as its transaction, from the loader.
-//		LoadContext: func(context.Context) context.Context { return context.Background() },
-//	})
+// Let a loader fill the cache, and commit inside [Node.Change]. No read that begins after the commit then returns the
+// old row, even if the replica dies at once. docs/guarantees.md has the exceptions. There are two kinds of cache:
+//
+//   - For cheap queries, use a local cache, from package local. Each replica keeps its own values and runs its own
+//     queries, and a change ends the values on all replicas.
+//   - For expensive queries, or more data than one replica can hold, use [NewLoadingCache]. The replicas share its
+//     values, and one query serves them all.
+//
+// One Change can name both kinds:
+//
+//	users, err := local.New(node, "users", local.Options[int64, User]{Load: queryUser})
+//	reports, err := cluster.NewLoadingCache(node, "reports", cluster.Options[Report]{Load: queryReport})
 //
 //	// The statements have run in the transaction tx. Only its commit is inside, because a
 //	// statement could wait for a lock until Change no longer protects it.
-//	err = node.Change(ctx, func(context.Context) error { return tx.Commit() }, users.ForKeys("42"))
+//	commit := func(context.Context) error { return tx.Commit() }
+//	err = node.Change(ctx, commit, users.ForKeys(42), reports.ForKeys("sales"))
 //
-// docs/database.md has a complete service. If other programs write to your PostgreSQL, use package outbox.
-// Sessions are in the packages scsstore, gorillastore and fiberstore.
+// docs/start.md has a first program, and docs/database.md the recipes. If other programs write to your PostgreSQL,
+// use package outbox.
 //
 // # For failures
 //
@@ -90,6 +94,7 @@
 //   - List keys: [Cache.Keys], or [Cache.KeysWithTag].
 //   - Learn that a key has changed: [Cache.Watch], or [Cache.Wait] for one change.
 //   - Take a lock, or send messages to other replicas: the packages lock and pubsub.
+//   - Keep sessions: the packages scsstore, gorillastore and fiberstore.
 //   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
 //   - Test your application: package clustertest. There, [Node.Close] stops a node as a crash does.
 //

@@ -7,7 +7,6 @@ import (
 	"log"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/peercache/peercache/cluster"
 )
@@ -19,9 +18,8 @@ func ExampleCache_Change() {
 	ctx := context.Background()
 	var database atomic.Int64
 	database.Store(10)
-	prices, end := open("prices", cluster.Options[int64]{
-		ChangeTimeout: 5 * time.Second,
-		Load:          func(context.Context, string) (int64, error) { return database.Load(), nil },
+	prices, end := openLoading("prices", cluster.Options[int64]{
+		Load: func(context.Context, string) (int64, error) { return database.Load(), nil },
 	})
 	defer end()
 
@@ -56,16 +54,15 @@ func ExampleNode_Change() {
 	var price atomic.Int64 // the database
 	price.Store(10)
 	o := cluster.Options[string]{
-		ChangeTimeout: 5 * time.Second,
-		Load:          func(context.Context, string) (string, error) { return fmt.Sprint("tea for ", price.Load()), nil },
+		Load: func(context.Context, string) (string, error) { return fmt.Sprint("tea for ", price.Load()), nil },
 	}
-	products, productsErr := cluster.NewCache(node, "products", o)
-	menus, menusErr := cluster.NewCache(node, "menus", o)
+	products, productsErr := cluster.NewLoadingCache(node, "products", o)
+	menus, menusErr := cluster.NewLoadingCache(node, "menus", o)
 	o.Tags = func(key, _ string) []string {
 		category, _, _ := strings.Cut(key, "?")
 		return []string{category}
 	}
-	lists, listsErr := cluster.NewCache(node, "lists", o)
+	lists, listsErr := cluster.NewLoadingCache(node, "lists", o)
 	if err := errors.Join(productsErr, menusErr, listsErr); err != nil {
 		log.Panic(err)
 	}

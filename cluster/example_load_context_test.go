@@ -20,7 +20,7 @@ func ExampleOptions_loadContext() {
 			log.Print(err)
 		}
 	}()
-	plans, err := cluster.NewCache(node, "plans", cluster.Options[string]{
+	plans, err := cluster.NewLoadingCache(node, "plans", cluster.Options[string]{
 		LoadContext: func(ctx context.Context) context.Context {
 			return context.WithValue(context.Background(), key("tenant"), ctx.Value(key("tenant")))
 		},

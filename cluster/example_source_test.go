@@ -15,7 +15,7 @@ import (
 func ExampleOptions_keyTags() {
 	ctx := context.Background()
 	var queries atomic.Int64
-	settings, end := open("settings", cluster.Options[string]{
+	settings, end := openLoading("settings", cluster.Options[string]{
 		NegativeTTL: time.Hour,
 		KeyTags: func(key string) []string {
 			tenant, _, _ := strings.Cut(key, "/")
@@ -44,9 +44,8 @@ func ExampleOptions_keyTags() {
 // The loader reads the standby, except for what has changed within SourceLag, and for that time after the node's start.
 func ExampleChangedLately() {
 	ctx := context.Background()
-	prices, end := open("prices", cluster.Options[string]{
-		ChangeTimeout: 5 * time.Second,
-		SourceLag:     time.Minute,
+	prices, end := openLoading("prices", cluster.Options[string]{
+		SourceLag: time.Minute,
 		Load: func(ctx context.Context, key string) (string, error) {
 			if cluster.ChangedLately(ctx) {
 				return key + " from the primary", nil

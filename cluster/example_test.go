@@ -62,6 +62,17 @@ func Example() {
 // open starts a node and opens a cache on it, as the first example does. The examples below have
 // one replica. With more of them they do the same.
 func open[V any](name string, o cluster.Options[V]) (*cluster.Cache[V], func()) {
+	return openWith(cluster.NewCache[V], name, o)
+}
+
+// openLoading is open for a cache with a loader.
+func openLoading[V any](name string, o cluster.Options[V]) (*cluster.Cache[V], func()) {
+	return openWith(cluster.NewLoadingCache[V], name, o)
+}
+
+type constructor[V any] func(*cluster.Node, string, cluster.Options[V]) (*cluster.Cache[V], error)
+
+func openWith[V any](newCache constructor[V], name string, o cluster.Options[V]) (*cluster.Cache[V], func()) {
 	node, err := cluster.Start(context.Background(), cluster.Config{})
 	if err != nil {
 		log.Fatal(err)
@@ -71,7 +82,7 @@ func open[V any](name string, o cluster.Options[V]) (*cluster.Cache[V], func()) 
 			log.Print(err)
 		}
 	}
-	c, err := cluster.NewCache(node, name, o)
+	c, err := newCache(node, name, o)
 	if err != nil {
 		leave()
 		log.Panic(err)
@@ -83,9 +94,7 @@ func open[V any](name string, o cluster.Options[V]) (*cluster.Cache[V], func()) 
 // replicas, the database is asked once.
 func ExampleOptions_load() {
 	ctx := context.Background()
-	names, end := open("names", cluster.Options[string]{
-		TTL:         time.Hour,
-		NegativeTTL: time.Minute, // remembers that there is nobody with that number
+	names, end := openLoading("names", cluster.Options[string]{
 		Load: func(_ context.Context, id string) (string, error) {
 			if id == "nobody" {
 				return "", cluster.ErrNotFound
@@ -109,7 +118,7 @@ func ExampleOptions_fresh() {
 	ctx := context.Background()
 	price := 10
 	asked := make(chan bool) // the shop's database answers when this says so
-	prices, end := open("prices", cluster.Options[int]{
+	prices, end := openLoading("prices", cluster.Options[int]{
 		TTL:   time.Hour,             // an older price is worse than none
 		Fresh: 10 * time.Millisecond, // in a real shop: a minute
 		Load: func(context.Context, string) (int, error) {
@@ -136,7 +145,7 @@ func ExampleOptions_fresh() {
 
 // LoadMany gets all missing values with one query.
 func ExampleCache_GetMany() {
-	names, end := open("names", cluster.Options[string]{
+	names, end := openLoading("names", cluster.Options[string]{
 		LoadMany: func(_ context.Context, ids []string) (map[string]string, error) {
 			fmt.Println("one query for", len(ids), "names")
 			return map[string]string{"1": "Ada", "2": "Grace"}, nil

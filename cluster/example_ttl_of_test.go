@@ -23,7 +23,7 @@ func ExampleOptions_ttlOf() {
 	}()
 	type token struct{ Expiry time.Time }
 	goodFor := map[string]time.Duration{"billing": time.Hour, "mail": 0}
-	tokens, err := cluster.NewCache(node, "tokens", cluster.Options[token]{
+	tokens, err := cluster.NewLoadingCache(node, "tokens", cluster.Options[token]{
 		TTLOf: func(_ string, t token) time.Duration { return time.Until(t.Expiry) },
 		Load: func(_ context.Context, service string) (token, error) {
 			fmt.Println("fetching a token for", service)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"time"
 
 	_ "github.com/ncruces/go-sqlite3/driver"
 	"golang.org/x/crypto/bcrypt"
@@ -17,15 +16,9 @@ type user struct{ Name, Town string }
 
 // newUsers returns the users, which are read from the database only if no replica has them.
 func newUsers(node *cluster.Node, db *sql.DB) (*cluster.Cache[user], error) {
-	return cluster.NewCache(node, "users", cluster.Options[user]{
-		TTL:           24 * time.Hour,
-		ChangeTimeout: 5 * time.Second,
-		LoadContext:   func(context.Context) context.Context { return context.Background() }, // a load may outlive its request
+	return cluster.NewLoadingCache(node, "users", cluster.Options[user]{
 		Load: func(ctx context.Context, login string) (u user, err error) {
-			row := db.QueryRowContext(ctx, "SELECT name, town FROM users WHERE login = ?", login)
-			if err = row.Scan(&u.Name, &u.Town); errors.Is(err, sql.ErrNoRows) {
-				err = cluster.ErrNotFound
-			}
+			err = db.QueryRowContext(ctx, "SELECT name, town FROM users WHERE login = ?", login).Scan(&u.Name, &u.Town)
 			return u, err
 		},
 	})

@@ -8,8 +8,5 @@ import (
 )
 
 func openProfiles(node *cluster.Node, query func(context.Context, string) (string, error)) (*cluster.Cache[string], error) {
-	return cluster.NewCache(node, "profiles", cluster.Options[string]{
-		TTL: time.Hour, Fresh: 5 * time.Second, Load: query,
-		LoadContext: func(context.Context) context.Context { return context.Background() }, // the query needs nothing of the request
-	})
+	return cluster.NewLoadingCache(node, "profiles", cluster.Options[string]{Load: query, TTL: time.Hour, Fresh: 5 * time.Second})
 }
