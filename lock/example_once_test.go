@@ -29,9 +29,9 @@ func Example_nightlyJob() {
 		log.Panic(err)
 	}
 	done, err := cluster.NewCache(node, "jobs-done", cluster.Options[bool]{
-		TTL:          48 * time.Hour,
-		NeverEvict:   true,
-		WriteTimeout: 10 * time.Second, // outlasts a replica that hangs
+		TTL:             48 * time.Hour,
+		NeverEvict:      true,
+		WaitForFailover: true, // outlasts a replica that hangs
 	})
 	if err != nil {
 		log.Panic(err)

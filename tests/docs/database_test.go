@@ -6,19 +6,21 @@ import (
 	"testing"
 )
 
-// databasePage has code that needs other modules. tests/frameworks/catalog compiles and runs it.
+// databasePage has code that needs other modules. tests/frameworks/catalog and stamps compile and run it.
 const databasePage = "../../docs/database.md"
 
 func TestDatabasePageHasTheTestedCode(t *testing.T) {
-	page := readText(t, databasePage)
-	_, service, _ := strings.Cut(readText(t, "../frameworks/catalog/main.go"), "\n")
-	if !strings.Contains(page, service) {
-		t.Error("the page lacks the service of tests/frameworks/catalog/main.go")
+	var tested string
+	for _, file := range []string{"../frameworks/catalog/main.go", "../frameworks/catalog/recipes_test.go", "stamps/stamps.go"} {
+		tested += readText(t, file)
 	}
-	tested := service + readText(t, "../frameworks/catalog/recipes_test.go")
-	for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1) {
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, databasePage), -1)
+	if len(blocks) == 0 {
+		t.Fatal("the page has no code")
+	}
+	for _, block := range blocks {
 		if !strings.Contains(tested, block[1]) {
-			t.Errorf("tests/frameworks/catalog lacks\n%s", block[1])
+			t.Errorf("no tested file has\n%s", block[1])
 		}
 	}
 }

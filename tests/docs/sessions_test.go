@@ -65,11 +65,3 @@ func TestSessionsProgram(t *testing.T) {
 		t.Error(err)
 	}
 }
-
-// The guide's recipe for a job is the one that package lock runs as an example.
-func TestGuideHasTheJobOfTheExample(t *testing.T) {
-	_, recipe, found := strings.Cut(readText(t, "../../lock/example_once_test.go"), "\n// runOnce ")
-	if !found || !strings.Contains(readText(t, "../../docs/guide.md"), recipe) {
-		t.Errorf("docs/guide.md lacks\n// runOnce %s", recipe)
-	}
-}

@@ -42,21 +42,21 @@ type catalog struct {
 
 func newCatalog(node *cluster.Node, address string) (*catalog, error) {
 	c := &catalog{node: node}
-	var errs [5]error
-	c.db, errs[0] = openPool(address)
-	c.loaders, errs[1] = openPool(address)
-	c.products, errs[2] = local.New(node, "products", local.Options[int64, Product]{LoadMany: c.loadProducts})
-	c.lists, errs[3] = local.New(node, "lists", local.Options[listKey, []int64]{
+	var dbErr, loadersErr error
+	c.db, dbErr = openPool(address)
+	c.loaders, loadersErr = openPool(address)
+	return c, errors.Join(dbErr, loadersErr, c.openCaches())
+}
+
+func (c *catalog) openCaches() error {
+	var productsErr, listsErr, mediansErr error
+	c.products, productsErr = local.New(c.node, "products", local.Options[int64, Product]{LoadMany: c.loadProducts})
+	c.lists, listsErr = local.New(c.node, "lists", local.Options[listKey, []int64]{
 		Load:    c.loadList,
 		KeyTags: func(key listKey) []string { return []string{"category:" + key.Category} },
 	})
-	c.medians, errs[4] = cluster.NewCache(node, "medians", cluster.Options[float64]{
-		Load:          c.loadMedian,
-		TTL:           time.Hour,
-		ChangeTimeout: 5 * time.Second,
-		LoadContext:   func(context.Context) context.Context { return context.Background() },
-	})
-	return c, errors.Join(errs[:]...)
+	c.medians, mediansErr = cluster.NewLoadingCache(c.node, "medians", cluster.Options[float64]{Load: c.loadMedian})
+	return errors.Join(productsErr, listsErr, mediansErr)
 }
 
 func openPool(address string) (*sql.DB, error) {

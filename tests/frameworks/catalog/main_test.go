@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"net/http/httptest"
 	"os"
@@ -93,6 +94,13 @@ func TestServiceAndRecipes(t *testing.T) {
 	check(t, err)
 	check(t, writer.rename(ctx, orm, 8, "Sencha"))
 	expectValue(t, reader.products, 8, Product{8, "Sencha", 3})
+	models, err := local.New(reader.node, "models", local.Options[int64, Product]{Load: loadWithGORM(orm)})
+	check(t, err)
+	expectValue(t, models, 8, Product{8, "Sencha", 3})
+	expectValue(t, models, 9, Product{})
+	if _, err := (&catalog{products: models}).find(ctx, 9); !errors.Is(err, gorm.ErrRecordNotFound) {
+		t.Errorf("a missing row gives %v, want GORM's error", err)
+	}
 
 	// a second key and a count, with pgx
 	ids, err := local.New(writer.node, "ids", local.Options[string, int64]{Load: writer.loadID})

@@ -3,8 +3,11 @@ package main
 import (
 	"context"
 	"database/sql"
+	"errors"
 
 	"gorm.io/gorm"
+
+	"github.com/peercache/peercache/cluster"
 )
 
 func (c *catalog) loadID(ctx context.Context, name string) (id int64, err error) {
@@ -27,4 +30,22 @@ func (c *catalog) rename(ctx context.Context, db *gorm.DB, id int64, name string
 		return err
 	}
 	return c.node.Change(ctx, func(context.Context) error { return tx.Commit().Error }, c.products.ForKeys(id))
+}
+
+func loadWithGORM(db *gorm.DB) func(context.Context, int64) (Product, error) {
+	return func(ctx context.Context, id int64) (p Product, err error) {
+		err = db.WithContext(ctx).First(&p, id).Error
+		if errors.Is(err, gorm.ErrRecordNotFound) {
+			return p, cluster.ErrNotFound
+		}
+		return p, err
+	}
+}
+
+func (c *catalog) find(ctx context.Context, id int64) (Product, error) {
+	p, err := c.products.Get(ctx, id)
+	if cluster.IsMiss(err) {
+		return p, gorm.ErrRecordNotFound
+	}
+	return p, err
 }
