@@ -16,7 +16,7 @@ const (
 	DefaultDataMaxAge = 24 * time.Hour
 )
 
-// DataWaiting says what a starting node with a data folder waits for. See Config.OnDataWait.
+// DataWaiting says what a starting node with a data directory waits for. See Config.OnDataWait.
 type DataWaiting struct {
 	// Nodes are the names of the nodes that stopped with this one, and have not come.
 	Nodes []string `json:"nodes,omitempty"`
@@ -30,7 +30,7 @@ type DataWaiting struct {
 	Trusted bool `json:"trusted,omitempty"`
 }
 
-// withDataDefaults is withDefaults for the settings of the data folder.
+// withDataDefaults is withDefaults for the settings of the data directory.
 func (c Config) withDataDefaults() (Config, error) {
 	if c.Client {
 		c.DataDir = ""

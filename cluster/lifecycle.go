@@ -40,7 +40,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	ctx, cancel := context.WithDeadline(ctx, stuckAt.Add(node.ProgressFor))
 	defer cancel()
 	n, err := start(ctx, cfg, stuckAt)
-	if errors.Is(err, ErrName) && cfg.Name == "" && cfg.DataDir != "" { // the name is from a copy of another node's folder
+	if errors.Is(err, ErrName) && cfg.Name == "" && cfg.DataDir != "" { // the name is from a copy of another node's directory
 		cfg.Name = defaultName()
 		return start(ctx, cfg, stuckAt)
 	}

@@ -39,7 +39,7 @@ func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys
 //
 // A loop that deletes the listed keys leaves no copy behind. Unlike InvalidateTags, the loop can spare
 // a key, and Options.KeepDeleted refuses no new key afterwards. For that, a node that is late with its
-// data folder leaves out the entries with this tag that the listing has not found. After Config.Patience, the loop misses a key that only
+// data directory leaves out the entries with this tag that the listing has not found. After Config.Patience, the loop misses a key that only
 // a paused member has, or one behind a partition. InvalidateTags and the session stores reach those too.
 //
 // For values that were stored without tags, see Options.BackfillTags.
