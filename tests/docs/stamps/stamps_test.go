@@ -96,8 +96,17 @@ func TestSimThreeReplicasWithACrash(t *testing.T) {
 			replicas = append(replicas, newReplica(t, node, db))
 		}
 		reads := work(replicas)
+		for _, r := range replicas {
+			r.wantCurrent()
+		}
+		balance := db.balance.Add(1) // the replica dies before it calls changed
 		if err := nodes[0].Close(); err != nil {
 			t.Fatal(err)
+		}
+		time.Sleep(cluster.DefaultFailover) // until the crash is noticed
+		db.confirmed.Store(balance)
+		for _, r := range replicas[1:] {
+			r.wantCurrent()
 		}
 		reads += work(replicas[1:])
 		t.Logf("%d reads, %d queries", reads, db.queries.Load())
