@@ -13,7 +13,6 @@ type Cache[V any] struct {
 	cache *typedcache.Cache[V]
 	n     *Node
 	cacheRef[V]
-
 	noRowsIsMiss bool // it comes from NewLoadingCache
 }
 

@@ -49,21 +49,17 @@
 //
 //   - For cheap queries, use a local cache, from package local. Each replica keeps its own values and runs its own
 //     queries, and a change ends the values on all replicas.
-//   - For expensive queries, or more data than one replica can hold, use [NewLoadingCache]. The replicas share its
-//     values, and one query serves them all.
+//   - For expensive queries, or more data than one replica can hold, use a shared one, from [NewLoadingCache].
 //
 // One Change can name both kinds:
 //
 //	users, err := local.New(node, "users", local.Options[int64, User]{Load: queryUser})
 //	reports, err := cluster.NewLoadingCache(node, "reports", cluster.Options[Report]{Load: queryReport})
 //
-//	// The statements have run in the transaction tx. Only its commit is inside, because a
-//	// statement could wait for a lock until Change no longer protects it.
-//	commit := func(context.Context) error { return tx.Commit() }
+//	commit := func(context.Context) error { return tx.Commit() } // run the statements before, see Node.Change
 //	err = node.Change(ctx, commit, users.ForKeys(42), reports.ForKeys("sales"))
 //
-// docs/start.md has a first program, and docs/database.md the recipes. If other programs write to your PostgreSQL,
-// use package outbox.
+// docs/database.md has the recipes. If other programs write to your PostgreSQL, use package outbox.
 //
 // # For failures
 //

@@ -10,15 +10,8 @@ import (
 	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
-// The defaults of NewLoadingCache are those of package local.
-const (
-	loadingTTL           = time.Hour
-	loadingNegativeTTL   = time.Minute
-	loadingChangeTimeout = 5 * time.Second
-)
-
 // NewLoadingCache opens a shared cache in front of a database. It needs Options.Load or LoadMany. It is like [NewCache],
-// but gives these options a default:
+// but has the defaults of package local, and its own codec:
 //
 //   - LoadContext: a loader sees none of its caller's context values, such as a transaction.
 //   - Codec: [AllFields]. A []byte or a string is stored as it is. [Add] does not work in such a cache.
@@ -27,7 +20,6 @@ const (
 //   - ChangeTimeout: 5 s, which allows [Node.Change].
 //
 // A negative duration turns its option off, except LoadTimeout, which cannot be off.
-//
 // If Load or the function of a GetOrLoad returns sql.ErrNoRows, the source has no value, and the callers get [ErrNotFound].
 // From LoadMany that error is a failure, because it does not say which key is missing.
 //
@@ -36,9 +28,6 @@ const (
 //
 // Moving a running cache here from NewCache takes two deploys, which docs/reference.md describes.
 func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
-	if n == nil {
-		return nil, errors.New("cluster: NewLoadingCache needs a node")
-	}
 	if o.Load == nil && o.LoadMany == nil {
 		return nil, errors.New("cluster: NewLoadingCache needs Options.Load or LoadMany")
 	}
@@ -50,11 +39,10 @@ func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], erro
 		o.Load = func(ctx context.Context, key string) (V, error) { return noRowsAsMiss(load(ctx, key)) }
 	}
 	c, err := NewCache(n, name, o)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		c.noRowsIsMiss = true
 	}
-	c.noRowsIsMiss = true
-	return c, nil
+	return c, err
 }
 
 // setLoadingDefaults turns the options of NewLoadingCache into those of NewCache, where 0 means off.
@@ -66,13 +54,13 @@ func (o *Options[V]) setLoadingDefaults() {
 		o.Codec = AllFields[V]()
 	}
 	if o.TTLOf == nil && o.Fresh <= 0 {
-		o.TTL = cmp.Or(o.TTL, loadingTTL)
+		o.TTL = cmp.Or(o.TTL, time.Hour)
 	}
-	if o.TTL > 0 && o.TTL < loadingNegativeTTL {
+	if o.TTL > 0 && o.TTL < time.Minute {
 		o.NegativeTTL = cmp.Or(o.NegativeTTL, o.TTL)
 	}
-	o.NegativeTTL = cmp.Or(o.NegativeTTL, loadingNegativeTTL)
-	o.ChangeTimeout = cmp.Or(o.ChangeTimeout, loadingChangeTimeout)
+	o.NegativeTTL = cmp.Or(o.NegativeTTL, time.Minute)
+	o.ChangeTimeout = cmp.Or(o.ChangeTimeout, 5*time.Second)
 	for _, d := range []*time.Duration{&o.TTL, &o.NegativeTTL, &o.ChangeTimeout, &o.Fresh, &o.SourceLag, &o.KeepDeleted, &o.WriteTimeout} {
 		*d = max(*d, 0)
 	}

@@ -18,8 +18,7 @@ const DefaultLoadTimeout = 10 * time.Second
 // Options say how a Cache treats its values. They should be the same on every node that
 // opens the cache. Each node logs a difference in TTL or Codec.
 //
-// Most caches need only TTL, or a loader. The defaults below are those of NewCache. [NewLoadingCache] has its own
-// for TTL, NegativeTTL, ChangeTimeout, Codec and LoadContext.
+// Most caches need only TTL, or a loader. The defaults below are those of NewCache, and [NewLoadingCache] has its own.
 type Options[V any] struct {
 	// TTL is how long an entry lives. By default it lives until it is evicted. A loaded value ends up to a
 	// tenth earlier, so that values which came together do not end together.

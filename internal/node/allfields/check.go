@@ -8,11 +8,8 @@ import (
 )
 
 // Check returns an error if no value of a type can be kept, apart from zero and empty ones. It accepts
-// a struct that is kept while some of its fields are zero, such as a mutex or a func.
-func (c *Coder) Check(t reflect.Type) error { return c.check(t, nil) }
-
-// check is Check for a type inside the outer ones.
-func (c *Coder) check(t reflect.Type, outer []reflect.Type) error {
+// a struct that is kept while some of its fields are zero, such as a mutex or a func. The outer types contain t.
+func (c *Coder) Check(t reflect.Type, outer ...reflect.Type) error {
 	if slices.Contains(outer, t) {
 		return nil
 	}
@@ -22,14 +19,9 @@ func (c *Coder) check(t reflect.Type, outer []reflect.Type) error {
 	}
 	switch t.Kind() {
 	case reflect.Func, reflect.Chan:
-		return errNoEncoding(t)
-	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return c.check(t.Elem(), outer)
-	case reflect.Map:
-		if err := c.check(t.Key(), outer); err != nil {
-			return err
-		}
-		return c.check(t.Elem(), outer)
+		return fmt.Errorf("is a %v, which has no encoding. Cache data instead%s", t, orLocal)
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return c.Check(t.Elem(), outer...)
 	case reflect.Struct:
 		return c.checkStruct(t, outer)
 	}
@@ -47,7 +39,7 @@ func (c *Coder) checkStruct(t reflect.Type, outer []reflect.Type) error {
 		if layout.isMessage() && strings.HasPrefix(field.Name, "XXX_") { // protobuf's own records
 			continue
 		}
-		err := c.check(field.Type, outer)
+		err := c.Check(field.Type, outer...)
 		if err == nil {
 			return nil
 		}

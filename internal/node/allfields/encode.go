@@ -52,10 +52,6 @@ const orLocal = ", or use package local, which encodes nothing"
 
 var errTooDeep = fmt.Errorf("contains itself, or is nested more than %d levels deep. Set the back reference to nil%s", maxDepth, orLocal)
 
-func errNoEncoding(t reflect.Type) error {
-	return fmt.Errorf("is a %v, which has no encoding. Remove it from the type%s", t, orLocal)
-}
-
 func errMessage(t reflect.Type) error {
 	return fmt.Errorf("is the protobuf message %v. Use a Codec that calls proto.Marshal (docs/guide.md#protobuf)%s", t, orLocal)
 }
@@ -134,7 +130,7 @@ func (e *encoder) write(v reflect.Value, depth int) error {
 	case kind == reflect.Interface:
 		return e.writeHeld(v.Elem(), depth)
 	default:
-		return errNoEncoding(v.Type())
+		return fmt.Errorf("is a %v, which has no encoding. Remove it from the type%s", v.Type(), orLocal)
 	}
 	return nil
 }

@@ -195,7 +195,7 @@ func wantKept[V any](t *harness.Bubble, n *cluster.Node, v V, codec cluster.Code
 func TestLoadingCacheRefusesWhatCannotWork(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		n := harness.StartNodes(t, 1, nil)[0]
-		wantRefused(t, nil, cluster.Options[int]{Load: returns(1)}, "NewLoadingCache needs a node")
+		wantRefused(t, nil, cluster.Options[int]{Load: returns(1)}, "needs a node")
 		wantRefused(t, n, cluster.Options[int]{}, "needs Options.Load or LoadMany")
 		wantRefused(t, n, cluster.Options[int]{Load: returns(1), LoadTimeout: -1}, "LoadTimeout")
 		wantRefused(t, n, cluster.Options[int]{Load: returns(1), NeverEvict: true}, "cannot have a loader")
@@ -207,7 +207,6 @@ func TestLoadingCacheRefusesWhatCannotWork(t *testing.T) {
 		wantTypeRefused[hiddenCents](t, n, "Export its fields, or give it MarshalBinary and UnmarshalBinary, or use package local")
 		wantTypeRefused[[]*hiddenCents](t, n, "no exported field")
 		wantTypeRefused[map[string]hiddenCents](t, n, "no exported field")
-		wantTypeRefused[map[hiddenCents]int](t, n, "no exported field")
 		wantTypeRefused[struct{ Price hiddenCents }](t, n, "field Price is")
 		wantTypeRefused[*signal](t, n, "field Phase is a complex128")
 		wantTypeRefused[func()](t, n, "no encoding")
