@@ -179,7 +179,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		HandleTimeout: cfg.HandleTimeout, Name: cfg.Name, Callbacks: n.callbacks, Gate: n.Gate, Log: n.log, Members: n.members,
 	})
 	n.Journal = journal.New(journal.Config{
-		ID: n.id, Authority: n.authority, Clock: n.clock, Entry: journalEntry{n}, Follower: n.follower, Gate: n.Gate, Leases: &n.leases,
+		ID: n.id, Saves: n.folder != nil, Authority: n.authority, Clock: n.clock, Entry: journalEntry{n}, Follower: n.follower, Gate: n.Gate, Leases: &n.leases,
 		Log: n.log, Members: n.members, Peers: n.peers, Tasks: n.tasks,
 	})
 	n.server = server.New(server.Config{

@@ -105,6 +105,7 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	handOver := n.leaver.HandOver
 	if n.folder != nil {
 		handOver = n.restarts.HandOver
+		n.Journal.Save(handing)
 	}
 	err := handOver(handing)
 	n.events.handedOver(n.slots.HandedOver())

@@ -243,12 +243,17 @@ func (f *Follower) OnConnected(p *peers.Peer) {
 
 // Coordinator returns the member that a client asks to clear a cache, or nil if none serves. It is the
 // one that has answered last, so hardly ever one that is paused.
-func (f *Follower) Coordinator() (chosen *peers.Peer) {
+func (f *Follower) Coordinator() *peers.Peer {
+	return f.CoordinatorAmong(func(*peers.Peer) bool { return true })
+}
+
+// CoordinatorAmong is Coordinator for the members that are fit. It calls isFit with its lock held.
+func (f *Follower) CoordinatorAmong(isFit func(*peers.Peer) bool) (chosen *peers.Peer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var rank []int64
 	for p, s := range f.sources {
-		if !s.serves || !p.Connected() {
+		if !s.serves || !p.Connected() || !isFit(p) {
 			continue
 		}
 		active := slices.Contains(f.cfg.Members.View().Table.Active, p.ID)
@@ -257,14 +262,6 @@ func (f *Follower) Coordinator() (chosen *peers.Peer) {
 		}
 	}
 	return chosen
-}
-
-// IsServedBy reports whether a member has its authority, as far as this client knows.
-func (f *Follower) IsServedBy(p *peers.Peer) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	s := f.sources[p]
-	return s != nil && s.serves
 }
 
 // Behind reports whether this node is a client that may have missed a clear more than reportFor ago.

@@ -115,13 +115,13 @@ func (j *Journal) sendToAll(m message) {
 // reasonToGiveUp returns the error of a round that is not over, or nil if it is to go on.
 func (j *Journal) reasonToGiveUp(ctx context.Context, r *round, t *table) error {
 	if j.cfg.Authority.FencedOff() {
+		j.noteUnblocked()
 		return failure.ErrFenced
 	}
-	if id := r.obstacle(t); id != 0 {
-		name := j.cfg.Members.NameOf(id)
-		if j.noteBlocked(name) {
-			return fmt.Errorf("%w: other members list %s, which this node cannot reach", failure.ErrUnavailable, name)
-		}
+	if id := r.obstacle(t); id == 0 {
+		j.noteUnblocked()
+	} else if name := j.cfg.Members.NameOf(id); j.noteBlocked(name) {
+		return fmt.Errorf("%w: other members list %s, which this node cannot reach", failure.ErrUnavailable, name)
 	}
 	if ctx.Err() == nil {
 		return nil
@@ -133,7 +133,7 @@ func (j *Journal) reasonToGiveUp(ctx context.Context, r *round, t *table) error 
 	return fmt.Errorf("%w: the change was not confirmed by %s", j.cfg.Gate.Ended(ctx), cmp.Or(strings.Join(names, ", "), "a quorum"))
 }
 
-// noteBlocked notes the obstacle of a round, and reports whether none has ended for a failover. The node then keeps
+// noteBlocked notes the obstacle of a round, and reports whether rounds have met one for a failover. The node then keeps
 // trying in the background, so that it notices the end of that state.
 func (j *Journal) noteBlocked(member string) (forLong bool) {
 	j.mu.Lock()

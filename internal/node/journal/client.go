@@ -1,9 +1,11 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 const (
@@ -23,15 +26,18 @@ const (
 	maxRelays = 1024
 )
 
-var errNoMember = errors.New("no member serves")
+var (
+	errNoMember = errors.New("no member serves")
+	errLeaving  = errors.New("cluster: this member is leaving")
+)
 
 // asking is a client's place in the history of one member.
 type asking struct {
 	runs    tasks.Shared // of fetchNews, which alone uses the next three
 	member  protocol.Member
 	tick    Tick
-	serves  bool        // the member's last answer had a tick
-	failing atomic.Bool // the last request has failed, or the running one is slow
+	lostAt  time.Duration // since when no answer has had a tick; 0: the last one had
+	failing atomic.Bool   // the last request has failed, or the running one is slow
 }
 
 // awaitNews reports whether the client has got all that its member knew at some time after the call.
@@ -54,20 +60,23 @@ func (j *Journal) awaitNews(ctx context.Context) bool {
 	return share(ctx)
 }
 
-// fetchNews asks the client's member, or another one if that has not served the last time.
+// fetchNews asks the client's member, or another one if that is gone or has not served for a failover.
 func (j *Journal) fetchNews() (isCurrent bool, err error) {
 	at := &j.asking
 	slow := time.AfterFunc(readWithin, func() { at.failing.Store(true) })
 	defer func() {
 		slow.Stop()
-		at.serves = isCurrent
+		at.lostAt = cmp.Or(at.lostAt, j.cfg.Clock.Uptime())
+		if isCurrent {
+			at.lostAt = 0
+		}
 		at.failing.Store(err != nil)
 	}()
 	p := j.cfg.Peers.Get(at.member)
-	if p == nil || !at.serves && !j.cfg.Follower.IsServedBy(p) {
-		p = j.cfg.Follower.Coordinator()
+	if p == nil || at.lostAt != 0 && j.cfg.Clock.Uptime()-at.lostAt > j.cfg.Members.View().Times.Failover {
+		p = j.cfg.Follower.CoordinatorAmong(takesAnnouncements)
 	}
-	if p == nil || !takesAnnouncements(p) || j.cfg.Gate.IsShut() {
+	if p == nil || j.cfg.Gate.IsShut() {
 		j.logOlder()
 		return false, nil
 	}
@@ -114,22 +123,30 @@ func (j *Journal) newsForClient(since Tick) message {
 	return a
 }
 
-// announceThroughMember is announce on a client.
-func (j *Journal) announceThroughMember(ctx context.Context, changes []change) (err error) {
-	for cause := errNoMember; !j.cfg.Gate.IsShut(); tasks.Sleep(ctx, gate.LastRetry) {
+// announceThroughMember is announce on a client. It gives up when all members that serve have refused.
+func (j *Journal) announceThroughMember(ctx context.Context, changes []change) error {
+	var refused []*peers.Peer
+	isLeft := func(p *peers.Peer) bool { return !slices.Contains(refused, p) }
+	for cause := errNoMember; !j.cfg.Gate.IsShut(); {
 		if ctx.Err() != nil {
 			return fmt.Errorf("%w: %w", j.cfg.Gate.Ended(ctx), cause)
 		}
-		p := j.cfg.Follower.Coordinator()
-		if p == nil {
-			continue
+		p := j.cfg.Follower.CoordinatorAmong(func(p *peers.Peer) bool { return isLeft(p) && takesAnnouncements(p) })
+		if p != nil {
+			_, cause = j.call(ctx, p, message{kind: forMembers, changes: changes}, j.cfg.Members.View().Times.Failover)
 		}
-		if !takesAnnouncements(p) {
-			return j.writeEntry(ctx, changes)
-		}
-		_, cause = j.call(ctx, p, message{kind: forMembers, changes: changes}, j.cfg.Members.View().Times.Failover)
-		if cause == nil {
+		var refusal *wire.RemoteError
+		switch {
+		case cause == nil:
 			return nil
+		case p != nil && errors.As(cause, &refusal):
+			refused = append(refused, p)
+		case p == nil && j.cfg.Follower.CoordinatorAmong(isLeft) != nil: // only older members serve
+			return j.writeEntry(ctx, changes)
+		case p == nil && len(refused) > 0:
+			return fmt.Errorf("%w: %w", failure.ErrUnavailable, cause)
+		default:
+			tasks.Sleep(ctx, gate.LastRetry)
 		}
 	}
 	return failure.ErrClosed
@@ -144,6 +161,10 @@ func (j *Journal) announceForClient(changes []change, done func([]byte, error)) 
 	started := j.cfg.Tasks.Go(func(ctx context.Context) { // ends with the announcement
 		defer j.relays.Add(-1)
 		_, err := j.announce(ctx, message{changes: changes})
+		begins := slices.ContainsFunc(changes, func(c change) bool { return c.lifetime > 0 })
+		if begins && j.leaving.Load() { // the handover may lack this change
+			err = errLeaving
+		}
 		done((&message{kind: answer}).encode(), err)
 	})
 	if !started {

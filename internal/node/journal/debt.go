@@ -61,7 +61,12 @@ func (j *Journal) pay(ctx context.Context) bool {
 	j.owing.Lock()
 	d := j.owed
 	j.owing.Unlock()
-	if _, err := j.announce(ctx, d.message()); err != nil {
+	// The members that answer would drop the values at each attempt. So an empty round must end first.
+	_, err := j.announce(ctx, message{})
+	if m := d.message(); err == nil && len(m.changes) > 0 {
+		_, err = j.announce(ctx, m)
+	}
+	if err != nil {
 		return false
 	}
 	j.owing.Lock()

@@ -20,7 +20,8 @@
 //     not list (round.go). If that lasts for a failover, announcements fail at once (announce.go).
 //   - A node has missed announcements, because it is new or was away. So it catches up: it asks all members for the
 //     running changes, and drops its values (ledger.go, follow.go). members.Gaps says when.
-//   - All members are replaced during a change. So a node that leaves hands its running changes over (follow.go).
+//   - All members are replaced during a change. So a node that leaves hands its running changes over, and with a data
+//     directory it saves them (follow.go).
 //   - Two sides of a partition have served, and a loader reads a shared cache that is yet to be merged. So a node that
 //     may have served apart ends everybody's values after its catch-up (follow.go).
 //   - A member dies between a commit and its Delete. So the others drop the caches from which it has ever deleted (ledger.go).

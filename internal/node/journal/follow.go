@@ -10,7 +10,7 @@ import (
 
 // Follow keeps a member's journal in step with its tables, until ctx ends. It sets no timer while the node is current.
 func (j *Journal) Follow(ctx context.Context) {
-	pause := backoff.New(gate.FirstRetry, lastRetry)
+	pause, failures := backoff.New(gate.FirstRetry, lastRetry), 0
 	for ctx.Err() == nil {
 		v := j.cfg.Members.View()
 		var wanted, hasCaches bool
@@ -25,14 +25,21 @@ func (j *Journal) Follow(ctx context.Context) {
 			j.owe(debt{})
 		}
 		var again <-chan time.Time
-		switch {
-		case wanted && j.catchUp(ctx) == nil:
-			pause.Reset()
-			continue
-		case wanted:
-			again = time.After(pause.Next())
-		case olderFor > 0:
+		if olderFor > 0 {
 			again = time.After(olderFor)
+		}
+		if wanted {
+			err := j.catchUp(ctx)
+			if err == nil {
+				pause.Reset()
+				failures = 0
+				continue
+			}
+			if hasCaches && j.cfg.Authority.MayAnswer() && !j.cfg.Gate.IsShut() { // other parts report the lack of a quorum
+				failures++
+				j.logFailedCatchUp(failures, err)
+			}
+			again = time.After(pause.Next())
 		}
 		select {
 		case <-again:
@@ -40,6 +47,12 @@ func (j *Journal) Follow(ctx context.Context) {
 		case <-j.wake:
 		case <-ctx.Done():
 		}
+	}
+}
+
+func (j *Journal) logFailedCatchUp(failures int, err error) {
+	if failures == 2 { // one may be due to a failover
+		j.cfg.Log.Warn("cluster: local caches send every read to their loaders, because this node cannot learn of the running changes", "err", err)
 	}
 }
 
@@ -71,9 +84,9 @@ func (j *Journal) catchUp(ctx context.Context) error {
 
 // HandOver tells the other members the running changes, because a new member may not have asked this node yet.
 func (j *Journal) HandOver(ctx context.Context) {
-	var m message
-	j.update(func(t *table, now time.Duration) { m = j.ledger.handover(t, now) })
-	if j.isClient() || len(m.changes) == 0 && !m.owesTakeover {
+	j.leaving.Store(true)
+	m := j.handover()
+	if j.isClient() || len(m.changes) == 0 && (!m.owesTakeover || !j.cfg.Members.Seated()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.cfg.Members.View().Times.Failover)
@@ -81,5 +94,30 @@ func (j *Journal) HandOver(ctx context.Context) {
 	_, err := j.tellMembers(ctx, m)
 	if err != nil && len(m.changes) > 0 && len(j.cfg.Members.View().Table.Active) > 0 {
 		j.cfg.Log.Warn("cluster: left without handing over the running changes of local caches", "err", err)
+	}
+}
+
+func (j *Journal) handover() (m message) {
+	j.update(func(t *table, now time.Duration) { m = j.ledger.handover(t, now) })
+	return m
+}
+
+// Save is for a node with a data directory that begins to leave. If all nodes stop, only their entries remain. So it puts
+// the running changes into the entry of the older nodes, which such a node reads in its first catch-up.
+func (j *Journal) Save(ctx context.Context) {
+	j.leaving.Store(true)
+	if len(j.handover().changes) == 0 || j.olderNode() != "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, j.cfg.Members.View().Times.Failover)
+	defer cancel()
+	err := j.editEntry(ctx, func(e *entry, room int) {
+		e.running = nil
+		for _, c := range j.handover().changes {
+			e.begin(c, room)
+		}
+	})
+	if err != nil {
+		j.cfg.Log.Warn("cluster: the running changes of local caches are not saved", "err", err)
 	}
 }

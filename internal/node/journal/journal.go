@@ -17,11 +17,13 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Config is what the package needs of the node.
 type Config struct {
-	ID protocol.Member
+	ID    protocol.Member
+	Saves bool // the node has a data directory
 
 	Authority *authority.Authority
 	Clock     *hlc.Clock
@@ -47,6 +49,7 @@ type Journal struct {
 	wake    chan struct{} // has room for one; filled when follow has work
 	opened  sync.Once
 	asking  asking       // only on a client
+	leaving atomic.Bool  // the running changes are being handed over, so clients must begin theirs elsewhere
 	relays  atomic.Int64 // the announcements of clients that this member is making
 
 	mu     sync.RWMutex // guards what follows, and is never held with owing
@@ -61,7 +64,11 @@ type Journal struct {
 
 // New returns the journal of a node. A member has to call Follow.
 func New(cfg Config) *Journal {
-	return &Journal{cfg: cfg, ledger: newLedger(cfg.ID), caches: make(map[Name]*openCache), wake: make(chan struct{}, 1)}
+	j := &Journal{cfg: cfg, ledger: newLedger(cfg.ID), caches: make(map[Name]*openCache), wake: make(chan struct{}, 1)}
+	if cfg.Saves { // see Save
+		j.ledger.olderNotes++
+	}
+	return j
 }
 
 // Open tells the journal of a local cache, and of the shape of its keys. The first call waits a moment for the node's
@@ -106,6 +113,9 @@ func (j *Journal) tableOf(v *members.View) *table {
 	}
 	for _, id := range v.Table.MayReturn {
 		t.outwaited = max(t.outwaited, j.cfg.Leases.Until(id))
+		if near := j.cfg.Leases.NearUntil(id); near <= j.cfg.Clock.Uptime()+timing.MaxLease { // or it has never asked for one
+			t.outwaited = max(t.outwaited, near)
+		}
 	}
 	if t.olderName == "" {
 		return t
@@ -131,8 +141,8 @@ func (j *Journal) Serve(from protocol.Member, body []byte, done func([]byte, err
 	case wantsNews:
 		a = j.newsForClient(m.tick)
 	default:
-		if m.kind == catchUp {
-			j.cfg.Members.AwaitSwitch() // its sender takes the answer to say that this node's slots have the table too
+		if m.kind == catchUp { // its sender takes the answer to say that this node's slots have the table too
+			j.cfg.Members.Self() // waits for the end of a switch
 		}
 		j.update(func(t *table, now time.Duration) { a = j.ledger.answer(from, m, t, now) })
 	}

@@ -17,7 +17,7 @@ func TestSearchNeedsRulesOfAnnouncements(t *testing.T) {
 		"counts-unlisted-asker":           "a node joins during a Delete",
 		"ignores-own-leases":              "a member is dropped and returns",
 		"ignores-others-leases":           "a member is dropped and returns",
-		"writer-needs-no-authority":       "the writer is dropped",
+		"writer-needs-no-authority":       "the writer drops the others",
 		"keeps-values-after-gap":          "the others are replaced",
 		"catch-up-lacks-running":          "a node joins",
 		"catch-up-lacks-deletes":          "a deleter dies",

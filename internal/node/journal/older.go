@@ -78,11 +78,19 @@ func (j *Journal) AdmitsToEntry(from protocol.Member, name string) bool {
 	return admits
 }
 
-// writeEntry adds changes to the entry, or to a new one if there is none.
 func (j *Journal) writeEntry(ctx context.Context, changes []change) error {
 	if len(changes) == 0 {
 		return nil
 	}
+	return j.editEntry(ctx, func(e *entry, room int) {
+		for _, c := range changes {
+			e.apply(c, room)
+		}
+	})
+}
+
+// editEntry lets f change the entry, or a new one if there is none. f gets the room in words, and may be called several times.
+func (j *Journal) editEntry(ctx context.Context, f func(e *entry, room int)) error {
 	room := min(maxWords, j.cfg.Gate.MaxValue()/wordBytes)
 	return j.cfg.Entry.Edit(failure.WithRetries(ctx), func(old []byte) (_ []byte, err error) {
 		e := newEntry()
@@ -92,9 +100,7 @@ func (j *Journal) writeEntry(ctx context.Context, changes []change) error {
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range changes {
-			e.apply(c, room)
-		}
+		f(&e, room)
 		e.head = rand.Uint64()
 		e.counter++
 		return e.encode(), nil
@@ -112,7 +118,6 @@ func (j *Journal) takeOverEntry(ctx context.Context) error {
 	}
 	e, err := decodeEntry(value)
 	if err != nil {
-		j.cfg.Log.Warn("cluster: local caches send every read to their loaders", "err", err)
 		return err
 	}
 	j.update(func(_ *table, now time.Duration) { j.ledger.applyAll(e.running, now) })

@@ -31,6 +31,7 @@ var scenarios = []scenario{
 		drop(nodeA, nodeC), drop(nodeB, nodeC), readmit(nodeB, nodeC), meet(nodeC, nodeB), readmit(nodeA, nodeC),
 	}},
 	{"the writer is dropped", 2, three, 2, [2]script{deleteAt(nodeA)}, []event{drop(nodeA, nodeC), drop(nodeB, nodeA), drop(nodeC, nodeA)}},
+	{"the writer drops the others", 2, three, 1, [2]script{deleteAt(nodeA)}, []event{drop(nodeA, nodeB), drop(nodeA, nodeC)}},
 	{"a node joins", 2, two, 1, [2]script{changeAt(nodeA, "id")}, []event{join(nodeC, nodeB), learn(nodeB, nodeC), learn(nodeA, nodeC)}},
 	{"a node joins, and the writer dies", 2, two, 1, [2]script{changeAt(nodeA, "id")}, []event{
 		join(nodeC, nodeB), learn(nodeB, nodeC), crash(nodeA), dropDead(nodeB, nodeA), dropDead(nodeC, nodeA),

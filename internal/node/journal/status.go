@@ -43,7 +43,7 @@ type Status struct {
 
 type status struct {
 	Status
-	blockedSince time.Duration // since when rounds meet an obstacle, which Unreached names; 0: the last round has ended
+	blockedSince time.Duration // since when rounds meet an obstacle, which Unreached names; 0: the last one has met none
 
 	loggedOlder, loggedBlocked bool
 }

@@ -23,17 +23,16 @@ const (
 	GapOlder = "older_node" // see Gaps.BesideOlder
 )
 
-// gapsWith returns the gaps under the next table. It is called with mu held.
-func (m *Members) gapsWith(t *roster.Table) Gaps {
-	old := m.View()
+// gapsAfter returns a node's gaps under its next table.
+func gapsAfter(old *View, t *roster.Table, self protocol.Member, hasAuthority bool) Gaps {
 	isNew := func(id protocol.Member) bool { return !old.Has(id) }
 	g := old.Gaps
 	if t.Merge == roster.WroteApart && slices.ContainsFunc(t.Members, isNew) { // it could confirm nothing without those that it listed
 		g.Splits++
 	}
 	// Members may have gone on without this node, and then have been replaced by nodes that know nothing of that.
-	changedInDoubt := !m.cfg.Authority.MayAnswer() && !slices.Equal(t.Members, old.Table.Members)
-	entersTable := isNew(m.cfg.ID) && slices.Contains(t.Members, m.cfg.ID)
+	changedInDoubt := !hasAuthority && !slices.Equal(t.Members, old.Table.Members)
+	entersTable := isNew(self) && slices.Contains(t.Members, self)
 	switch {
 	case t.Compat.WithoutAnnouncements() != "":
 		g.BesideOlder++
@@ -48,6 +47,3 @@ func (m *Members) gapsWith(t *roster.Table) Gaps {
 	g.Count++
 	return g
 }
-
-// AwaitSwitch returns when the slots have the table that View has last returned.
-func (m *Members) AwaitSwitch() { m.Self() }

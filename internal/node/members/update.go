@@ -60,7 +60,7 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	m.cfg.Clock.Observe(e.Observe)
 	gaps := m.View().Gaps
 	if e.Table != nil {
-		gaps = m.gapsWith(e.Table)
+		gaps = gapsAfter(m.View(), e.Table, m.cfg.ID, m.cfg.Authority.MayAnswer())
 	}
 	if e.Table != nil && e.Table.Anew || gaps != m.View().Gaps { // until the switch is over, the node still has values that others may have overwritten
 		m.cfg.Authority.RaiseQuorum(e.Quorum)

@@ -24,7 +24,7 @@ func (s *Server) onGet(from protocol.Member, c *wire.Conn, r wire.Request) error
 	if err != nil {
 		return err
 	}
-	if s.defersJournal(from, c, r, g.Cache, g.Key) {
+	if defersJournal(s, from, c, r, g.Cache, g.Key) {
 		return nil
 	}
 	ns, err := s.namespaceOf(&g)
@@ -35,7 +35,7 @@ func (s *Server) onGet(from protocol.Member, c *wire.Conn, r wire.Request) error
 }
 
 // defersJournal tells the sender to ask again if it wants the entry of older local caches, and the members do not know that yet.
-func (s *Server) defersJournal(from protocol.Member, c *wire.Conn, r wire.Request, cacheName, key []byte) bool {
+func defersJournal(s *Server, from protocol.Member, c *wire.Conn, r wire.Request, cacheName, key []byte) bool {
 	if string(key) != registry.JournalKey || string(cacheName) != registry.MarksCache || s.cfg.AdmitsToJournal(from, peers.NameOf(c.Peer())) {
 		return false
 	}
@@ -123,7 +123,7 @@ func (s *Server) onWrite(from protocol.Member, c *wire.Conn, r wire.Request) err
 	if err != nil {
 		return err
 	}
-	if s.defersJournal(from, c, r, req.Cache, req.Key) {
+	if defersJournal(s, from, c, r, req.Cache, req.Key) {
 		return nil
 	}
 	w, now := &req.Call, s.cfg.Clock.Uptime()

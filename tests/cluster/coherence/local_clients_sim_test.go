@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -74,6 +75,7 @@ func membersAreReplacedDuringAChange(x *localStory) {
 		var successors []*harness.SimNode
 		for i, old := range x.nodes {
 			successors = append(successors, x.Join(fmt.Sprint("new", i)))
+			x.sometime()
 			x.Leave(old)
 		}
 		rows = x.open(successors...)
@@ -98,4 +100,26 @@ func successorCannotAsk(x *localStory) {
 		x.Leave(old)
 		successor = x.open(n)[0]
 	}, func() { x.queriesFor("a", successor) })
+}
+
+func changeOutlastsARestart(x *localStory) {
+	x.timeout = 5 * time.Minute
+	for _, n := range x.nodes {
+		x.Leave(n)
+	}
+	host, dir := x.Host(), x.T.TempDir()
+	start := func() *harness.SimNode {
+		return x.JoinWith(host, "saver", func(c *cluster.Config) { c.DataDir = dir })
+	}
+	member := start()
+	client := x.StartClient("client", x.Addrs())
+	var restarted *localCache
+	x.change(client, x.open(client)[0], "a", func() {
+		x.Leave(member)
+		time.Sleep(time.Second)
+		restarted = x.open(start())[0]
+	}, func() { x.queriesFor("a", restarted) })
+	if !x.isCached("b", restarted) {
+		x.Errorf("nothing is cached")
+	}
 }

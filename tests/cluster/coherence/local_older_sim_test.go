@@ -18,13 +18,12 @@ import (
 
 const journalKey = "*journal" // in marksCache
 
-// olderReplica uses the entry as v0.8.0 does, for a cache that has only the key "a". It keeps its value while nothing runs
-// in the entry, and nothing has written it.
+// olderReplica uses the entry as v0.8.0 does, for a cache that has only the key "a".
 type olderReplica struct {
 	*localStory
-	entry *cluster.Cache[[]byte]
-	head  uint64 // of the entry before the query of value
-	value int
+	entry     *cluster.Cache[[]byte]
+	lastEnded uint64 // the ID of the last end that it has seen
+	value     int
 }
 
 func asOlder(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 8} }
@@ -59,15 +58,35 @@ func (p *olderReplica) read() bool {
 		p.Errorf("the older node cannot read the entry: %v", err)
 		return false
 	}
-	head, running := binary.BigEndian.Uint64(entry), binary.BigEndian.Uint64(entry[24:])
-	if head == p.head && running == 0 {
-		if row := p.db.row("a"); p.value < row {
-			p.Errorf("the source has %d, and the older node returns %d", row, p.value)
-		}
-		return true
+	var words []uint64
+	for word := range slices.Chunk(entry, 8) {
+		words = append(words, binary.BigEndian.Uint64(word))
 	}
-	p.head, p.value = head, p.db.row("a")
-	return false
+	rows, running, lastSeen := journal.Names("rows"), words[3], p.lastEnded
+	namesRow := func(name uint64) bool {
+		return name == 0 || name == uint64(rows.All()) || name == uint64(rows.Key("a"))
+	}
+	runs, ended := false, true // if the entry lacks the last end that it has seen
+	for i, rest := uint64(0), words[4:]; len(rest) > 0; i++ {
+		id, caches, names := rest[0], rest[1]>>16&0xffff, rest[1]&0xffff
+		named := slices.ContainsFunc(rest[2+caches:2+caches+names], namesRow)
+		rest = rest[2+caches+names:]
+		if i < running {
+			runs = runs || named
+			continue
+		}
+		ended = (ended || named) && id != lastSeen
+		p.lastEnded = id
+	}
+	row := p.db.row("a")
+	if runs || ended {
+		p.value = row
+		return false
+	}
+	if p.value < row {
+		p.Errorf("the source has %d, and the older node returns %d", row, p.value)
+	}
+	return true
 }
 
 // changeInAllWays lets each of the newer nodes change the row, and then the older one.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"testing"
@@ -22,6 +23,8 @@ type localStory struct {
 	db      source
 	timeout time.Duration
 	nodes   []*harness.SimNode
+	readers sync.WaitGroup
+	random  *rand.Rand // nil: the story takes no pauses of its own
 }
 
 var localStories = map[string]func(*localStory){
@@ -49,6 +52,8 @@ var localStories = map[string]func(*localStory){
 	"a client does not wait for a member":        clientDoesNotWaitForLong,
 	"all are replaced during a client's change":  membersAreReplacedDuringAChange,
 	"a leaver hands its changes over":            successorCannotAsk,
+	"a change outlasts a stop of all members":    changeOutlastsARestart,
+	"a short split without backups is outwaited": shortSplitIsOutwaited,
 	"an upgrade and a rollback":                  upgradeAndRollback,
 	"an older client comes and goes":             olderClientComesAndGoes,
 }
@@ -59,6 +64,47 @@ func TestSimLocalStories(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) { tell(newLocalStory(s)) })
 		})
+	}
+}
+
+// The stories that broke a first design hold at random moments too, with and without a quorum, while all replicas read.
+func TestSimLocalStoriesAtRandomMoments(t *testing.T) {
+	slow.NotShort(t)
+	stories := []func(*localStory){
+		othersAreReplacedDuringAPause, othersAreReplacedDuringAPartition, onlyNeighboursReachEachOther, membersAreReplacedDuringAChange, upgradeAndRollback,
+	}
+	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+		for i, tell := range stories {
+			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+				if seed%2 == 1 {
+					s.Change = func(c *cluster.Config) { c.Fence = 3 }
+				}
+				x := newLocalStory(s)
+				x.random = rand.New(rand.NewPCG(seed, uint64(i)))
+				var stop context.CancelFunc
+				x.ctx, stop = context.WithCancel(x.ctx)
+				defer x.readers.Wait()
+				defer stop()
+				tell(x)
+			})
+		}
+	})
+}
+
+// sometime lets a random time pass, which may end at any point of a failover.
+func (x *localStory) sometime() {
+	if x.random != nil {
+		time.Sleep(harness.Between(x.random, 0, 3*time.Second))
+	}
+}
+
+// keepReading checks reads of "a" until the story ends, or the node.
+func (x *localStory) keepReading(c *localCache) {
+	for ; x.ctx.Err() == nil; time.Sleep(rand.N(100 * time.Millisecond)) {
+		before := x.db.row("a")
+		if got, err := orAbsent(c.Get(x.ctx, "a")); err == nil && x.db.isBehind("a", before, got) {
+			x.Errorf("the source had %d, and then a read returned %d", before, got)
+		}
 	}
 }
 
@@ -75,6 +121,12 @@ func (x *localStory) open(nodes ...*harness.SimNode) (caches []*localCache) {
 		caches = append(caches, openLocal(x.T, n.Node, "rows", localOptions{Load: x.db.load, ChangeTimeout: x.timeout}))
 	}
 	time.Sleep(time.Second)
+	if x.random != nil {
+		for _, c := range caches {
+			x.readers.Go(func() { x.keepReading(c) })
+		}
+	}
+	x.sometime()
 	x.queriesFor("a", caches...)
 	x.queriesFor("b", caches...)
 	return caches
@@ -348,11 +400,20 @@ func othersAreReplacedDuringAPartition(x *localStory) {
 func (x *localStory) replaceOthers(goAway, comeBack func()) {
 	rows := x.open(x.nodes[0], x.nodes[3])
 	goAway()
+	x.sometime()
 	x.change(x.nodes[0], rows[0], "a", nothing, nothing)
+	x.sometime()
 	x.Crash(false, x.nodes[:3]...)
+	x.sometime()
 	comeBack()
 	x.queriesFor("a", rows[1])
-	rows[0] = x.open(x.Join("new"))[0]
+	x.sometime()
+	successors := []*harness.SimNode{x.StartOn(x.Host(), "new1", x.Addrs(), nil), x.StartOn(x.Host(), "new2", x.Addrs(), nil)}
+	for _, n := range successors {
+		x.Use(n)
+	}
+	harness.WaitActive(x.T, harness.OnlyNodes(successors)...)
+	rows = append(rows[1:], x.open(successors...)...)
 	time.Sleep(cluster.DefaultPatience)
 	if !x.isCached("a", rows...) {
 		x.Errorf("nothing is cached")
@@ -367,8 +428,10 @@ func (x *localStory) breakLink(a, b int) {
 func onlyNeighboursReachEachOther(x *localStory) {
 	rows := x.open(x.nodes...)
 	x.breakLink(0, 2)
-	x.breakLink(0, 3)
+	x.sometime()
 	x.breakLink(1, 3)
+	x.breakLink(0, 3)
+	x.sometime()
 	commit := func(context.Context) error {
 		x.db.change("a")
 		return nil
@@ -386,6 +449,14 @@ func onlyNeighboursReachEachOther(x *localStory) {
 	}
 	x.change(x.nodes[1], rows[1], "a", nothing, nothing)
 	x.queriesFor("a", rows...)
+	if err := rows[0].Clear(x.ctx); !errors.Is(err, cluster.ErrUnavailable) {
+		x.Errorf("Clear returns %v", err)
+	}
+	x.queriesFor("b", rows[1])
+	time.Sleep(time.Second)
+	if queries := x.queriesFor("b", rows[1]); queries > 0 {
+		x.Errorf("other replicas have dropped their values again and again")
+	}
 
 	x.Net.Heal()
 	x.Agreed()
@@ -394,6 +465,23 @@ func onlyNeighboursReachEachOther(x *localStory) {
 		x.Errorf("the status still names %q", named)
 	}
 	x.change(x.nodes[0], rows[0], "a", nothing, nothing)
+}
+
+// Each half keeps its authority, so only the wait for the other's leases protects.
+func shortSplitIsOutwaited(x *localStory) {
+	for _, n := range x.nodes {
+		x.Leave(n)
+	}
+	x.Change = harness.Backups(0)
+	x.nodes = x.Cluster(2)
+	rows := x.open(x.nodes...)
+	x.breakLink(0, 1)
+	time.AfterFunc(1900*time.Millisecond, x.Net.Heal)
+	begun := time.Now()
+	x.change(x.nodes[0], rows[0], "a", nothing, nothing)
+	if took := time.Since(begun); took < 1900*time.Millisecond {
+		x.Errorf("the change has taken only %v", took)
+	}
 }
 
 func relayCarriesChanges(x *localStory) {

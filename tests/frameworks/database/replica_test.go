@@ -200,6 +200,7 @@ func (s *service) raise(ctx context.Context, id string, die bool) error {
 type replica struct {
 	*exec.Cmd
 	http, gossip string // addresses
+	input        io.Closer
 }
 
 // startReplica returns when the replica serves. It is killed at the end of the test.
@@ -209,6 +210,11 @@ func startReplica(t *testing.T, database string, others []*replica) *replica {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startProgram(t, exec.Command(self), database, others)
+}
+
+func startProgram(t *testing.T, program *exec.Cmd, database string, others []*replica) *replica {
+	t.Helper()
 	logFile, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -218,10 +224,11 @@ func startReplica(t *testing.T, database string, others []*replica) *replica {
 	for _, other := range others {
 		join = append(join, other.gossip)
 	}
-	p := &replica{Cmd: exec.Command(self)}
+	p := &replica{Cmd: program}
 	p.Env = append(os.Environ(), "REPLICA_DATABASE="+database, "REPLICA_JOIN="+strings.Join(join, " "))
 	p.Stderr = logFile
-	_, inErr := p.StdinPipe()
+	input, inErr := p.StdinPipe()
+	p.input = input
 	out, outErr := p.StdoutPipe()
 	if err := errors.Join(inErr, outErr, p.Start()); err != nil {
 		t.Fatal(err)
