@@ -69,9 +69,9 @@ func (t *TextCache) Clear(ctx context.Context) error {
 }
 
 // KeyFields returns the names of a struct key's fields in the order of its text, in lower case and without underscores.
-// An integer counts as one field. If the key may have any text, there is none.
+// An integer or a bool counts as one field. If the key may have any text, there is none.
 func (t *TextCache) KeyFields() (names []string) {
-	if len(t.fields) == 1 && !isInteger(t.fields[0].typ) {
+	if len(t.fields) == 1 && t.fields[0].takesAnyText() {
 		return nil
 	}
 	for _, field := range t.fields {

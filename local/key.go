@@ -27,6 +27,32 @@ type keyField struct {
 	name   string // in lower case, without underscores
 	offset uintptr
 	typ    reflect.Type
+	class  class
+}
+
+// class says how a field gets its text.
+type class string
+
+const (
+	classInteger   class = "integer"
+	classBool      class = "bool"
+	classString    class = "string"
+	classMarshaler class = "marshaler"
+)
+
+// classOf returns "" for a type that has no text of its own.
+func classOf(t reflect.Type) class {
+	switch {
+	case t.Kind() == reflect.String:
+		return classString
+	case isInteger(t):
+		return classInteger
+	case isMarshaler(t) && !embedsMarshaler(t):
+		return classMarshaler
+	case t.Kind() == reflect.Bool:
+		return classBool
+	}
+	return ""
 }
 
 var errMarshalText = errors.New("local: MarshalText of a key has failed") // its own error may have the key
@@ -44,7 +70,7 @@ func newKeyFormat[K comparable]() (*keyFormat[K], error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("local: %v cannot be a key, because %w: use a string, an integer, a text marshaler, or a struct of these", t, err)
+		return nil, fmt.Errorf("local: %v cannot be a key, because %w: use a string, an integer, a bool, a text marshaler, or a struct of these", t, err)
 	}
 	return f, nil
 }
@@ -74,7 +100,8 @@ func (f *keyFormat[K]) addStrings(t reflect.Type, offset uintptr) (err error) {
 // addFields notes a part of the key, or its fields.
 func (f *keyFormat[K]) addFields(part keyField) (err error) {
 	t := part.typ
-	if t.Kind() == reflect.String || isInteger(t) || isMarshaler(t) && !embedsMarshaler(t) {
+	part.class = classOf(t)
+	if part.class != "" {
 		f.fields = append(f.fields, part)
 		return nil
 	}
@@ -84,7 +111,7 @@ func (f *keyFormat[K]) addFields(part keyField) (err error) {
 	for i := range t.NumField() {
 		if field := t.Field(i); field.Name != "_" {
 			name := strings.ToLower(strings.ReplaceAll(field.Name, "_", ""))
-			err = cmp.Or(err, f.addFields(keyField{name, part.offset + field.Offset, field.Type}))
+			err = cmp.Or(err, f.addFields(keyField{name: name, offset: part.offset + field.Offset, typ: field.Type}))
 		}
 	}
 	return err
@@ -117,7 +144,7 @@ func (f *keyFormat[K]) clone(key K) K {
 func (f *keyFormat[K]) text(key K) (string, error) {
 	parts := make([]string, len(f.fields))
 	for i, field := range f.fields {
-		part, err := textOf(reflect.NewAt(field.typ, unsafe.Add(unsafe.Pointer(&key), field.offset)))
+		part, err := field.text(unsafe.Pointer(&key))
 		if err != nil {
 			return "", err
 		}
@@ -131,10 +158,16 @@ func (f *keyFormat[K]) text(key K) (string, error) {
 	return text, gate.CheckKey(text)
 }
 
-func textOf(pointer reflect.Value) (string, error) {
+func (f keyField) takesAnyText() bool { return f.class == classString || f.class == classMarshaler }
+
+// text returns the field's text in a key.
+func (f keyField) text(key unsafe.Pointer) (string, error) {
+	pointer := reflect.NewAt(f.typ, unsafe.Add(key, f.offset))
 	switch v := pointer.Elem(); {
-	case v.Kind() == reflect.String:
+	case f.class == classString:
 		return v.String(), nil
+	case f.class == classBool:
+		return strconv.FormatBool(v.Bool()), nil
 	case v.CanInt():
 		return strconv.FormatInt(v.Int(), 10), nil
 	case v.CanUint():

@@ -14,8 +14,10 @@ type (
 	level uint8
 	code  [2]byte
 	slug  struct{ text string }
+	onOff bool
 )
 
+func (onOff) MarshalText() ([]byte, error)  { return []byte("on"), nil }
 func (level) MarshalText() ([]byte, error)  { return []byte("admin"), nil }
 func (c code) MarshalText() ([]byte, error) { return c[:], nil }
 
@@ -43,6 +45,9 @@ func TestKeyTexts(t *testing.T) {
 	wantText(t, int64(math.MinInt64), "-9223372036854775808")
 	wantText(t, uint64(math.MaxUint64), "18446744073709551615")
 	wantText(t, level(3), "3")
+	wantText(t, false, "false")
+	wantText(t, struct{ Paid, Sent bool }{Paid: true}, "true:false")
+	wantText(t, onOff(true), "on")
 	wantText(t, code{'d', 'e'}, "de")
 	wantText(t, slug{"tea"}, "tea")
 	wantText(t, netip.MustParseAddr("::1"), "::1")
@@ -81,7 +86,6 @@ func TestRefusedKeys(t *testing.T) {
 	wantRefused[struct{ Name *string }](t, "ptr")
 	wantRefused[any](t, "interface")
 	wantRefused[float64](t, "float64")
-	wantRefused[bool](t, "no text")
 	wantRefused[[16]byte](t, "no text")
 	wantRefused[struct{}](t, "no field")
 	wantRefused[struct{ ID, Id int }](t, "two fields")
