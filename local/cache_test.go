@@ -569,3 +569,21 @@ func BenchmarkHit(b *testing.B) {
 		}
 	})
 }
+
+func TestDeleteByTextReportsImpossibleKeys(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		c := open(t, n, options{Load: db.load})
+		db.reloaded(t, c, 6, 7, 8)
+		err := c.ByText().Delete(t.Context(), "6", "7\r", "secret", "8")
+		if !errors.Is(err, local.ErrKeyText) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("got %v", err)
+		}
+		if got := db.reloaded(t, c, 6, 7, 8); !slices.Equal(got, []int{6, 8}) {
+			t.Errorf("reloaded %v, want the valid keys", got)
+		}
+		_ = n.Close()
+		if err := c.ByText().Delete(t.Context(), "6", "7\r"); err == nil || errors.Is(err, local.ErrKeyText) {
+			t.Errorf("got %v, although the valid key was not removed", err)
+		}
+	})
+}

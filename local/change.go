@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/peercache/peercache/cluster"
@@ -43,19 +44,32 @@ func (c *Cache[K, V]) Clear(ctx context.Context) error { return c.ByText().Clear
 // ByText returns the cache for a caller that has the keys as text, such as outbox.Follow.
 func (c *Cache[K, V]) ByText() *TextCache { return &TextCache{c.name, c.keys.fields, c.removal} }
 
+// ErrKeyText means that TextCache.Delete has got a text that no key of the cache can have, such as "07" for an integer.
+// The other keys have been removed, so repeating the call does not help.
+var ErrKeyText = errors.New("local: no key of the cache can have this text")
+
 // TextCache removes the values of a local cache by the text of their keys. It implements outbox.Cache.
 type TextCache struct {
 	name    string
-	fields  []keyField
+	fields  keyFields
 	removal func(keys, tags []string, all bool) journal.Removal
 }
 
 // Name returns the cache's name.
 func (t *TextCache) Name() string { return t.name }
 
-// Delete is Cache.Delete for keys in the format of the package comment.
+// Delete is Cache.Delete for keys in the format of the package comment. If it has removed them, and one is a text that no
+// key can have, it returns ErrKeyText. The texts of marshalers are not checked.
 func (t *TextCache) Delete(ctx context.Context, keys ...string) error {
-	return journal.Delete(ctx, t.removal(keys, nil, false))
+	if err := journal.Delete(ctx, t.removal(keys, nil, false)); err != nil {
+		return err
+	}
+	for i, key := range keys {
+		if !t.fields.canHave(key) {
+			return fmt.Errorf("%w: text %d of %d for the cache %q, whose keys are (%s)", ErrKeyText, i+1, len(keys), t.name, t.fields.shape())
+		}
+	}
+	return nil
 }
 
 // InvalidateTags is Cache.InvalidateTags.

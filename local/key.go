@@ -18,8 +18,8 @@ import (
 // keyFormat makes the text of keys, as the package comment describes it, and copies them. It works with offsets,
 // because the fields of a key are often unexported.
 type keyFormat[K comparable] struct {
-	fields  []keyField // in the order of the text
-	strings []uintptr  // the offsets of all strings in a key
+	fields  keyFields
+	strings []uintptr // the offsets of all strings in a key
 }
 
 // keyField is a part of a key that has a text of its own.

@@ -115,3 +115,71 @@ func TestKeptKeyIsACopy(t *testing.T) {
 		t.Errorf("the kept key has become %v", kept)
 	}
 }
+
+func wantPossible[K comparable](t *testing.T, want bool, texts ...string) {
+	t.Helper()
+	f, _ := newKeyFormat[K]()
+	for _, text := range texts {
+		if got := f.fields.canHave(text); got != want {
+			t.Errorf("that a %T can have the text %q is %v", *new(K), text, got)
+		}
+	}
+}
+
+func TestPossibleTexts(t *testing.T) {
+	wantPossible[int8](t, true, "0", "-128", "127")
+	wantPossible[int8](t, false, "", "7\r", " 7", "07", "+7", "-0", "7.0", "128")
+	wantPossible[uint64](t, true, "18446744073709551615")
+	wantPossible[uint64](t, false, "-1", "00", "18446744073709551616")
+	wantPossible[level](t, false, "admin")
+	wantPossible[bool](t, true, "true", "false")
+	wantPossible[bool](t, false, "t", "1", "TRUE")
+	wantPossible[string](t, true, "", `a:b\`, "7\r")
+	wantPossible[netip.Addr](t, true, "::1", "no address")
+
+	type key struct {
+		Name   string
+		Number int
+		Slug   slug
+	}
+	wantPossible[key](t, true, "a:1:b", ":1:", `a\:\\:1:\:`, "\xff\n:1:b")
+	wantPossible[key](t, false, "a:1", "a:1:b:", "a:b:1", `a\:1:b`, `a\b:1:c`, `a:1:b\`)
+}
+
+func shapeOf[K comparable]() string {
+	f, _ := newKeyFormat[K]()
+	return f.fields.shape()
+}
+
+// Replicas of different versions compare these shapes.
+func TestKeyShapes(t *testing.T) {
+	type tenant struct{ tenant_ID uint8 }
+	type nested struct {
+		tenant
+		Id string
+	}
+	type flat struct {
+		ID       string
+		TenantID int
+	}
+	type mixed struct {
+		Paid bool
+		Code code
+	}
+	for _, c := range [][2]string{
+		{shapeOf[int64](), "integer"},
+		{shapeOf[level](), "integer"},
+		{shapeOf[tenant](), "integer"},
+		{shapeOf[string](), "string"},
+		{shapeOf[bool](), "bool"},
+		{shapeOf[onOff](), "marshaler"},
+		{shapeOf[netip.Addr](), "marshaler"},
+		{shapeOf[flat](), "id string, tenantid integer"},
+		{shapeOf[nested](), "id string, tenantid integer"},
+		{shapeOf[mixed](), "code marshaler, paid bool"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got the shape %q, want %q", c[0], c[1])
+		}
+	}
+}
