@@ -82,6 +82,11 @@ CREATE TABLE IF NOT EXISTS {schema}.followers (
 CREATE TABLE IF NOT EXISTS {schema}.rules (rule text PRIMARY KEY, version text NOT NULL);
 `
 
+// randomID is the last 8 bytes of a UUID, which have 62 random bits. A writer would notice the use of a sequence
+// in lastval(), and that of random() after setseed(). The number is far below zero, so it cannot overflow when a statement
+// counts up from it, or meet the IDs that followers and older triggers take from the column's identity.
+const randomID = `('x' || right(replace(gen_random_uuid()::text, '-', ''), 16))::bit(64)::bigint`
+
 // functionSQL runs with its owner's rights, so that writers need none.
 //
 // A connection keeps the plans of its first statement. So they must not grow with the number of rows, as they do with JIT
@@ -90,6 +95,7 @@ const functionSQL = `CREATE OR REPLACE FUNCTION {function}() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS {quote}
 DECLARE
   names text[];
+  base bigint := ` + randomID + `;
 BEGIN
   BEGIN
     IF TG_OP = 'INSERT' THEN
@@ -104,9 +110,10 @@ BEGIN
     names := NULL;
   END;
   IF names IS NULL OR cardinality(names) > {most} THEN
-    INSERT INTO {schema}.records (cache) VALUES ({cache});
+    INSERT INTO {schema}.records (cache, id) OVERRIDING SYSTEM VALUE VALUES ({cache}, base);
   ELSE
-    INSERT INTO {schema}.records (cache, kind, name) SELECT {cache}, {kind}, {prefix} || n FROM unnest(names) n;
+    INSERT INTO {schema}.records (cache, id, kind, name) OVERRIDING SYSTEM VALUE
+    SELECT {cache}, base + place, {kind}, {prefix} || n FROM unnest(names) WITH ORDINALITY u (n, place);
   END IF;
   RETURN NULL;
 END {quote};`
@@ -158,7 +165,7 @@ LOOP
     format('CREATE OR REPLACE TRIGGER {trigger}_%s AFTER %s ON %s %s EXECUTE FUNCTION %s()', event, event, target, transition, {function text}),
     format('ALTER TABLE %s ENABLE ALWAYS TRIGGER {trigger}_%s', target, event)];
 END LOOP;
-INSERT INTO {schema}.records (cache) VALUES ({cache});
+INSERT INTO {schema}.records (cache, id) OVERRIDING SYSTEM VALUE VALUES ({cache}, ` + randomID + `);
 `
 
 const dropSQL = `tables := tables || ARRAY(SELECT tgrelid::regclass FROM pg_trigger WHERE tgfoid = to_regprocedure({function text} || '()') ORDER BY 1);
