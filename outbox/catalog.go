@@ -13,11 +13,31 @@ import (
 // timelineSQL changes when a standby is promoted. Aurora lacks these functions, and its replicas share one storage.
 const timelineSQL = `CASE WHEN to_regproc('aurora_version') IS NULL THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) ELSE '' END`
 
+// uptimeSQL changes when the server crashes, because a crash empties an unlogged table.
+// Until an inspection has filled the table again, no two results are equal.
+func (p *postgres) uptimeSQL() string {
+	if !p.hasUptime {
+		return `''::text`
+	}
+	return `coalesce((SELECT id FROM {schema}.uptime), gen_random_uuid())::text`
+}
+
+// fillUptime also finds out whether the table exists. The migrations up to v0.8.0 have not created it.
+func (p *postgres) fillUptime(ctx context.Context) error {
+	table := p.config.quotedSchema() + ".uptime"
+	err := p.readQuickly(ctx, "looking for the table uptime", &p.hasUptime, `SELECT to_json(to_regclass($1::text) IS NOT NULL)`, table)
+	if err != nil || !p.hasUptime {
+		return err
+	}
+	return p.write(ctx, "filling the table uptime", `INSERT INTO {schema}.uptime (one) VALUES (true) ON CONFLICT DO NOTHING`)
+}
+
 // catalogSQL reads a ruleState for each rule. A statement fires only the triggers of the table that it names, so
 // partitions need them too. Each change of a row in the catalog gives it a new xmin, even if a later change undoes the first.
 const catalogSQL = `
 	SELECT json_agg(json_build_object(
 		'timeline', ` + timelineSQL + `,
+		'uptime', {uptime},
 		'known', (SELECT version::json FROM {schema}.rules noted WHERE rule = rules.key),
 		'root', root::oid::text,
 		'fits', ` + fitsSQL + `,
@@ -58,9 +78,11 @@ const noteSQL = `
 // versionSuffix follows a function's name in the table of rules. Followers of v0.7.0 keep their versions under the bare name.
 const versionSuffix = "/2"
 
-// version is what the catalog says of a rule's tables. It is stored as JSON, so another form needs another versionSuffix.
+// version is what the catalog says of a rule's tables. It is stored as JSON, and older followers ignore a new field.
+// Any other change of its form needs another versionSuffix.
 type version struct {
 	Timeline string
+	Uptime   string
 	Columns  string // a hash of their names and types
 	Labels   string // a hash of the enums among these types
 	// Traces is a hash that changes with each ALTER TYPE of a column, but also with harmless statements. ALTER TYPE makes
@@ -78,7 +100,7 @@ type tableVersion struct {
 
 // ruleState is a row of catalogSQL.
 type ruleState struct {
-	Timeline, Columns, Labels, Traces string
+	Timeline, Uptime, Columns, Labels, Traces string
 
 	Known     *version // as last noted by any follower
 	Root      string
@@ -97,12 +119,16 @@ type tableState struct {
 // inspection is what a follower has found in the catalog.
 type inspection struct {
 	timeline string
-	missing  error // ordinary writes are not recorded
-	unsound  error // some writes may not be recorded
+	uptime   string // empty if crashes go unnoticed
+	missing  error  // ordinary writes are not recorded
+	unsound  error  // some writes may not be recorded
 	warnings []Warning
 }
 
 func (p *postgres) inspect(ctx context.Context) (inspection, error) {
+	if err := p.fillUptime(ctx); err != nil {
+		return inspection{}, err
+	}
 	var rules []map[string]any
 	for n, rule := range p.config.Rules {
 		name := p.config.functionName(rule)
@@ -112,14 +138,15 @@ func (p *postgres) inspect(ctx context.Context) (inspection, error) {
 		})
 	}
 	var states []ruleState
-	if err := p.read(ctx, "checking the triggers", &states, catalogSQL, jsonText(rules)); err != nil {
+	query := strings.ReplaceAll(catalogSQL, "{uptime}", p.uptimeSQL())
+	if err := p.read(ctx, "checking the triggers", &states, query, jsonText(rules)); err != nil {
 		return inspection{}, err
 	}
 	var found inspection
 	var notes []map[string]string
 	for n, state := range states {
 		rule := p.config.Rules[n]
-		found.timeline = state.Timeline
+		found.timeline, found.uptime = state.Timeline, state.Uptime
 		if err := state.checkTriggers(rule); err != nil {
 			found.missing = errors.Join(found.missing, err)
 			continue
@@ -196,7 +223,8 @@ func (i *inspection) judge(rule Rule, s ruleState) {
 }
 
 func (s ruleState) version() version {
-	v := version{Timeline: s.Timeline, Columns: s.Columns, Labels: s.Labels, Traces: s.Traces, Tables: make(map[string]tableVersion)}
+	v := version{Timeline: s.Timeline, Uptime: s.Uptime, Columns: s.Columns, Labels: s.Labels, Traces: s.Traces}
+	v.Tables = make(map[string]tableVersion)
 	for id, table := range s.Tables {
 		v.Tables[id] = table.tableVersion
 	}
@@ -205,7 +233,10 @@ func (s ruleState) version() version {
 
 // mayHaveMissed reports whether rows may have changed without a record between two versions.
 func (p *postgres) mayHaveMissed(ctx context.Context, old *version, present version) bool {
-	if old == nil || old.Timeline != present.Timeline || old.Columns != present.Columns || old.Labels != present.Labels {
+	if old == nil || old.Timeline != present.Timeline || old.Uptime != present.Uptime {
+		return true
+	}
+	if old.Columns != present.Columns || old.Labels != present.Labels {
 		return true
 	}
 	added := maps.Clone(present.Tables)

@@ -307,6 +307,15 @@ var stories = map[string]func(*world){
 		})
 		w.expectCurrentAfterWait(b)
 	},
+	"the server crashes": func(w *world) {
+		_, b, _ := w.three()
+		w.db.locked(func() {
+			w.db.rows["0"]++
+			w.db.hadGap = true
+			w.db.crashes++
+		})
+		w.expectCurrentAfterWait(b)
+	},
 	"a backlog beyond one round": func(w *world) {
 		a, b := w.join(), w.follow(w.alone("b"))
 		w.expectCurrent(a, b)

@@ -62,6 +62,7 @@ END LOOP;
 END {script quote};
 `
 
+// tablesSQL lets all who may use the schema read and fill the table uptime, because earlier grants do not cover a later table.
 const tablesSQL = `CREATE SCHEMA IF NOT EXISTS {schema};
 CREATE TABLE IF NOT EXISTS {schema}.records (
   cache text,
@@ -80,6 +81,11 @@ CREATE TABLE IF NOT EXISTS {schema}.followers (
   confirmed timestamptz
 );
 CREATE TABLE IF NOT EXISTS {schema}.rules (rule text PRIMARY KEY, version text NOT NULL);
+CREATE UNLOGGED TABLE IF NOT EXISTS {schema}.uptime (
+  one bool PRIMARY KEY CHECK (one),
+  id uuid NOT NULL DEFAULT gen_random_uuid()
+);
+GRANT SELECT, INSERT (one) ON {schema}.uptime TO PUBLIC;
 `
 
 // randomID is the last 8 bytes of a UUID, which have 62 random bits. A writer would notice the use of a sequence

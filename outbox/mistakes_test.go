@@ -32,6 +32,7 @@ func TestSimNeedsRulesOfTheOutbox(t *testing.T) {
 		{"confirms-postponed", "an empty replica dies before its postponed Clear", staleRow},
 		{"postpones-when-used", "a lone replica loads while it begins to follow", staleRow},
 		{"ignores-promotion", "a standby is promoted", staleRow},
+		{"ignores-crash", "the server crashes", staleRow},
 		{"ignores-overflow", "a backlog beyond one round", staleRow},
 		{"local-first", "a local cache loads during a removal", staleCopy},
 		{"local-despite-failure", "a local cache loads while removals fail", staleCopy},

@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	errEvicted  = errors.New("outbox: this follower's registration has lapsed")
-	errPromoted = errors.New("outbox: another server has become the primary")
+	errEvicted     = errors.New("outbox: this follower's registration has lapsed")
+	errLostCommits = errors.New("outbox: the server has crashed, or another has become the primary")
 )
 
 // runRound reads the records, and applies them if this follower is at work or a call waits.
@@ -40,9 +40,9 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 		return errEvicted // the next renewal registers it again
 	}
 	self := followers[rank]
-	if self.Timeline != f.loop.found.timeline {
+	if self.Timeline != f.loop.found.timeline || self.Uptime != f.loop.found.uptime {
 		f.loop.inspected = time.Time{}
-		return errPromoted // the next round inspects
+		return errLostCommits // the next round inspects
 	}
 	if !self.Confirmed && self.ID != f.loop.postponing {
 		if err := f.catchUp(ctx, self); err != nil {

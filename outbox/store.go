@@ -33,6 +33,7 @@ type registration struct {
 	Confirmed      bool   // the package's invariant holds for the follower
 	Healthy        bool   // it has finished a round within takeoverAfter
 	Timeline       string // of the server that has answered
+	Uptime         string // likewise
 }
 
 // store is the database as one follower sees it. Each change is one statement, so no lock waits for a follower.
@@ -66,9 +67,10 @@ type postgres struct {
 	caches         []string
 	running        chan struct{} // has an element for each statement that the driver has not finished
 
-	// These belong to the goroutine that calls records.
-	lastRead []record
-	costlyAt time.Time // when a read last was slow, or failed
+	// These belong to the goroutine that runs the rounds.
+	hasUptime bool
+	lastRead  []record
+	costlyAt  time.Time // when a read last was slow, or failed
 }
 
 func (p *postgres) register(ctx context.Context, lifetime time.Duration) error {
@@ -87,7 +89,7 @@ func (p *postgres) registrations(ctx context.Context) (list []registration, err 
 	err = p.readQuickly(ctx, "reading the registrations", &list, `
 		SELECT json_agg(f ORDER BY id) FROM (
 			SELECT id, follower, node, caches, expires <= now() AS expired, confirmed IS NOT NULL AS confirmed,
-				confirmed > now() - make_interval(secs => $2) AS healthy, `+timelineSQL+` AS timeline
+				confirmed > now() - make_interval(secs => $2) AS healthy, `+timelineSQL+` AS timeline, `+p.uptimeSQL()+` AS uptime
 			FROM {schema}.followers WHERE caches @> ANY (SELECT jsonb_array_elements($1::text::jsonb))) f`,
 		jsonText(p.caches), takeoverAfter.Seconds())
 	return list, err

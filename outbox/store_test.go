@@ -21,6 +21,7 @@ type memoryDatabase struct {
 	hasLocal  bool // replicas also have the local cache "copies", which loads from "rows"
 	hadGap    bool // a row has changed without a trigger, and no check has recorded that
 	timeline  int
+	crashes   int
 	overhead  time.Duration // of each read of records
 	reads     int
 	warnings  []Warning
@@ -99,6 +100,7 @@ func (c *connection) statement(ctx context.Context, step string, f func()) error
 func (c *connection) inspect(ctx context.Context) (found inspection, err error) {
 	err = c.statement(ctx, "inspect", func() {
 		found.timeline, found.warnings = fmt.Sprint(c.timeline), c.warnings
+		found.uptime = fmt.Sprint(c.crashes)
 		if c.noTrigger {
 			found.missing = errors.New("no trigger")
 		} else if c.hadGap {
@@ -138,7 +140,7 @@ func (c *connection) registrations(ctx context.Context) (list []registration, er
 	err = c.statement(ctx, "registrations", func() {
 		for _, r := range c.followers {
 			r.Expired, r.Healthy = time.Since(r.expires) >= 0, time.Since(r.confirmed) < takeoverAfter
-			r.Timeline = fmt.Sprint(c.timeline)
+			r.Timeline, r.Uptime = fmt.Sprint(c.timeline), fmt.Sprint(c.crashes)
 			list = append(list, r.registration)
 		}
 	})

@@ -221,7 +221,7 @@ func TestFailuresOfTheServer(t *testing.T) {
 	app.SetMaxIdleConns(0)
 	follower, cache := app.followAsItIs(rowsOnly)
 	w := watched{app, rowsOnly, follower, cache}
-	w.expectClear(false, "a restart", db.Restart)
+	w.expectClear(false, "a restart", db.RestartCleanly)
 
 	t.Log("a standby without the last commit is promoted")
 	promote := db.CopyToStandby()
@@ -245,4 +245,34 @@ func TestFailuresOfTheServer(t *testing.T) {
 	app.expectStart(rowsOnly, "<nil>", "[]")
 	await(t, "the follower has recovered", func() bool { return follower.Wait(t.Context()) == nil })
 	expectRemoved(t, follower, cache, "100")
+}
+
+// A crash empties an unlogged table, and may undo commits that did not wait for the disk. No record shows either.
+func TestCrashClears(t *testing.T) {
+	db := startDatabase(t)
+	db.SetMaxIdleConns(0) // a restart would break them
+	db.run(`CREATE UNLOGGED TABLE orders (id int)`)
+	for _, config := range []outbox.Config{ordersConfig, rowsOnly} {
+		follower, cache := db.follow(config)
+		for range 2 {
+			db.run(`SET synchronous_commit = off; DELETE FROM products; INSERT INTO products VALUES (1); INSERT INTO orders VALUES (1)`)
+			must(t, follower.Wait(t.Context()))
+			must(t, cache.Set(t.Context(), "1", 1))
+			db.Restart()
+			expectRemoved(t, follower, cache, "1")
+		}
+		watched{db, config, follower, cache}.expectClear(false, "a clean restart", db.RestartCleanly)
+		must(t, follower.Close(t.Context()))
+	}
+
+	t.Log("a follower of another rule sees the crash first")
+	follower, _ := db.follow(rowsOnly)
+	must(t, follower.Close(t.Context()))
+	db.Restart()
+	db.expectStart(ordersConfig, "<nil>", "[]")
+	db.run(addOutsider) // keeps the records
+	db.followAsItIs(rowsOnly)
+	if got := db.records(); got != "rows/all/" {
+		t.Errorf("got the records %q", got)
+	}
 }

@@ -33,6 +33,8 @@ type Server struct {
 	Address string
 	// Restart crashes the server and starts it again.
 	Restart func()
+	// RestartCleanly shuts the server down and starts it again.
+	RestartCleanly func()
 	// CopyToStandby makes a standby that gets no later commit. The result crashes the server, and promotes that standby at its address.
 	CopyToStandby func() (promote func())
 }
@@ -104,7 +106,11 @@ func StartServer(t testing.TB) Server {
 			run("pg_ctl", "promote", "-D", data)
 		}
 	}
-	return Server{Address: address, Restart: restart, CopyToStandby: copyToStandby}
+	restartCleanly := func() {
+		run("pg_ctl", "stop", "-D", data, "--mode=fast")
+		restart()
+	}
+	return Server{Address: address, Restart: restart, RestartCleanly: restartCleanly, CopyToStandby: copyToStandby}
 }
 
 // findPrograms looks on PATH, and then where Debian puts the programs.
