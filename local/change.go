@@ -64,6 +64,11 @@ func (t *TextCache) Delete(ctx context.Context, keys ...string) error {
 	if err := journal.Delete(ctx, t.removal(keys, nil, false)); err != nil {
 		return err
 	}
+	return t.CheckKeys(keys...)
+}
+
+// CheckKeys returns ErrKeyText if one of the texts is that of no key. It removes nothing.
+func (t *TextCache) CheckKeys(keys ...string) error {
 	for i, key := range keys {
 		if !t.fields.canHave(key) {
 			return fmt.Errorf("%w: text %d of %d for the cache %q, whose keys are (%s)", ErrKeyText, i+1, len(keys), t.name, t.fields.shape())
@@ -92,6 +97,15 @@ func (t *TextCache) KeyFields() (names []string) {
 		names = append(names, field.name)
 	}
 	return names
+}
+
+// KeyKinds returns "integer", "bool", "string" or "marshaler" for each field of a key, in the order of its text.
+// A key that is no struct counts as one field.
+func (t *TextCache) KeyKinds() (kinds []string) {
+	for _, field := range t.fields {
+		kinds = append(kinds, string(field.class))
+	}
+	return kinds
 }
 
 // Removal lets package outbox remove from several caches with one write. Other packages cannot use its result.
