@@ -41,6 +41,7 @@ const catalogSQL = `
 		'known', (SELECT version::json FROM {schema}.rules noted WHERE rule = rules.key),
 		'root', root::oid::text,
 		'fits', ` + fitsSQL + `,
+		'types', ` + typesSQL + `,
 		'namesKeys', (SELECT strpos(prosrc, '` + exactText + `') > 0 FROM pg_proc WHERE oid = to_regprocedure(rules.function)),
 		'columns', columns, 'traces', traces,
 		'labels', (
@@ -105,7 +106,8 @@ type ruleState struct {
 	Known     *version // as last noted by any follower
 	Root      string
 	Fits      []string // see fitsSQL
-	NamesKeys bool     // the function records keys or tags, and not always the whole cache
+	Types     []columnType
+	NamesKeys bool // the function records keys or tags, and not always the whole cache
 	Tables    map[string]tableState
 }
 
@@ -152,6 +154,9 @@ func (p *postgres) inspect(ctx context.Context) (inspection, error) {
 			continue
 		}
 		found.judge(rule, state)
+		if found.unsound == nil && state.NamesKeys {
+			found.unsound = checkKeyKinds(rule, p.byName[rule.Cache], state.Types)
+		}
 		present := state.version()
 		if jsonText(present) == jsonText(state.Known) {
 			continue

@@ -91,7 +91,11 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 		return nil
 	}
 	for batch := range slices.Chunk(records, maxRemoval) {
-		if err := removeNamed(ctx, f.caches[name], batch); err != nil {
+		err := removeNamed(ctx, f.caches[name], batch)
+		if f.noteOddKey(err) { // the application has wrapped a local cache
+			err = f.clearCache(ctx, name)
+		}
+		if err != nil {
 			return fmt.Errorf("outbox: removing from the cache %q: %w", name, err)
 		}
 		f.markApplied(batch)

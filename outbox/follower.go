@@ -87,7 +87,7 @@ type Stats struct {
 	Applied      uint64        // records whose entries it has removed
 	Dropped      uint64        // records with an impossible key or tag
 	Clears       uint64        // of whole caches
-	Failures     uint64        // rounds that failed, and were repeated
+	Failures     uint64        // rounds that failed, or met a text that no key of a local cache can have
 }
 
 // Follow starts a follower for the caches that the rules name. Call it on every replica, before the replica reads
@@ -124,7 +124,7 @@ func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, 
 	id := rand.Text()
 	database := &postgres{
 		db: db, config: config, follower: id, node: node.Name(),
-		caches: slices.Sorted(maps.Keys(byName)), running: make(chan struct{}, maxHanging),
+		caches: slices.Sorted(maps.Keys(byName)), byName: byName, running: make(chan struct{}, maxHanging),
 		costlyAt: time.Now(), // there may be a backlog
 	}
 	return start(ctx, node, database, id, byName, cmp.Or(config.Logger, slog.Default()))
@@ -201,7 +201,8 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 // Wait returns nil once all that was committed before the call has reached this replica's caches. It polls at once,
 // and concurrent calls share a poll. It outlasts failures until ctx ends, for 30 s at most, and then names the last one.
 //
-// It fails at once if the triggers may miss some writes, such as those of logical replication.
+// It fails at once if the triggers may miss some writes, such as those of logical replication, or if a
+// column's type has no text that the key of its local cache can have.
 // But it does not cover writes that name a partition without triggers, of which the status warns.
 func (f *Follower) Wait(ctx context.Context) error {
 	round, err := f.awaitRound(ctx)

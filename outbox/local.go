@@ -2,11 +2,13 @@ package outbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/local"
 )
 
 // localCache is a *local.TextCache. Its loader may read a shared cache or another local one.
@@ -14,6 +16,8 @@ import (
 type localCache interface {
 	Removal(keys, tags []string, all bool) journal.Removal
 	KeyFields() []string
+	KeyKinds() []string
+	CheckKeys(keys ...string) error
 }
 
 func isLocal(cache Cache) bool {
@@ -23,20 +27,64 @@ func isLocal(cache Cache) bool {
 
 // checkKeyFields refuses a rule that would never name a key of a local cache.
 func checkKeyFields(rule Rule, cache Cache) error {
-	local, ok := cache.(localCache)
+	keyed, ok := cache.(localCache)
 	if !ok || rule.Key+rule.KeyColumns == "" {
 		return nil
 	}
-	fields, columns := local.KeyFields(), rule.columns()
+	fields, columns := keyed.KeyFields(), rule.columns()
 	fits := slices.EqualFunc(fields, columns, func(field, column string) bool { return field == fieldName(column) })
 	switch {
 	case len(fields) == 0, rule.Prefix == "" && (fits || len(fields) == 1 && len(columns) == 1):
 		return nil
 	case len(fields) == 1:
-		return fmt.Errorf("outbox: the keys of the cache %q are integers: its rule needs one column, and no Prefix", rule.Cache)
+		return fmt.Errorf("outbox: the keys of the cache %q are integers or bools: its rule needs one column, and no Prefix", rule.Cache)
 	}
 	return fmt.Errorf("outbox: the keys of the cache %q have the fields %s: its rule needs KeyColumns with these names, and no Prefix",
 		rule.Cache, strings.Join(fields, ", "))
+}
+
+// typesSQL reads a columnType for each of some columns. A domain has the output function of its base type.
+// The low bits of a numeric's modifier are its scale.
+const typesSQL = `ARRAY(SELECT json_build_object('name', format_type(atttypid, atttypmod), 'unfit', CASE
+		WHEN prosrc = 'uuid_out' THEN '{integer,bool}'
+		WHEN prosrc = 'numeric_out' AND (greatest(atttypmod, typtypmod) - 4) & 2047 BETWEEN 1 AND 1000 THEN '{integer,bool}'
+		WHEN prosrc ~ '^(int|numeric)' THEN '{bool}'
+		WHEN prosrc = 'boolout' THEN '{integer}'
+		ELSE (SELECT ARRAY[
+				CASE WHEN NOT bool_or(enumlabel ~ '^-?[0-9]+$') THEN 'integer' END,
+				CASE WHEN NOT bool_or(enumlabel IN ('true', 'false')) THEN 'bool' END]
+			FROM pg_enum WHERE enumtypid IN (t.oid, typbasetype)) END)
+	FROM unnest(wanted_columns) WITH ORDINALITY w (wanted, place) LEFT JOIN pg_attribute ON attrelid = root AND attname = wanted
+	LEFT JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_proc p ON p.oid = typoutput ORDER BY place)`
+
+type columnType struct {
+	Name  string
+	Unfit []string // the kinds of keys that can have none of its texts
+}
+
+// checkKeyKinds returns an error if no text of a rule's columns names a key of its local cache.
+func checkKeyKinds(rule Rule, cache Cache, types []columnType) error {
+	keyed, ok := cache.(localCache)
+	if !ok || rule.Key+rule.KeyColumns == "" {
+		return nil
+	}
+	for i, kind := range keyed.KeyKinds() {
+		if slices.Contains(types[i].Unfit, kind) {
+			return fmt.Errorf("outbox: the cache %q has a key of the kind %s, which cannot have the text of the column %s.%s of the type %s: "+
+				"use a string there", rule.Cache, kind, rule.Table, rule.columns()[i], types[i].Name)
+		}
+	}
+	return nil
+}
+
+// noteOddKey reports whether err says that no key can have a record's text. The caller must then clear the cache, because
+// the row may be there under another text. The round is reported as a failure, but need not be repeated.
+func (f *Follower) noteOddKey(err error) bool {
+	if !errors.Is(err, local.ErrKeyText) {
+		return false
+	}
+	f.loop.oddKey = fmt.Errorf("outbox: clearing a cache, because its keys do not fit the rule's column: %w", err)
+	return true
 }
 
 // removeLocal removes what the records of some local caches name.
@@ -47,10 +95,11 @@ func (f *Follower) removeLocal(ctx context.Context, records map[string][]record)
 	var clears uint64
 	for name, list := range records {
 		cache := f.caches[name].(localCache)
-		if needsClear(list) {
+		keys, tags := namesOf(list)
+		if needsClear(list) || f.noteOddKey(cache.CheckKeys(keys...)) || len(keys)+len(tags) > journal.MaxNames {
 			clears++
 			removals = append(removals, cache.Removal(nil, nil, true))
-		} else if keys, tags := namesOf(list); len(keys)+len(tags) > 0 {
+		} else if len(keys)+len(tags) > 0 {
 			removals = append(removals, cache.Removal(keys, tags, false))
 		}
 	}

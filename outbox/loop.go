@@ -14,6 +14,7 @@ type loopState struct {
 	restored  bool       // the entries are from a data folder, and no registration was confirmed since
 	found     inspection // the last one
 	unapplied error      // why the records of the last read were not all applied and deleted
+	oddKey    error      // of the present round, see noteOddKey
 	pace      pace
 	stats     Stats
 
@@ -99,10 +100,11 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 		return nil
 	}
 	f.loop.epoch = epoch
+	f.loop.oddKey = nil
 	err := f.inspect(ctx) // first, because it may add a record
 	err = errors.Join(err, f.runRound(ctx, renew, awaited != nil))
 	if ctx.Err() == nil {
-		f.report(errors.Join(err, f.loop.found.unsound))
+		f.report(errors.Join(err, f.loop.found.unsound, f.loop.oddKey))
 	}
 	if awaited != nil {
 		awaited.err, awaited.unsound = err, f.loop.found.unsound

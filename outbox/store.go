@@ -65,6 +65,7 @@ type postgres struct {
 	config         Config
 	follower, node string
 	caches         []string
+	byName         map[string]Cache
 	running        chan struct{} // has an element for each statement that the driver has not finished
 
 	// These belong to the goroutine that runs the rounds.
