@@ -22,6 +22,7 @@ import (
 const (
 	pollEvery     = 100 * time.Millisecond // for the follower at work
 	renewEvery    = time.Second            // the others run a round only this often
+	spareEvery    = 5 * time.Second        // and the spare ones this often
 	inspectEvery  = 10 * time.Second
 	warnEvery     = 10 * time.Second
 	takeoverAfter = 3 * time.Second
@@ -36,6 +37,9 @@ const (
 	recordCost   = 20 * time.Microsecond // what a read may take for each new record
 	restFactor   = 25                    // so the follower at work takes 4 % of a core, and the others together as much
 	maxRest      = 10 * time.Second
+	countFactor  = 300 // the rest after counting the unfollowed records, in times of its duration
+	maxCountRest = 5 * time.Minute
+	maxReady     = 3 // healthy followers; the younger ones are spare
 
 	maxBacklog    = 50_000 // records of one cache; more become a Clear. They pile up for expireAfter when a replica crashes.
 	maxUnfollowed = 10_000 // the same for a cache that no replica follows
@@ -80,10 +84,10 @@ type Follower struct {
 // Stats are what a Follower has counted and last seen. Package metrics/outboxmetrics gives them to Prometheus.
 type Stats struct {
 	Working      bool          // this replica polls for its cluster
-	OldestRecord time.Duration // the age of the oldest record of its caches
-	SinceSuccess time.Duration // since a round had no failure; normally about a second at most
+	OldestRecord time.Duration // the age of the oldest record of its caches; 0 on most replicas but the oldest three
+	SinceSuccess time.Duration // since a round had no failure; normally up to 5 s
 	Outside      int           // followers outside this cluster, for which this one keeps records
-	Unfollowed   int           // records of caches that no replica follows, up to 100,000
+	Unfollowed   int           // records of caches that no replica follows, up to 100,000; likewise
 	Applied      uint64        // records whose entries it has removed
 	Dropped      uint64        // records with an impossible key or tag
 	Clears       uint64        // of whole caches

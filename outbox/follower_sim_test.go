@@ -343,6 +343,42 @@ var stories = map[string]func(*world){
 		w.expectCurrentAfterWait(b)
 		w.expect("at work", []bool{a.follower.Stats().Working, b.follower.Stats().Working}, []bool{true, false})
 	},
+	"spare replicas": func(w *world) {
+		w.three()
+		d, e := w.join(), w.join()
+		w.Settled()
+		w.expectCurrent(d, e)
+		time.Sleep(spareEvery)
+		for _, r := range w.all[:3] {
+			r.db.down.Store(true) // they stay members, so no event tells the spare ones
+		}
+		w.raiseAll()
+		time.Sleep(takeoverAfter + spareEvery + promisedDelay)
+		w.expectCurrent(d, e)
+		for _, r := range w.all {
+			r.db.down.Store(false)
+		}
+		time.Sleep(2 * spareEvery)
+		e.db.hooks.Store("records", func() { w.Errorf("a spare replica reads records") })
+		e.db.hooks.Store("confirm", func() { w.Errorf("a spare replica confirms its registration") })
+		e.db.hooks.Store("unfollowed", func() { w.Errorf("a spare replica counts records") })
+		time.Sleep(2 * pastExpiry)
+		e.db.hooks.Clear()
+		w.raiseAll()
+		w.expectCurrentAfterWait(e, d)
+		w.expect("clears", w.clears(), 0)
+	},
+	"counting is costly": func(w *world) {
+		a := w.join()
+		a.db.hooks.Store("unfollowed", func() { time.Sleep(200 * time.Millisecond) })
+		time.Sleep(inspectEvery + time.Second)
+		var counted atomic.Bool
+		a.db.hooks.Store("unfollowed", func() { counted.Store(true) })
+		for _, want := range []bool{false, true} {
+			time.Sleep(45 * time.Second)
+			w.expect("counted again", counted.Load(), want)
+		}
+	},
 	"a local cache loads during a removal": func(w *world) {
 		w.db.hasLocal = true
 		a, b, _ := w.three()

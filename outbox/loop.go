@@ -18,6 +18,10 @@ type loopState struct {
 	pace      pace
 	stats     Stats
 
+	// isSpare says that enough older followers are ready to work. A spare one only stays registered, unless a call waits.
+	// Beside an old snapshot, each update of a registration makes all later reads slower.
+	isSpare bool
+
 	// postponed has the caches whose Clear waits until this node meets another.
 	postponed map[string]Cache
 	// postponing is the ID of the registration that stays unconfirmed only because of those caches, or 0.
@@ -29,6 +33,7 @@ type loopState struct {
 
 	epoch                      uint64 // when the last round began
 	renewed, inspected, warned time.Time
+	nextCount                  time.Time // of the unfollowed records
 }
 
 // outcome tells the calls of Wait how a round has ended.
@@ -95,7 +100,11 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 	}
 	polls := rested && f.loop.stats.Working
 	epoch := f.peers.currentEpoch()
-	renew := time.Since(f.loop.renewed) >= renewEvery
+	period := renewEvery
+	if f.loop.isSpare {
+		period = spareEvery
+	}
+	renew := time.Since(f.loop.renewed) >= period
 	if awaited == nil && !renew && !polls && epoch == f.loop.epoch {
 		return nil
 	}
@@ -103,6 +112,9 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 	f.loop.oddKey = nil
 	err := f.inspect(ctx) // first, because it may add a record
 	err = errors.Join(err, f.runRound(ctx, renew, awaited != nil))
+	if err != nil {
+		f.loop.isSpare = false // so it renews its registration soon
+	}
 	if ctx.Err() == nil {
 		f.report(errors.Join(err, f.loop.found.unsound, f.loop.oddKey))
 	}
@@ -129,7 +141,17 @@ func (f *Follower) inspect(ctx context.Context) error {
 	}
 	f.loop.found = found
 	f.loop.inspected = time.Now()
+	return errors.Join(f.countUnfollowed(ctx), f.loop.found.missing)
+}
+
+// countUnfollowed also compacts these records. Beside an old snapshot, it must skip the dead records of all caches.
+func (f *Follower) countUnfollowed(ctx context.Context) error {
+	begun := time.Now()
+	if f.loop.isSpare || begun.Before(f.loop.nextCount) {
+		return nil
+	}
 	counts, err := f.store.unfollowed(ctx)
+	f.loop.nextCount = begun.Add(min(countFactor*time.Since(begun), maxCountRest))
 	maps.DeleteFunc(counts, func(name string, _ int) bool { return f.caches[name] != nil }) // its registration may have expired
 	f.loop.stats.Unfollowed = 0
 	for name, count := range counts {
@@ -138,7 +160,7 @@ func (f *Follower) inspect(ctx context.Context) error {
 			err = errors.Join(err, f.store.compact(ctx, name))
 		}
 	}
-	return errors.Join(err, f.loop.found.missing)
+	return err
 }
 
 // report gives the result of a round to the log and to Stats.

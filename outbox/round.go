@@ -23,7 +23,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 		f.loop.renewed = time.Now()
 	}
 	var records map[string][]record
-	reads := awaited || f.loop.pace.allowsRead(!f.loop.stats.Working)
+	reads := awaited || !f.loop.isSpare && f.loop.pace.allowsRead(!f.loop.stats.Working)
 	if reads {
 		var err error
 		records, err = f.readRecords(ctx)
@@ -58,6 +58,11 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	f.loop.restored = false
 	f.peers.forgetChanges(f.loop.epoch)
 	f.loop.stats.Working = !f.othersWork(ctx, followers[:rank])
+	f.loop.isSpare = !f.loop.stats.Working && countHealthy(followers[:rank]) >= maxReady
+	if f.loop.isSpare && !reads { // what it has last seen would stay for ever
+		f.loop.stats.OldestRecord, f.loop.stats.Outside, f.loop.stats.Unfollowed = 0, 0, 0
+		f.loop.applied, f.loop.unapplied = nil, nil
+	}
 	if reads {
 		f.loop.stats.Outside, f.loop.unapplied = 0, nil
 		if len(records) == 0 {
@@ -66,7 +71,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 			f.loop.unapplied = f.consume(ctx, records, followers)
 		}
 	}
-	if f.loop.unapplied != nil || !renew || len(f.loop.postponed) > 0 {
+	if f.loop.unapplied != nil || !renew || f.loop.isSpare || len(f.loop.postponed) > 0 {
 		return f.loop.unapplied
 	}
 	return f.store.confirm(ctx, self.ID)
@@ -109,6 +114,15 @@ func (f *Follower) othersWork(ctx context.Context, older []registration) bool {
 		}
 	}
 	return len(unserved) == 0
+}
+
+func countHealthy(followers []registration) (count int) {
+	for _, r := range followers {
+		if r.Healthy {
+			count++
+		}
+	}
+	return count
 }
 
 func (r registration) followsAny(caches map[string]Cache) bool {

@@ -31,7 +31,7 @@ type registration struct {
 	Caches         []string
 	Expired        bool
 	Confirmed      bool   // the package's invariant holds for the follower
-	Healthy        bool   // it has finished a round within takeoverAfter
+	Healthy        bool   // it has finished a round within takeoverAfter, and was not spare
 	Timeline       string // of the server that has answered
 	Uptime         string // likewise
 }
@@ -50,6 +50,7 @@ type store interface {
 	evict(ctx context.Context, registration int64) error
 	// records returns up to maxBacklog+1 records for each of the follower's caches.
 	// The overhead is the server's time beyond that for sending new records, as for skipping dead rows.
+	// It includes the last read of the registrations, because each round has one.
 	records(ctx context.Context) (list []record, overhead time.Duration, err error)
 	// deleteRecords does nothing if the cache has a registration beside the reached ones.
 	deleteRecords(ctx context.Context, cache string, records, reached []int64) error
@@ -71,7 +72,8 @@ type postgres struct {
 	// These belong to the goroutine that runs the rounds.
 	hasUptime bool
 	lastRead  []record
-	costlyAt  time.Time // when a read last was slow, or failed
+	lastScan  time.Duration // the server's time for the last read of the registrations
+	costlyAt  time.Time     // when a read last was slow, or failed
 }
 
 func (p *postgres) register(ctx context.Context, lifetime time.Duration) error {
@@ -83,17 +85,24 @@ func (p *postgres) register(ctx context.Context, lifetime time.Duration) error {
 }
 
 func (p *postgres) confirm(ctx context.Context, registration int64) error {
-	return p.write(ctx, "confirming the registration", `UPDATE {schema}.followers SET confirmed = now() WHERE id = $1`, registration)
+	return p.write(ctx, "confirming the registration", `
+		UPDATE {schema}.followers SET confirmed = now() WHERE follower = $1 AND id = $2`,
+		p.follower, registration)
 }
 
-func (p *postgres) registrations(ctx context.Context) (list []registration, err error) {
-	err = p.readQuickly(ctx, "reading the registrations", &list, `
-		SELECT json_agg(f ORDER BY id) FROM (
+func (p *postgres) registrations(ctx context.Context) ([]registration, error) {
+	var answer struct {
+		List       []registration
+		Begun, Now time.Time
+	}
+	err := p.readQuickly(ctx, "reading the registrations", &answer, `
+		SELECT json_build_object('list', json_agg(f ORDER BY id), 'begun', statement_timestamp(), 'now', clock_timestamp()) FROM (
 			SELECT id, follower, node, caches, expires <= now() AS expired, confirmed IS NOT NULL AS confirmed,
 				confirmed > now() - make_interval(secs => $2) AS healthy, `+timelineSQL+` AS timeline, `+p.uptimeSQL()+` AS uptime
 			FROM {schema}.followers WHERE caches @> ANY (SELECT jsonb_array_elements($1::text::jsonb))) f`,
 		jsonText(p.caches), takeoverAfter.Seconds())
-	return list, err
+	p.lastScan = answer.Now.Sub(answer.Begun)
+	return answer.List, err
 }
 
 func (p *postgres) evict(ctx context.Context, registration int64) error {
@@ -145,7 +154,7 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 	if len(list) > maxReread {
 		p.lastRead = list
 	}
-	return list, took - time.Duration(len(answer.New))*recordCost, nil
+	return list, p.lastScan + took - time.Duration(len(answer.New))*recordCost, nil
 }
 
 // idRanges returns the IDs of records as a multirange.
