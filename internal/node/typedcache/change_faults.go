@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 
@@ -71,8 +72,7 @@ func provesRollback(err error) bool {
 	case nil:
 		return false
 	case interface{ SQLState() string }:
-		state := e.SQLState()
-		return state == "40001" || state == "40P01" || strings.HasPrefix(state, "23")
+		return isRollbackState(e.SQLState())
 	case interface{ Unwrap() []error }:
 		for _, part := range e.Unwrap() {
 			if !provesRollback(part) {
@@ -81,5 +81,26 @@ func provesRollback(err error) bool {
 		}
 		return len(e.Unwrap()) > 0
 	}
-	return provesRollback(errors.Unwrap(err))
+	if inner := errors.Unwrap(err); inner != nil {
+		return provesRollback(inner)
+	}
+	value := reflect.Indirect(reflect.ValueOf(err))
+	if value.Kind() != reflect.Struct {
+		return false
+	}
+	// MySQL's driver has the state in a field.
+	if field, ok := value.Type().FieldByName("SQLState"); ok && len(field.Index) == 1 {
+		state, _ := value.Field(field.Index[0]).Interface().([5]byte)
+		return isRollbackState(string(state[:]))
+	}
+	// GORM's TranslateError puts one of these beside an error of class 23, or in its place.
+	switch err.Error() {
+	case "duplicated key not allowed", "violates foreign key constraint", "violates check constraint":
+		return true
+	}
+	return false
+}
+
+func isRollbackState(state string) bool {
+	return state == "40001" || state == "40P01" || strings.HasPrefix(state, "23")
 }

@@ -18,6 +18,14 @@ type sqlError string
 func (e sqlError) Error() string    { return "SQLSTATE " + string(e) }
 func (e sqlError) SQLState() string { return string(e) }
 
+// mysqlError is like the error of go-sql-driver/mysql.
+type mysqlError struct{ SQLState [5]byte }
+
+func (e *mysqlError) Error() string { return "SQLSTATE " + string(e.SQLState[:]) }
+
+// errDuplicatedKey is like that of GORM.
+var errDuplicatedKey = errors.New("duplicated key not allowed")
+
 func emptyCommit(context.Context) error { return nil }
 
 func rollbackEndsTheMarks(x *story) {
@@ -29,6 +37,14 @@ func rollbackEndsTheMarks(x *story) {
 		{sqlError("40P01"), true},
 		{fmt.Errorf("saving: %w", sqlError("23505")), true},
 		{errors.Join(sqlError("40001"), nil), true},
+		{fmt.Errorf("%w: %w", errDuplicatedKey, sqlError("23505")), true},
+		{errDuplicatedKey, true},
+		{fmt.Errorf("saving: %w", &mysqlError{[5]byte([]byte("40001"))}), true},
+		{&mysqlError{[5]byte([]byte("HY000"))}, false},
+		{&mysqlError{}, false},
+		{(*mysqlError)(nil), false},
+		{fmt.Errorf("%w: %w", errConnection, sqlError("23505")), false},
+		{errors.Join(errDuplicatedKey, errConnection), false},
 		{sqlError("40003"), false}, // the outcome is unknown
 		{sqlError("08006"), false},
 		{errors.Join(sqlError("40001"), errConnection), false},
