@@ -65,26 +65,86 @@ func BenchmarkTrigger(b *testing.B) {
 	}
 }
 
-// BenchmarkOldSnapshot measures the server's CPU time for three followers beside 100,000 dead records. It needs Linux.
+// BenchmarkOldSnapshot measures the server's CPU time for 24 followers, while a row changes each second. Then it adds
+// what an hour leaves behind beside a snapshot: the old versions of the registrations, and dead records. It needs Linux.
 func BenchmarkOldSnapshot(b *testing.B) {
 	db := startDatabase(b)
-	db.migrate(shopConfig)
-	first := startReplica(b, db.Address, nil)
-	startReplica(b, db.Address, nil, first)
-	startReplica(b, db.Address, nil, first)
+	db.run(fillShop)
+	db.followWith(24)
 	snapshot := db.begin(`SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT FROM products`)
 	defer snapshot.Rollback()
-	for _, dead := range []int{0, 100_000} {
-		db.run(addRecords(dead) + `; DELETE FROM peercache_outbox.records WHERE kind = 'key'`)
-		for range 2 { // the first period lets the followers adapt
-			before := db.cpuTimes()
-			time.Sleep(10 * time.Second)
-			var used time.Duration
-			for pid, total := range db.cpuTimes() {
-				used += total - before[pid]
-			}
-			b.Logf("%d dead records: %v a second", dead, used/10)
+	updates := func() int {
+		count, err := strconv.Atoi(db.text(`SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'followers'`))
+		must(b, err)
+		return count
+	}
+	measure := func(what string) (updatesPerSecond float64) {
+		time.Sleep(11 * time.Second) // lets the followers adapt
+		before, updatesBefore, begun := db.cpuTimes(), updates(), time.Now()
+		for range 30 {
+			db.run(raisePrices + ` WHERE id = 0`)
+			time.Sleep(time.Second)
 		}
+		var used time.Duration
+		for pid, total := range db.cpuTimes() {
+			used += total - before[pid]
+		}
+		seconds := time.Since(begun).Seconds()
+		updatesPerSecond = float64(updates()-updatesBefore) / seconds
+		b.Logf("%s: %.0f ms and %.0f updates a second", what, used.Seconds()*1000/seconds, updatesPerSecond)
+		return updatesPerSecond
+	}
+	rate := measure("a new snapshot")
+	for range int(rate * 3600 / 24 / 20) {
+		db.run(`LOCK peercache_outbox.followers IN EXCLUSIVE MODE;` + strings.Repeat(`UPDATE peercache_outbox.followers SET node = node;`, 20))
+	}
+	for _, dead := range []int{7200, 100_000} {
+		db.run(addSingleRecords(dead) + `; DELETE FROM peercache_outbox.records WHERE kind = 'key'`)
+		measure(fmt.Sprint("an hour later, with ", dead, " more dead records"))
+	}
+}
+
+// addSingleRecords lets the triggers record some statements of one row each.
+func addSingleRecords(count int) string {
+	return fmt.Sprintf(`DO $$ DECLARE top int := (SELECT max(id) FROM products); BEGIN
+		FOR n IN 1..%d LOOP INSERT INTO products VALUES (top + n); END LOOP; END $$`, count)
+}
+
+// BenchmarkHeldBacklog measures a poll while a missing replica holds back the records of 50,000 statements, and their deletion.
+func BenchmarkHeldBacklog(b *testing.B) {
+	db := startDatabase(b)
+	db.run(fillShop)
+	db.migrate(shopConfig)
+	db.measureHeldBacklog(startReplica(b, db.Address, nil))
+}
+
+func (d *database) measureHeldBacklog(r *replica) {
+	d.run(addOutsider)
+	d.run(addSingleRecords(49_990))
+	measure := func(what string, times int, f func()) {
+		before, begun := d.cpuTimes(), time.Now()
+		for range times {
+			f()
+		}
+		var used time.Duration
+		for pid, total := range d.cpuTimes() {
+			used += total - before[pid]
+		}
+		d.t.Logf("%s: %v, and %v of the server", what, time.Since(begun)/time.Duration(times), used/time.Duration(times))
+	}
+	wait := func() {
+		if failure := r.call(request{Wait: true}).Error; failure != "" {
+			d.t.Error(failure)
+		}
+	}
+	measure("the first Wait", 1, wait)
+	measure("each later one", 5, wait)
+	measure("the deletion", 1, func() {
+		d.run(`DELETE FROM peercache_outbox.followers WHERE follower = 'f'`)
+		wait()
+	})
+	if left := d.text(`SELECT count(*) FROM peercache_outbox.records`); left != "0" {
+		d.t.Errorf("%s records are left", left)
 	}
 }
 

@@ -3,6 +3,7 @@
 package outbox_test
 
 import (
+	"context"
 	"database/sql"
 	"fmt"
 	"regexp"
@@ -15,6 +16,11 @@ import (
 
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/lib/pq"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/outbox"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 const addOutsider = `INSERT INTO peercache_outbox.followers (follower, node, caches, expires) VALUES ('f', 'n', '["rows"]', 'infinity')`
@@ -172,4 +178,50 @@ func TestLoneStartKeepsTheCluster(t *testing.T) {
 		t.Errorf("got %+v after %+v, and %+v from the lone one", after.Stats, before.Stats, lone.Stats)
 	}
 	db.changeInAllWays(a, b)
+}
+
+// followWith starts followers of the shop that share a pool. Three nodes run them all, which the database cannot tell.
+func (d *database) followWith(count int) {
+	d.SetMaxIdleConns(count)
+	d.migrate(shopConfig)
+	nodes := clustertest.Start(d.t, 3)
+	rows := harness.OpenEach(d.t, nodes, "rows", cluster.Options[int]{})
+	lists := harness.OpenEach(d.t, nodes, "lists", cluster.Options[int]{})
+	for i := range count {
+		n := i % len(nodes)
+		follower, err := outbox.Follow(d.t.Context(), nodes[n], d.DB, shopConfig, rows[n], lists[n])
+		must(d.t, err)
+		d.t.Cleanup(func() { must(d.t, follower.Close(context.Background())) })
+	}
+}
+
+// Beside an old snapshot, a scan takes time for each row that was updated or deleted since. So this counts the updates
+// and the scans, which a busy machine only makes fewer. BenchmarkOldSnapshot measures their time.
+func TestManyReplicasDoLittle(t *testing.T) {
+	const period = 11 * time.Second // has an inspection of each follower
+	db := startDatabase(t)
+	own, plans := db.explained("peercache_outbox")
+	own.followWith(24)
+	count := func(word string) int {
+		return len(slices.DeleteFunc(plans(), func(plan string) bool { return !strings.Contains(plan, word) }))
+	}
+	limits := map[string]float64{ // for a second
+		"SET TRANSACTION":              15,
+		"Seq Scan on followers":        22,
+		"json_array_elements_text($1":  14,
+		"json_object_agg(cache, count": 1,
+	}
+	before := make(map[string]int)
+	begun := time.Now()
+	for word := range limits {
+		before[word] = count(word)
+	}
+	time.Sleep(period)
+	for word, limit := range limits {
+		rate := float64(count(word)-before[word]) / time.Since(begun).Seconds()
+		t.Logf("%.1f statements a second have %q", rate, word)
+		if rate == 0 || rate > limit {
+			t.Errorf("want some, and at most %v", limit)
+		}
+	}
 }

@@ -39,8 +39,8 @@ func testStatements(t *testing.T, db *database) {
 		"new partition": testNewPartition, "renamed column": testRenamedColumn, "virtual column": testVirtualColumn,
 		"loose keys": testLooseKeys, "replica role": testReplicaRole, "harmless changes": testHarmlessChanges,
 		"serializable": testSerializable, "held records": testHeldRecords, "long backlog": testLongBacklog,
-		"local caches": testLocalCaches,
-		"slow reads":   testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration,
+		"local caches": testLocalCaches, "kinds of keys": testKindsOfKeys, "odd texts": testOddTexts, "wide removal": testWideRemoval,
+		"slow reads": testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration, "temporary files": testTemporaryFiles,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.t = t
@@ -235,7 +235,7 @@ func testReusedID(db *database) {
 	db.run(`INSERT INTO peercache_outbox.followers (follower, node, caches, expires) VALUES ('f', 'n', '["rows"]', 'infinity')`)
 	for range 2 {
 		must(db.t, cache.Set(db.t.Context(), "1", 1))
-		db.run(`TRUNCATE peercache_outbox.records RESTART IDENTITY; UPDATE products SET price = 1 WHERE id = 1;
+		db.run(`TRUNCATE peercache_outbox.records RESTART IDENTITY; INSERT INTO peercache_outbox.records (cache, kind, name) VALUES ('rows', 'key', '1');
 			INSERT INTO peercache_outbox.records (cache, kind) SELECT 'rows', 'key' FROM generate_series(1, 1000)`) // so the follower keeps its read
 		expectRemoved(db.t, follower, cache, "1")
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/peercache/peercache/outbox"
 )
 
-const released = "daa9a544" // v0.7.0
+var releases = map[string]string{"v0.7.0": "daa9a544", "v0.8.0": "614dbeec"}
 
 // printsMigration makes the released test program print its migration for a Config.
 const printsMigration = `package outbox_test
@@ -29,7 +29,7 @@ func init() {
 }`
 
 // buildReleased returns a replica with the released package outbox. The rest is today's, and so is compiled already.
-func buildReleased(t *testing.T) string {
+func buildReleased(t testing.TB, released string) string {
 	if exec.Command("git", "cat-file", "-e", released).Run() != nil {
 		t.Skip("this clone lacks the commit " + released)
 	}
@@ -66,46 +66,97 @@ func buildReleased(t *testing.T) string {
 	return program
 }
 
+func (d *database) migrateWith(program string, config outbox.Config) {
+	text, err := json.Marshal(config)
+	must(d.t, err)
+	cmd := exec.Command(program)
+	cmd.Env = append(os.Environ(), "MIGRATE="+string(text))
+	migration, err := cmd.Output()
+	must(d.t, err)
+	d.run(string(migration))
+}
+
 func TestUpgrade(t *testing.T) {
-	db := startDatabase(t)
-	program := buildReleased(t)
-	migrateAsReleased := func(config outbox.Config) {
-		text, err := json.Marshal(config)
-		must(t, err)
-		cmd := exec.Command(program)
-		cmd.Env = append(os.Environ(), "MIGRATE="+string(text))
-		migration, err := cmd.Output()
-		must(t, err)
-		db.run(string(migration))
+	for version, commit := range releases {
+		t.Run(version, func(t *testing.T) { testUpgrade(t, version, buildReleased(t, commit)) })
 	}
+}
+
+func testUpgrade(t *testing.T, version, program string) {
+	db := startDatabase(t)
+	db.migrateWith(program, shopConfig)
+	db.run(`CREATE ROLE app LOGIN; GRANT SELECT ON products TO app; GRANT USAGE ON SCHEMA peercache_outbox TO app;
+		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA peercache_outbox TO app`)
+	app := db.Address + " user=app" // it gets no rights for a later table
 
 	t.Log("both followers work with the released tables and triggers")
-	migrateAsReleased(shopConfig)
-	old := startProgram(t, program, db.Address, nil)
-	present := startReplica(t, db.Address, nil, old)
+	old := startProgram(t, program, app, nil)
+	present := startReplica(t, app, nil, old)
+	db.changeInAllWays(old, present)
+
+	t.Log("and after the new migration, while the released follower polls")
+	db.migrate(shopConfig)
 	db.changeInAllWays(old, present)
 
 	t.Log("neither takes the other's notes for a change")
 	const notes = `SELECT string_agg(xmin::text, ' ' ORDER BY rule) FROM peercache_outbox.rules`
-	db.expectStart(rowsOnly, "<nil>", "[]")
-	before := db.text(notes + ` WHERE rule NOT LIKE '%/2'`)
-	second := startProgram(t, program, db.Address, nil, old)
-	if after := db.text(notes + ` WHERE rule NOT LIKE '%/2'`); after != before {
+	startBoth := func() {
+		must(t, startProgram(t, program, app, nil, old).leave())
+		must(t, startReplica(t, app, nil, old).leave())
+	}
+	startBoth()
+	before := db.text(notes)
+	startBoth()
+	if after := db.text(notes); after != before {
 		t.Errorf("the notes had the versions %s, and now have %s", before, after)
 	}
-	must(t, second.leave())
 
-	t.Log("the released follower starts and works after the new migration")
+	t.Log("a crash clears the caches of both")
+	db.awaitCurrent(old, present)
+	loads := func() uint64 { return old.call(request{Read: idCount}).Loads + present.call(request{}).Loads }
+	loaded := loads()
+	db.SetMaxIdleConns(0)
+	db.Restart()
+	db.SetMaxIdleConns(2)
+	await(t, "the rows are loaded again", func() bool { return loads() >= loaded+idCount })
+
+	t.Log("the new follower polls, and a released replica runs its migration again")
+	must(t, old.leave())
+	old = startProgram(t, program, app, nil, present)
+	db.changeInAllWays(old, present)
+	db.migrateWith(program, shopConfig)
+	db.changeInAllWays(old, present)
+
+	t.Log("the released follower works alone after the new migration")
 	db.migrate(shopConfig)
 	must(t, old.leave())
-	db.changeInAllWays(present)
 	must(t, present.leave())
-	db.changeInAllWays(startProgram(t, program, db.Address, nil))
+	db.changeInAllWays(startProgram(t, program, app, nil))
 
-	t.Log("a released rule for citext starts, and is reported until the new migration")
-	db.run(`CREATE EXTENSION citext; CREATE TABLE orders (id citext)`)
-	migrateAsReleased(ordersConfig)
-	db.expectStart(ordersConfig, "citext", "[]")
-	db.migrate(ordersConfig)
-	db.expectStart(ordersConfig, "<nil>", "[{orders no_keys}]")
+	if version == "v0.7.0" {
+		t.Log("a released rule for citext starts, and is reported until the new migration")
+		db.run(`CREATE EXTENSION citext; CREATE TABLE orders (id citext)`)
+		db.migrateWith(program, ordersConfig)
+		db.expectStart(ordersConfig, "citext", "[]")
+		db.migrate(ordersConfig)
+		db.expectStart(ordersConfig, "<nil>", "[{orders no_keys}]")
+	}
+}
+
+// BenchmarkReleasedBacklog is BenchmarkHeldBacklog for the released followers, with their own triggers and with today's.
+func BenchmarkReleasedBacklog(b *testing.B) {
+	for version, commit := range releases {
+		program := buildReleased(b, commit)
+		for _, triggers := range []string{"own", "today's"} {
+			b.Run(version+" with "+triggers, func(b *testing.B) {
+				db := startDatabase(b)
+				db.run(fillShop)
+				db.migrateWith(program, shopConfig)
+				if triggers != "own" {
+					db.migrate(shopConfig)
+				}
+				db.measureHeldBacklog(startProgram(b, program, db.Address, nil))
+			})
+		}
+	}
 }
