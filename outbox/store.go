@@ -3,9 +3,7 @@ package outbox
 import (
 	"context"
 	"database/sql"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -71,7 +69,7 @@ type postgres struct {
 
 	// These belong to the goroutine that runs the rounds.
 	hasUptime bool
-	lastRead  []record
+	lastRead  settled
 	lastScan  time.Duration // the server's time for the last read of the registrations
 	costlyAt  time.Time     // when a read last was slow, or failed
 }
@@ -109,33 +107,35 @@ func (p *postgres) evict(ctx context.Context, registration int64) error {
 	return p.write(ctx, "evicting a follower", `DELETE FROM {schema}.followers WHERE id = $1 AND expires <= now()`, registration)
 }
 
-// Records that are held back would be sent with each poll. So the server only counts those of the last read, if that was
-// long. If one of them is gone, or its ID belongs to a later record, they are all read again.
+// settled has the records of a read that were created up to some time, and the server's hash of their IDs.
+type settled struct {
+	records []record
+	upTo    time.Time
+	hash    int64
+}
+
+// Records that are held back would be sent with each poll. So the server only hashes the older ones of the last read, if
+// they were many. If one of them is gone, or a long transaction has added another, they are all read again.
 func (p *postgres) records(ctx context.Context) (list []record, overhead time.Duration, err error) {
 	known := p.lastRead
-	p.lastRead = nil
-	var newest time.Time
-	for _, r := range known {
-		if r.Created.After(newest) {
-			newest = r.Created
-		}
-	}
+	p.lastRead = settled{}
 	var answer struct {
-		Known      int
-		New        []record
-		Begun, Now time.Time
+		KnownHash, Hash  int64
+		New              []record
+		UpTo, Begun, Now time.Time
 	}
 	read := p.readQuickly
 	if time.Since(p.costlyAt) < inspectEvery { // the planner may need the settings
 		read = p.read
 	}
 	err = read(ctx, "reading the records", &answer, `
-		SELECT json_build_object('known', count(*) FILTER (WHERE known), 'new', json_agg(r) FILTER (WHERE NOT known),
-			'begun', statement_timestamp(), 'now', clock_timestamp())
+		SELECT json_build_object('new', json_agg(r) FILTER (WHERE created > $3::timestamptz),
+			'knownHash', bit_xor(hashtextextended(id::text, 0)) FILTER (WHERE created <= $3),
+			'hash', bit_xor(hashtextextended(id::text, 0)) FILTER (WHERE created <= (SELECT `+settledSQL+`)),
+			'upTo', `+settledSQL+`, 'begun', statement_timestamp(), 'now', clock_timestamp())
 		FROM json_array_elements_text($1::text::json) followed, LATERAL (
-			SELECT id, created, cache, kind, name, id <@ (SELECT $3::text::int8multirange) AND created <= $4::timestamptz AS known
-			FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`,
-		jsonText(p.caches), maxBacklog+1, idRanges(known), newest)
+			SELECT id, created, cache, kind, name FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`,
+		jsonText(p.caches), maxBacklog+1, known.upTo)
 	took := answer.Now.Sub(answer.Begun)
 	if err != nil || took > freeOverhead {
 		p.costlyAt = time.Now()
@@ -143,37 +143,25 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 	if err != nil {
 		return nil, 0, err
 	}
-	if answer.Known != len(known) {
-		return p.records(ctx)
+	if answer.KnownHash != known.hash && len(known.records) > 0 {
+		list, overhead, err = p.records(ctx)
+		sentAgain := min(len(list), len(known.records))
+		return list, overhead + time.Duration(sentAgain)*recordCost, err
 	}
-	list = append(known, answer.New...)
+	list = append(known.records, answer.New...)
 	for i := range list {
 		list[i].Created = list[i].Created.UTC() // so that == compares it
 		list[i].Age = answer.Now.Sub(list[i].Created)
 	}
-	if len(list) > maxReread {
-		p.lastRead = list
+	older := slices.DeleteFunc(slices.Clone(list), func(r record) bool { return r.Created.After(answer.UpTo) })
+	if len(older) > maxReread {
+		p.lastRead = settled{older, answer.UpTo, answer.Hash}
 	}
 	return list, p.lastScan + took - time.Duration(len(answer.New))*recordCost, nil
 }
 
-// idRanges returns the IDs of records as a multirange.
-func idRanges(records []record) string {
-	ids := make([]int64, len(records))
-	for i, r := range records {
-		ids[i] = r.ID
-	}
-	slices.Sort(ids)
-	var ranges []string
-	first := 0
-	for i, id := range ids {
-		if i+1 == len(ids) || ids[i+1] != id+1 {
-			ranges = append(ranges, fmt.Sprintf("[%d,%d]", ids[first], id))
-			first = i + 1
-		}
-	}
-	return "{" + strings.Join(ranges, ",") + "}"
-}
+// settledSQL is a time whose transactions have normally ended.
+const settledSQL = `statement_timestamp() - interval '0.5 s'`
 
 // With SKIP LOCKED, the statements of two followers cannot deadlock.
 func (p *postgres) deleteRecords(ctx context.Context, cache string, records, reached []int64) error {

@@ -208,7 +208,7 @@ func TestManyReplicasDoLittle(t *testing.T) {
 	limits := map[string]float64{ // for a second
 		"SET TRANSACTION":              15,
 		"Seq Scan on followers":        22,
-		"json_array_elements_text($1":  14,
+		"followed, LATERAL":            14,
 		"json_object_agg(cache, count": 1,
 	}
 	before := make(map[string]int)

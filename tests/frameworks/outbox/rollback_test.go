@@ -11,6 +11,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	gormpostgres "gorm.io/driver/postgres"
 	"gorm.io/gorm"
+	"gorm.io/gorm/logger"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
@@ -22,7 +23,7 @@ func TestRollbacksOfOtherLibraries(t *testing.T) {
 	db.run(fillShop + `; ALTER TABLE products ADD CHECK (price >= 0)`)
 	failures := []error{&mysql.MySQLError{Number: 1213, SQLState: [5]byte([]byte("40001"))}}
 	for _, name := range []string{driver, "pgx"} {
-		orm, err := gorm.Open(gormpostgres.New(gormpostgres.Config{Conn: db.with(name, "").DB}), &gorm.Config{TranslateError: true})
+		orm, err := gorm.Open(gormpostgres.New(gormpostgres.Config{Conn: db.with(name, "").DB}), &gorm.Config{TranslateError: true, Logger: logger.Discard})
 		must(t, err)
 		for change, want := range map[string]error{
 			"id = 0": gorm.ErrDuplicatedKey, "category = 9": gorm.ErrForeignKeyViolated, "price = -1": gorm.ErrCheckConstraintViolated,

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
@@ -38,7 +39,7 @@ func testStatements(t *testing.T, db *database) {
 		"unrecorded changes": testUnrecordedChanges, "reused ID": testReusedID, "columns": testColumns, "locked rule": testLockedRule,
 		"new partition": testNewPartition, "renamed column": testRenamedColumn, "virtual column": testVirtualColumn,
 		"loose keys": testLooseKeys, "replica role": testReplicaRole, "harmless changes": testHarmlessChanges,
-		"serializable": testSerializable, "held records": testHeldRecords, "long backlog": testLongBacklog,
+		"serializable": testSerializable, "held records": testHeldRecords, "long backlog": testLongBacklog, "swapped records": testSwappedRecords,
 		"local caches": testLocalCaches, "kinds of keys": testKindsOfKeys, "odd texts": testOddTexts, "wide removal": testWideRemoval,
 		"slow reads": testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration, "temporary files": testTemporaryFiles,
 	} {
@@ -236,9 +237,23 @@ func testReusedID(db *database) {
 	for range 2 {
 		must(db.t, cache.Set(db.t.Context(), "1", 1))
 		db.run(`TRUNCATE peercache_outbox.records RESTART IDENTITY; INSERT INTO peercache_outbox.records (cache, kind, name) VALUES ('rows', 'key', '1');
-			INSERT INTO peercache_outbox.records (cache, kind) SELECT 'rows', 'key' FROM generate_series(1, 1000)`) // so the follower keeps its read
+			INSERT INTO peercache_outbox.records (cache, kind) SELECT 'rows', 'key' FROM generate_series(1, 1001)`)
+		await(db.t, "the records are so old that the follower keeps its read", func() bool { return follower.Stats().OldestRecord > time.Second })
 		expectRemoved(db.t, follower, cache, "1")
 	}
+}
+
+// Two held records are deleted while two of a long transaction appear. The IDs have the same count, sum and XOR.
+func testSwappedRecords(db *database) {
+	follower, cache := db.follow(rowsOnly)
+	db.run(addOutsider)
+	const addOld = `INSERT INTO peercache_outbox.records (cache, id, kind, name, created) OVERRIDING SYSTEM VALUE
+		SELECT 'rows', id, 'key', id, now() - interval '1 hour' FROM `
+	db.run(addOld + `unnest(ARRAY[8193, 8194] || ARRAY(SELECT generate_series(9000, 11000))) id`)
+	must(db.t, follower.Wait(db.t.Context()))
+	must(db.t, cache.Set(db.t.Context(), "8195", 1))
+	db.run(`DELETE FROM peercache_outbox.records WHERE id IN (8193, 8194);` + addOld + `unnest(ARRAY[8192, 8195]) id`)
+	expectRemoved(db.t, follower, cache, "8195")
 }
 
 // The text of the refused columns depends on the writer's session, or differs from what a driver reads.
