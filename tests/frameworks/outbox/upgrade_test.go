@@ -119,6 +119,7 @@ func testUpgrade(t *testing.T, version, program string) {
 	db.Restart()
 	db.SetMaxIdleConns(2)
 	await(t, "the rows are loaded again", func() bool { return loads() >= loaded+idCount })
+	await(t, "all caches are cleared", func() bool { return db.records() == "" })
 
 	t.Log("the new follower polls, and a released replica runs its migration again")
 	must(t, old.leave())
