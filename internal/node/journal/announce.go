@@ -21,32 +21,34 @@ import (
 const firstAskAgain = 2 * time.Millisecond
 
 // announce returns when no node can return a value without knowing of the message. It reports whether the entry has it too.
-func (j *Journal) announce(ctx context.Context, m message) (inEntry bool, err error) {
+func (j *Journal) announce(ctx context.Context, r *round, m message) (inEntry bool, err error) {
 	ctx, cancel := requestctx.WithTimeout(ctx, j.cfg.Gate.WriteTimeout())
 	defer cancel()
 	if j.isClient() {
 		return false, j.announceThroughMember(ctx, m.changes)
 	}
-	j.update(func(t *table, now time.Duration) { j.ledger.take(j.cfg.ID, &m, t, now) })
-	r, err := j.tellMembers(ctx, m)
-	if err != nil {
+	j.update(func(t *table, now time.Duration) { j.ledger.take(r.self, r.messageFor(r.self, m), t, now) })
+	r.told[r.self] = true
+	if err := j.tellMembers(ctx, r, m); err != nil {
 		return false, err
 	}
-	if !r.needsEntry(j.olderNode()) {
+	hasSaved := j.cfg.Saves && j.leaving.Load()
+	if !r.needsEntry(j.olderNode()) && !hasSaved {
 		return false, nil
 	}
 	return true, j.writeEntry(ctx, m.changes)
 }
 
-// tellMembers runs one round.
-func (j *Journal) tellMembers(ctx context.Context, m message) (*round, error) {
+func (j *Journal) newRound() *round { return newRound(j.cfg.ID) }
+
+// tellMembers runs a round.
+func (j *Journal) tellMembers(ctx context.Context, r *round, m message) error {
 	j.mu.RLock()
 	m.deletes = j.ledger.deletes
 	j.mu.RUnlock()
-	body, r := m.encode(), newRound(j.cfg.ID)
 	for pause := backoff.New(firstAskAgain, gate.LastRetry); !j.cfg.Gate.IsShut(); {
 		asked := j.cfg.Members.View()
-		j.ask(ctx, asked, r.lacking(j.tableOf(asked)), body, func(from protocol.Member, a *message) {
+		j.ask(ctx, asked, r, m, func(from protocol.Member, a *message) {
 			r.noteAnswer(from, a, j.cfg.Clock.Uptime())
 			if m.kind == catchUp {
 				j.update(func(t *table, now time.Duration) { j.ledger.take(from, a, t, now) })
@@ -56,18 +58,18 @@ func (j *Journal) tellMembers(ctx context.Context, m message) (*round, error) {
 		t := j.tableOf(j.cfg.Members.View())
 		if r.isOver(t, hasAuthority, j.cfg.Clock.Uptime()) {
 			j.noteUnblocked()
-			return r, nil
+			return nil
 		}
 		if err := j.reasonToGiveUp(ctx, r, t); err != nil {
-			return nil, err
+			return err
 		}
 		j.cfg.Gate.Await(ctx, asked, pause.Next())
 	}
-	return nil, failure.ErrClosed
+	return failure.ErrClosed
 }
 
-// ask sends a request to some members at once. It returns when all have answered or failed, or when v is replaced.
-func (j *Journal) ask(ctx context.Context, v *members.View, whom []protocol.Member, body []byte, answered func(protocol.Member, *message)) {
+// ask sends a message at once to the members that a round lacks. It returns when all have answered or failed, or when v is replaced.
+func (j *Journal) ask(ctx context.Context, v *members.View, r *round, m message, answered func(protocol.Member, *message)) {
 	ctx, cancel := requestctx.WithCancel(ctx)
 	defer cancel()
 	go func() { // ends with this call
@@ -77,19 +79,20 @@ func (j *Journal) ask(ctx context.Context, v *members.View, whom []protocol.Memb
 		case <-ctx.Done():
 		}
 	}()
-	requests := make(map[protocol.Member]*peers.Request, len(whom))
-	for _, id := range whom {
+	requests := make(map[protocol.Member]*peers.Request, len(v.Table.Members))
+	for _, id := range r.lacking(j.tableOf(v)) {
 		p := j.cfg.Peers.Get(id)
 		if p == nil {
 			continue
 		}
-		if r, err := p.Start(ctx, codec.KindChanges, body, nil, v.Times.Failover/2, 0); err == nil {
-			r.Flush()
-			requests[id] = &r
+		request, err := p.Start(ctx, codec.KindChanges, r.messageFor(id, m).encode(), nil, v.Times.Failover/2, 0)
+		if err == nil {
+			request.Flush()
+			requests[id] = &request
 		}
 	}
-	for id, r := range requests {
-		b, err := r.Finish()
+	for id, request := range requests {
+		b, err := request.Finish()
 		if err != nil {
 			continue
 		}
@@ -118,10 +121,13 @@ func (j *Journal) reasonToGiveUp(ctx context.Context, r *round, t *table) error 
 		j.noteUnblocked()
 		return failure.ErrFenced
 	}
-	if id := r.obstacle(t); id == 0 {
+	if id := r.obstacle(t); id != 0 {
+		name := j.cfg.Members.NameOf(id)
+		if j.noteBlocked(name) {
+			return fmt.Errorf("%w: other members list %s, which this node cannot reach", failure.ErrUnavailable, name)
+		}
+	} else if ctx.Err() == nil { // or the answers with the obstacle may be missing
 		j.noteUnblocked()
-	} else if name := j.cfg.Members.NameOf(id); j.noteBlocked(name) {
-		return fmt.Errorf("%w: other members list %s, which this node cannot reach", failure.ErrUnavailable, name)
 	}
 	if ctx.Err() == nil {
 		return nil

@@ -126,12 +126,13 @@ func (j *Journal) newsForClient(since Tick) message {
 // announceThroughMember is announce on a client. It gives up when all members that serve have refused.
 func (j *Journal) announceThroughMember(ctx context.Context, changes []change) error {
 	var refused []*peers.Peer
-	isLeft := func(p *peers.Peer) bool { return !slices.Contains(refused, p) }
+	mayAnnounce := func(p *peers.Peer) bool { return takesAnnouncements(p) && !slices.Contains(refused, p) }
+	isOlder := func(p *peers.Peer) bool { return !takesAnnouncements(p) }
 	for cause := errNoMember; !j.cfg.Gate.IsShut(); {
 		if ctx.Err() != nil {
 			return fmt.Errorf("%w: %w", j.cfg.Gate.Ended(ctx), cause)
 		}
-		p := j.cfg.Follower.CoordinatorAmong(func(p *peers.Peer) bool { return isLeft(p) && takesAnnouncements(p) })
+		p := j.cfg.Follower.CoordinatorAmong(mayAnnounce)
 		if p != nil {
 			_, cause = j.call(ctx, p, message{kind: forMembers, changes: changes}, j.cfg.Members.View().Times.Failover)
 		}
@@ -141,7 +142,7 @@ func (j *Journal) announceThroughMember(ctx context.Context, changes []change) e
 			return nil
 		case p != nil && errors.As(cause, &refusal):
 			refused = append(refused, p)
-		case p == nil && j.cfg.Follower.CoordinatorAmong(isLeft) != nil: // only older members serve
+		case p == nil && j.cfg.Follower.CoordinatorAmong(isOlder) != nil:
 			return j.writeEntry(ctx, changes)
 		case p == nil && len(refused) > 0:
 			return fmt.Errorf("%w: %w", failure.ErrUnavailable, cause)
@@ -160,7 +161,7 @@ func (j *Journal) announceForClient(changes []change, done func([]byte, error)) 
 	}
 	started := j.cfg.Tasks.Go(func(ctx context.Context) { // ends with the announcement
 		defer j.relays.Add(-1)
-		_, err := j.announce(ctx, message{changes: changes})
+		_, err := j.announce(ctx, j.newRound(), message{changes: changes})
 		begins := slices.ContainsFunc(changes, func(c change) bool { return c.lifetime > 0 })
 		if begins && j.leaving.Load() { // the handover may lack this change
 			err = errLeaving

@@ -3,12 +3,14 @@ package journal
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 const (
@@ -21,10 +23,13 @@ const (
 // debt is what a node has to announce to end some changes. An empty one only finds out whether a round can end.
 type debt struct {
 	names  change
-	ids    []uint64          // of running changes
-	caches []registry.Counts // whose RemovalsPending counts the debt
-	serial uint64            // rises with each addition; 0: nothing is owed
+	ids    []uint64                 // of running changes
+	caches []registry.Counts        // whose RemovalsPending counts the debt
+	told   map[protocol.Member]bool // the nodes that have all of it; the others may be out of reach for long
+	serial uint64                   // rises with each addition; 0: nothing is owed
 }
+
+func (d debt) isEmpty() bool { return len(d.ids)+len(d.names.names) == 0 }
 
 func (d debt) message() message {
 	ends := endsOf(d.ids)
@@ -38,6 +43,11 @@ func (d debt) message() message {
 func (j *Journal) owe(d debt) {
 	j.owing.Lock()
 	defer j.owing.Unlock()
+	if j.owed.isEmpty() {
+		j.owed.told = d.told
+	} else if !d.isEmpty() {
+		maps.DeleteFunc(j.owed.told, func(id protocol.Member, _ bool) bool { return !d.told[id] })
+	}
 	j.owed.serial++
 	j.owed.names = j.owed.names.joinedWith(d.names).within(maxChangeWords)
 	if len(j.owed.ids) < maxOwedIDs {
@@ -59,19 +69,17 @@ func (j *Journal) owe(d debt) {
 // pay announces the debt, and reports whether nothing is owed after that.
 func (j *Journal) pay(ctx context.Context) bool {
 	j.owing.Lock()
-	d := j.owed
+	d, r := j.owed, j.newRound()
+	maps.Copy(r.told, d.told)
 	j.owing.Unlock()
-	// The members that answer would drop the values at each attempt. So an empty round must end first.
-	_, err := j.announce(ctx, message{})
-	if m := d.message(); err == nil && len(m.changes) > 0 {
-		_, err = j.announce(ctx, m)
-	}
-	if err != nil {
-		return false
-	}
+	_, err := j.announce(ctx, r, d.message())
 	j.owing.Lock()
 	defer j.owing.Unlock()
-	if j.owed.serial != d.serial { // paying a part twice does no harm
+	if j.owed.serial != d.serial {
+		return false
+	}
+	if err != nil {
+		j.owed.told = r.told
 		return false
 	}
 	for _, counts := range d.caches {

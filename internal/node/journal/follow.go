@@ -69,12 +69,13 @@ func (j *Journal) catchUp(ctx context.Context) error {
 	if !wanted {
 		return nil
 	}
-	r, err := j.tellMembers(ctx, message{kind: catchUp})
+	r := j.newRound()
+	err := j.tellMembers(ctx, r, message{kind: catchUp})
 	if err == nil && (owesTakeover || r.owesTakeover) {
 		err = j.takeOverEntry(ctx)
 	}
 	if err == nil && servedApart { // only now do all members have the merged table
-		_, err = j.tellMembers(ctx, message{changes: []change{endOfEverything(dropSplit)}})
+		err = j.tellMembers(ctx, j.newRound(), message{changes: []change{endOfEverything(dropSplit)}})
 	}
 	if err == nil {
 		j.update(func(t *table, now time.Duration) { j.ledger.finishCatchUp(began, t, now) })
@@ -91,7 +92,7 @@ func (j *Journal) HandOver(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.cfg.Members.View().Times.Failover)
 	defer cancel()
-	_, err := j.tellMembers(ctx, m)
+	err := j.tellMembers(ctx, j.newRound(), m)
 	if err != nil && len(m.changes) > 0 && len(j.cfg.Members.View().Table.Active) > 0 {
 		j.cfg.Log.Warn("cluster: left without handing over the running changes of local caches", "err", err)
 	}
@@ -106,14 +107,17 @@ func (j *Journal) handover() (m message) {
 // the running changes into the entry of the older nodes, which such a node reads in its first catch-up.
 func (j *Journal) Save(ctx context.Context) {
 	j.leaving.Store(true)
-	if len(j.handover().changes) == 0 || j.olderNode() != "" {
+	if len(j.handover().changes) == 0 && !j.tookOver.Load() || j.olderNode() != "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.cfg.Members.View().Times.Failover)
 	defer cancel()
 	err := j.editEntry(ctx, func(e *entry, room int) {
-		e.running = nil
-		for _, c := range j.handover().changes {
+		m := j.handover()
+		if !m.owesTakeover { // so the others there have ended
+			e.running = nil
+		}
+		for _, c := range m.changes {
 			e.begin(c, room)
 		}
 	})

@@ -45,12 +45,13 @@ type Journal struct {
 	tick, currentAt atomic.Uint64
 	nextExpiry      atomic.Int64
 
-	doubted atomic.Int64  // when a read last went on without knowing the changes
-	wake    chan struct{} // has room for one; filled when follow has work
-	opened  sync.Once
-	asking  asking       // only on a client
-	leaving atomic.Bool  // the running changes are being handed over, so clients must begin theirs elsewhere
-	relays  atomic.Int64 // the announcements of clients that this member is making
+	doubted  atomic.Int64  // when a read last went on without knowing the changes
+	wake     chan struct{} // has room for one; filled when follow has work
+	opened   sync.Once
+	asking   asking       // only on a client
+	tookOver atomic.Bool  // the entry has had running changes
+	leaving  atomic.Bool  // the running changes are being handed over, so clients must begin theirs elsewhere
+	relays   atomic.Int64 // the announcements of clients that this member is making
 
 	mu     sync.RWMutex // guards what follows, and is never held with owing
 	ledger ledger

@@ -69,7 +69,7 @@ func (j *Journal) AdmitsToEntry(from protocol.Member, name string) bool {
 		m.changes = []change{endOfEverything("")}
 	}
 	j.cfg.Tasks.Single(&j.entry, func(ctx context.Context) { // ends with the announcement
-		if _, err := j.announce(ctx, m); err == nil { // or the client's next request tries again
+		if _, err := j.announce(ctx, j.newRound(), m); err == nil { // or the client's next request tries again
 			j.mu.Lock()
 			defer j.mu.Unlock()
 			j.entry = entryLease{until: now + olderLease, gaps: v.Gaps.Count}
@@ -120,6 +120,7 @@ func (j *Journal) takeOverEntry(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	j.tookOver.Store(len(e.running) > 0)
 	j.update(func(_ *table, now time.Duration) { j.ledger.applyAll(e.running, now) })
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 type round struct {
 	self      protocol.Member
 	lists     map[protocol.Member][]protocol.Member // the table in each member's last answer
+	told      map[protocol.Member]bool              // the nodes that have the announcement's changes
 	outwaited time.Duration                         // from then on no member that the others have dropped answers a read
 
 	besideOlder  bool // a member has said that a client may use the entry
@@ -18,11 +19,19 @@ type round struct {
 }
 
 func newRound(self protocol.Member) *round {
-	return &round{self: self, lists: make(map[protocol.Member][]protocol.Member)}
+	return &round{self: self, lists: make(map[protocol.Member][]protocol.Member), told: make(map[protocol.Member]bool)}
+}
+
+// messageFor leaves the changes out for a node that has them, because it would drop their values again.
+func (r *round) messageFor(id protocol.Member, m message) *message {
+	if r.told[id] {
+		m.changes = nil
+	}
+	return &m
 }
 
 func (r *round) noteAnswer(from protocol.Member, a *message, now time.Duration) {
-	r.lists[from] = a.members
+	r.lists[from], r.told[from] = a.members, true
 	r.outwaited = max(r.outwaited, now+a.outwait)
 	r.besideOlder = r.besideOlder || a.olderFor > 0
 	r.owesTakeover = r.owesTakeover || a.owesTakeover

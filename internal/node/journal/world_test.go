@@ -115,7 +115,7 @@ func (c *call) clone() *call {
 		return nil
 	}
 	copied := *c
-	copied.lists = maps.Clone(c.lists)
+	copied.lists, copied.told = maps.Clone(c.lists), maps.Clone(c.told)
 	return &copied
 }
 
@@ -232,7 +232,7 @@ func (w *world) newCall(id protocol.Member, m message) *call {
 // ask delivers a call's message to one member, and its answer.
 func (w *world) ask(c *call, to protocol.Member) {
 	receiver := w.edit(to)
-	a := receiver.answer(c.self, &c.message, &receiver.table, w.now)
+	a := receiver.answer(c.self, c.messageFor(to, c.message), &receiver.table, w.now)
 	c.noteAnswer(to, &a, w.now)
 	if c.message.kind == catchUp {
 		n := w.nodes[c.self]

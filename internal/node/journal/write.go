@@ -65,7 +65,7 @@ func (c *Change) Begin(ctx context.Context, lifetime time.Duration) error {
 	changes := append([]change{running}, endsOf(c.ids)...)
 	c.ids = append(c.ids, running.id)
 	c.promise = promise{until: j.cfg.Clock.Uptime() + timing.Held(lifetime), gaps: j.cfg.Members.View().Gaps.Count}
-	inEntry, err := j.announce(ctx, message{changes: changes})
+	inEntry, err := j.announce(ctx, j.newRound(), message{changes: changes})
 	c.inEntry = c.inEntry || inEntry
 	return err
 }
@@ -103,7 +103,9 @@ func (c *Change) End(ctx context.Context, mayStillCommit bool) error {
 		j.endWithoutWaiting(d.ids)
 		return nil
 	}
-	_, err := j.announce(ctx, d.message())
+	r := j.newRound()
+	_, err := j.announce(ctx, r, d.message())
+	d.told = r.told
 	if err != nil {
 		c.countFailure(err)
 	}
