@@ -23,6 +23,7 @@ type Cache[K comparable, V any] struct {
 	parts   *node.Local
 	counts  registry.Counts
 	keys    *keyFormat[K]
+	shape   string // of the keys; never empty
 	records *records[K, V]
 
 	lanes        [maxDepth]*lane
@@ -58,7 +59,7 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 		return nil, err
 	}
 	return &Cache[K, V]{
-		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys,
+		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys, shape: keys.fields.shape(),
 		records: records,
 		lanes:   newLanes(),
 		flights: make(map[K]*flight[K, V]),
