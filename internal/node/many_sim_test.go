@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/loading"
@@ -69,7 +70,7 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 		cancel()
 		ns := node.Of(c).Namespace()
 		read := calls.Reading(ns, ns.Hasher.Hash("a"), "a", codec.Want{Load: true})
-		loader := &loading.Loader{Running: make(chan struct{}, 1), Load: func(context.Context, []*loading.Turn, func(int, loading.Loaded)) { loads.Add(1) }}
+		loader := &loading.Loader{Running: &callback.Limit{Size: 1}, Load: func(context.Context, []*loading.Turn, func(int, loading.Loaded)) { loads.Add(1) }}
 		if _, err := node.Of(harness.NodeOf(c)).Inside().Loads.Load(ctx, read, loader); !errors.Is(err, context.Canceled) {
 			t.Errorf("load: %v", err)
 		}

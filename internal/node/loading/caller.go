@@ -66,7 +66,7 @@ func (by *caller) keep(ctx context.Context) (context.Context, bool) {
 	if made == nil {
 		return nil, false
 	}
-	return requestctx.Keep(made)
+	return requestctx.Keep(callback.WithDepth(made, callback.Depth(ctx)))
 }
 
 // bind is detach for loaders that must end with the call.

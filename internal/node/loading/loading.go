@@ -4,7 +4,7 @@
 //
 //   - turn.go loads one key, and batch.go several.
 //   - run.go runs the loader, and gives its result to the owner. caller.go makes its context.
-//   - marked.go keeps the result to this node while the key is being changed.
+//   - marked.go keeps the result to this node while the key is being changed, or has too many queries.
 //   - refresh.go and completion.go replace a value that is old, or that lacks a field.
 package loading
 
@@ -46,6 +46,7 @@ type Loads struct {
 	cfg         Config
 	failedTurns failedTurns
 	private     privateQueries
+	ofKey       callback.KeyLimit[privateKey] // a turn has a place from before runTurns until it has its result
 }
 
 // New returns the loads of a node.
@@ -59,7 +60,7 @@ type Loader struct {
 	Load    func(ctx context.Context, turns []*Turn, done func(i int, r Loaded))
 	Recall  time.Duration // how long to remember that there is no value
 	Timeout time.Duration
-	Running chan struct{} // limits how many run at the same time
+	Running *callback.Limit // limits how many run at the same time
 
 	// Marks says of some keys whether they are being changed (marked.go). It is nil without Options.ChangeTimeout.
 	Marks func(ctx context.Context, hashes ...uint64) []Marks

@@ -23,6 +23,8 @@ import (
 // Such a private query is a turn without a lease. A node runs one for a key at a time, and the callers that
 // arrive meanwhile share the next one. So no caller gets the result of a query that began before its call.
 //
+// In any cache, a turn goes the same way if its key has too many queries on this node, as when a slow one is deleted often.
+//
 // Only the result tells whether the marks of tags concern a key. So the turn keeps its lease for the query. If the
 // result is marked, it goes only to the turn's own callers, which came before the query, and the lease ends as above.
 
@@ -41,24 +43,31 @@ var MarkedBasis = protocol.Basis{Taken: math.MaxUint64 - 1}
 
 // startUnlessMarked is startTurns in a cache with ChangeTimeout.
 func (ls *Loads) startUnlessMarked(by *caller, turns []*Turn) {
-	started := ls.cfg.Tasks.Go(func(context.Context) { // ends after two requests, which have a deadline
+	started := ls.cfg.Tasks.Go(func(context.Context) { // ends after a request, which has a deadline
 		free, marked := ls.splitByMarks(by, turns)
-		if len(free) > 0 {
-			ls.runTurns(by, free)
-		}
-		for i, query := range ls.queryPrivately(by, marked) {
-			marked[i].private, marked[i].by = query, by
-			close(marked[i].done)
-		}
-		tasks.EachKey(len(marked), func(i int) {
-			if t := marked[i]; t.Number != 0 {
-				ls.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
-			}
-		})
+		ls.startPrivately(by, append(marked, ls.runUnlessBusy(by, free)...))
 	})
 	if !started {
 		failTurns(turns, failure.ErrClosed)
 	}
+}
+
+// startPrivately lets private queries stand in for some turns, and gives their leases back.
+func (ls *Loads) startPrivately(by *caller, turns []*Turn) {
+	if len(turns) == 0 {
+		return
+	}
+	for i, query := range ls.queryPrivately(by, turns) {
+		turns[i].private, turns[i].by = query, by
+		close(turns[i].done)
+	}
+	ls.cfg.Tasks.Go(func(context.Context) { // ends after a request, which has a deadline
+		tasks.EachKey(len(turns), func(i int) {
+			if t := turns[i]; t.Number != 0 {
+				ls.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
+			}
+		})
+	})
 }
 
 // splitByMarks reads the marks of the turns that have a lease. A turn without one counts as marked, because
@@ -107,15 +116,20 @@ type privateKey struct {
 	key       string
 }
 
+func (t *Turn) privateKey() privateKey { return privateKey{t.Namespace, t.Key} }
+
 // queryPrivately returns for each turn a query of its key that has not begun yet. The new ones share a run of the loader.
 func (ls *Loads) queryPrivately(by *caller, turns []*Turn) []*Turn {
 	queries, own, earlier := ls.private.join(turns)
 	if len(own) == 0 {
 		return queries
 	}
-	started := ls.cfg.Tasks.Go(func(context.Context) { // ends after two runs of loaders
+	started := ls.cfg.Tasks.Go(func(context.Context) { // ends after three runs of loaders
 		defer ls.private.forget(own)
 		awaitTurns(earlier)
+		for _, query := range own {
+			ls.ofKey.Take(query.privateKey())
+		}
 		ls.private.begin(own)
 		own[0].Namespace.Counts.LoadsMarked.Add(uint64(len(own)))
 		ls.runTurns(by, own)
@@ -141,7 +155,7 @@ func (p *privateQueries) join(turns []*Turn) (queries, own, earlier []*Turn) {
 		p.latest = make(map[privateKey]*Turn)
 	}
 	for _, t := range turns {
-		key := privateKey{t.Namespace, t.Key}
+		key := t.privateKey()
 		query := p.latest[key]
 		if query == nil || query.begun {
 			if query != nil {
@@ -169,7 +183,7 @@ func (p *privateQueries) forget(queries []*Turn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, query := range queries {
-		key := privateKey{query.Namespace, query.Key}
+		key := query.privateKey()
 		if p.latest[key] == query {
 			delete(p.latest, key)
 		}

@@ -29,19 +29,44 @@ func (ls *Loads) startTurns(by *caller, turns ...*Turn) {
 		ls.startUnlessMarked(by, turns)
 		return
 	}
-	ls.runTurns(by, turns)
+	ls.startPrivately(by, ls.runUnlessBusy(by, turns))
 }
 
-// runTurns starts the loader.
+// runUnlessBusy starts the loader for the turns whose keys have a place, and returns the others. A turn without a lease
+// leaves the last place to one whose result can be stored.
+func (ls *Loads) runUnlessBusy(by *caller, turns []*Turn) (busy []*Turn) {
+	var free []*Turn
+	for _, t := range turns {
+		most := callback.MaxOfKey
+		if t.Number == 0 {
+			most--
+		}
+		if ls.ofKey.TryTake(t.privateKey(), most) {
+			free = append(free, t)
+		} else {
+			busy = append(busy, t)
+		}
+	}
+	if len(free) > 0 {
+		ls.runTurns(by, free)
+	}
+	return busy
+}
+
+// runTurns starts the loader for turns that have a place in ofKey.
 func (ls *Loads) runTurns(by *caller, turns []*Turn) {
-	err := ls.cfg.Callbacks.SpawnOneOf(by.Running, &turns[0].Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
+	depth := callback.Depth(by.values)
+	err := ls.cfg.Callbacks.SpawnOneOf(by.Running.At(depth), &turns[0].Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
 		by.noteRun(r)
-		ctx, cancel := context.WithCancel(by.values)
+		ctx, cancel := context.WithCancel(callback.WithDepth(by.values, depth+1))
 		defer cancel()
 		defer context.AfterFunc(ending, cancel)()
 		ls.loadTurns(ctx, by, turns, r)
 	})
 	if err != nil {
+		for _, t := range turns {
+			ls.ofKey.Free(t.privateKey())
+		}
 		failTurns(turns, err)
 	}
 }
@@ -73,6 +98,7 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 			r = Loaded{Err: ErrCallerLeft}
 		}
 		if !turns[i].ending.Swap(true) { // the first result counts
+			ls.ofKey.Free(turns[i].privateKey())
 			ns.Counts.LoadTime.Add(int64(ls.cfg.Clock.Uptime() - began))
 			results <- result{turns[i], r}
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
@@ -29,7 +30,8 @@ type Cache[V any] struct {
 	raw     bool            // values are bytes already
 	adopts  bool            // see AdoptEdits
 	loader  *loading.Loader // nil if there is none
-	running chan struct{}   // limits the loaders that run at once
+	running callback.Limit  // for the runs of loaders
+	queries callback.Limit  // for the calls of Load and LoadMany, of which a run may make several
 	opened  *registry.Opened
 	plain   bool      // without Options.Clone and Fresh: a hit is returned as it is
 	told    sync.Once // that a value could not be decoded

@@ -25,7 +25,7 @@ func (c *Cache[V]) lifetime(key string, v V) time.Duration {
 
 // newLoader makes a loader from the functions of the application, of which one may be nil.
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loading.Loader {
-	l := &loading.Loader{Recall: min(c.o.NegativeTTL, gate.MaxTTL), Timeout: c.o.LoadTimeout, Running: c.running}
+	l := &loading.Loader{Recall: min(c.o.NegativeTTL, gate.MaxTTL), Timeout: c.o.LoadTimeout, Running: &c.running}
 	l.NewContext = c.o.LoadContext
 	if c.marks != nil {
 		l.Marks = c.marks.read
@@ -39,10 +39,11 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 			ctx = requestctx.WithChangedLately(ctx)
 		}
 		name, get := "Load", func(key string) (v V, err error) {
-			if err = ctx.Err(); err != nil { // it has waited too long for its turn
-				return v, err
-			}
-			return one(ctx, key)
+			err = c.queries.Do(ctx, func() error {
+				v, err = one(ctx, key)
+				return err
+			})
+			return v, err
 		}
 		if many != nil && (one == nil || len(turns) > 1) {
 			name, get = "a Codec, Tags or TTLOf", c.loadMany(ctx, turns, many)
@@ -59,12 +60,11 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*loading.Turn, many fun
 		keys[i] = t.Key
 	}
 	var values map[string]V
-	err := c.parts.Callbacks.Call("LoadMany", func() (err error) {
-		if err = ctx.Err(); err != nil {
+	err := c.parts.Callbacks.Call("LoadMany", func() error {
+		return c.queries.Do(ctx, func() (err error) {
+			values, err = many(ctx, keys)
 			return err
-		}
-		values, err = many(ctx, keys)
-		return err
+		})
 	})
 	return func(key string) (V, error) {
 		v, ok := values[key]

@@ -79,7 +79,8 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 			p.Log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
 		}
 	}
-	c := &Cache[V]{parts: p, all: all, o: o, codec: o.Codec, running: make(chan struct{}, callback.MaxLoaders)}
+	c := &Cache[V]{parts: p, all: all, o: o, codec: o.Codec}
+	c.running.Size, c.queries.Size = callback.MaxLoaders, callback.MaxLoaders
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
 	}

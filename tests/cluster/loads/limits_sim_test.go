@@ -1,0 +1,124 @@
+package loads
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+func after(d time.Duration) time.Time { return time.Now().Add(d) }
+
+// A stall fills the places of the outer loaders, whose own reads must still find places.
+func TestSimNestedLoadersRecoverFromAStall(t *testing.T) {
+	for name, c := range map[string]struct{ caches, depths int }{
+		"a user, a team and its owner": {2, 3},
+		"ten levels of one cache":      {1, 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachKind(t, 1, func(db *source, k kind) {
+				users := db.open(db.Cluster(1)[0].Node, k, c.caches, c.depths)
+				db.stall(3 * time.Second)
+				healthy := after(5 * time.Second)
+				db.repeat(500, healthy.Add(time.Second/4), func(i int) { db.read(users, fmt.Sprint("0/", i), time.Second, healthy) })
+				db.callers.Wait()
+			})
+		})
+	}
+}
+
+// A slow query whose key changes all the time leaves connections for other keys, and is cached once the changes end.
+func TestSimSlowKeyChangesOften(t *testing.T) {
+	for _, removes := range []string{"key", "tag"} {
+		t.Run(removes, func(t *testing.T) {
+			eachKind(t, 1, func(db *source, k kind) {
+				nodes := db.Cluster(3)
+				db.Settled()
+				healthy, calm := time.Now(), after(3*time.Second)
+				cached := calm.Add(4 * slowQuery)
+				end := cached.Add(slowQuery)
+				patience := 4 * slowQuery
+				if removes == "tag" && k != localKind { // the replicas take turns to load, and each result serves only one of them
+					patience = time.Until(cached)
+				}
+				var c cache
+				for _, n := range nodes {
+					own := db.open(n.Node, k, 1, 1)
+					db.repeat(100, end, func(int) { db.read(own, slowKey, patience, healthy) })
+					db.repeat(10, end, func(i int) { db.read(own, fmt.Sprint("0/", i), slowQuery/5, healthy) })
+					c = own
+				}
+				remove := c.Delete
+				if removes == "tag" {
+					remove = c.InvalidateTags
+				}
+				db.repeat(20, calm, func(int) { db.change(slowKey, remove) })
+				time.Sleep(time.Until(cached))
+				before := db.countSlowQueries()
+				db.callers.Wait()
+				if late := db.countSlowQueries() - before; late > 0 {
+					db.Errorf("the key was queried %d times long after its last change", late)
+				}
+			})
+		})
+	}
+}
+
+func TestSimGetManyWithOnlyLoad(t *testing.T) {
+	eachKind(t, 1, func(db *source, k kind) {
+		c := db.open(db.Cluster(1)[0].Node, k, 1, 1)
+		db.stall(time.Second)
+		for call := range 40 {
+			keys := make([]string, 70)
+			for i := range keys {
+				keys[i] = fmt.Sprint("0/", call, "-", i)
+			}
+			db.callers.Go(func() {
+				if rows, err := c.GetMany(context.Background(), keys); len(rows) != len(keys) {
+					db.report("got %d rows: %v", len(rows), err)
+				}
+			})
+		}
+		time.Sleep(time.Second / 2)
+		db.read(c, "0/single", 2*time.Second, time.Now()) // waits with them, and is not refused
+		db.callers.Wait()
+	})
+}
+
+// Replicas read and change random keys through nested caches that are too small, while the source stalls at random.
+func TestSimLimitedSource(t *testing.T) {
+	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) { eachKind(t, seed, readDuringStalls) })
+}
+
+func readDuringStalls(db *source, k kind) {
+	r := rand.New(rand.NewPCG(db.Seed, 0))
+	db.Full = true
+	nodes := db.Cluster(3)
+	db.Settled()
+	const stalls, longestStall, longestPause = 2, 2 * time.Second, time.Second
+	healthy := after(stalls*(longestStall+longestPause) + time.Second)
+	end := healthy.Add(time.Second)
+	count, depths := 1+r.IntN(3), 1+r.IntN(4)
+	anyKey := func() string {
+		if rand.N(4) == 0 {
+			return slowKey
+		}
+		return fmt.Sprint("0/", rand.N(1+rand.N(1000)))
+	}
+	for _, n := range nodes {
+		c := db.open(n.Node, k, count, depths)
+		db.repeat(100, end, func(int) { db.read(c, anyKey(), 4*slowQuery, healthy) })
+		db.repeat(10, end, func(int) { db.change(anyKey(), c.Delete) })
+		db.repeat(5, end, func(int) { db.change(anyKey(), c.InvalidateTags) })
+		db.repeat(5, end, func(int) { _, _ = c.GetMany(context.Background(), []string{anyKey(), anyKey(), anyKey()}) })
+	}
+	for range stalls {
+		stall := harness.Between(r, longestStall/4, longestStall)
+		db.stall(stall)
+		time.Sleep(stall + harness.Between(r, longestPause/10, longestPause))
+	}
+	db.callers.Wait()
+}
