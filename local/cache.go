@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/registry"
 )
@@ -24,13 +25,15 @@ type Cache[K comparable, V any] struct {
 	counts  registry.Counts
 	keys    *keyFormat[K]
 	shape   string // of the keys; never empty
-	records *records[K, V]
+	records records[K, V]
 
-	lanes        [maxDepth]*lane
+	places       callback.Limit // for the queries that callers wait for
+	running      callback.Limit // also for the loaders that hang beyond the limit of abandoned ones
+	ofKey        callback.KeyLimit[K]
 	warnedOfTags atomic.Bool
 
-	mu      sync.Mutex // guards flights; taken before the locks of records and of the journal
-	flights map[K]*flight[K, V]
+	mu      sync.Mutex          // guards flights, and changes of records; taken before the locks of ofKey and of the journal
+	flights map[K]*flight[K, V] // the latest one of each key, until it ends
 }
 
 // New opens a local cache on a node. Changes reach the caches of that name on all replicas, and no shared cache may have it.
@@ -54,16 +57,14 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 	}
 	o.warnOfUnits(parts.Log, name)
 	counts := parts.Namespace.Counts
-	records, err := newRecords[K, V](int64(o.Size), o.Weigher != nil, &counts.Local)
-	if err != nil {
-		return nil, err
-	}
-	return &Cache[K, V]{
+	c := &Cache[K, V]{
 		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys, shape: keys.fields.shape(),
-		records: records,
-		lanes:   newLanes(),
+		places:  callback.Limit{Size: callback.MaxLoaders},
+		running: callback.Limit{Size: 2 * callback.MaxLoaders},
 		flights: make(map[K]*flight[K, V]),
-	}, nil
+	}
+	c.records = records[K, V]{index: newIndex[K, V](), size: int64(o.Size), isWeighed: o.Weigher != nil, isAlive: c.isAlive, usage: &counts.Local}
+	return c, nil
 }
 
 // Name returns the cache's name.
@@ -149,6 +150,11 @@ func (c *Cache[K, V]) isCurrent(r *record[V], view journal.View) bool {
 	}
 	confirmed := journal.Tick(r.confirmed.Load())
 	return confirmed >= view.Tick || c.confirm(r, confirmed)
+}
+
+// isAlive reports whether a stored record has neither expired nor been named by a change.
+func (c *Cache[K, V]) isAlive(r *record[V]) bool {
+	return c.parts.Clock.Uptime() < r.expires && c.confirm(r, journal.Tick(r.confirmed.Load()))
 }
 
 // confirm asks the journal whether a record that was current at a tick still is, and notes the answer.

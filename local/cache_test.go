@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"math"
 	"runtime"
 	"slices"
 	"strings"
@@ -351,8 +352,8 @@ func TestSizeIsKept(t *testing.T) {
 		"sharded":       {options{Size: 1500}, 1500},
 		"weighed":       {options{Size: 100_000, Weigher: func(int) int64 { return 1000 }}, 100},
 		"empty values":  {options{Size: 1000, Weigher: func(int) int64 { return -5 }}, 1000},
-		"too large":     {options{Weigher: func(int) int64 { return 1 << 62 }}, 0},
-		"default bytes": {options{Weigher: func(int) int64 { return 1 << 18 }}, 256},
+		"too large":     {options{Weigher: func(int) int64 { return math.MaxInt64 }}, 0},
+		"default bytes": {options{Weigher: func(int) int64 { return 1 << 18 }}, 255},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
@@ -586,4 +587,43 @@ func TestDeleteByTextReportsImpossibleKeys(t *testing.T) {
 			t.Errorf("got %v, although the valid key was not removed", err)
 		}
 	})
+}
+
+// The third query of a key begins when either of the others has ended, or is abandoned.
+func TestThirdQueryOfAKeyWaits(t *testing.T) {
+	for name, c := range map[string]struct{ second, want time.Duration }{
+		"the second one returns": {3 * time.Second, 4 * time.Second},
+		"both hang":              {time.Minute, cluster.DefaultLoadTimeout + 100*time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+				var runs atomic.Int64
+				takes := map[int64]time.Duration{1: time.Minute, 2: c.second}
+				products := open(t, n, options{Load: func(context.Context, int) (int, error) {
+					run := runs.Add(1)
+					time.Sleep(takes[run])
+					return int(run), nil
+				}})
+				begun := time.Now()
+				var callers sync.WaitGroup
+				for i := range 4 {
+					callers.Go(func() {
+						got, err := products.Get(t.Context(), 1)
+						if at := time.Since(begun); i >= 2 && (got != 3 || (at-c.want).Abs() > 50*time.Millisecond) {
+							t.Errorf("caller %d got %v, %v after %v", i, got, err, at)
+						}
+					})
+					time.Sleep(time.Second)
+					if i < 3 {
+						_ = products.Delete(t.Context(), 1)
+					}
+				}
+				callers.Wait()
+				if got, _ := products.Get(t.Context(), 1); got != 3 {
+					t.Errorf("the third result was not stored: got %d", got)
+				}
+				time.Sleep(time.Minute)
+			})
+		})
+	}
 }

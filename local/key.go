@@ -140,6 +140,14 @@ func (f *keyFormat[K]) clone(key K) K {
 	return key
 }
 
+// stringBytes returns the length of all strings in a key.
+func (f *keyFormat[K]) stringBytes(key K) (sum int) {
+	for _, offset := range f.strings {
+		sum += len(*(*string)(unsafe.Add(unsafe.Pointer(&key), offset)))
+	}
+	return sum
+}
+
 // text returns the text of a key, or an error if no change can name it.
 func (f *keyFormat[K]) text(key K) (string, error) {
 	parts := make([]string, len(f.fields))

@@ -3,8 +3,11 @@ package local
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
+	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/journal"
@@ -12,13 +15,18 @@ import (
 )
 
 // The callers of a replica share the query of a key. A caller that has joined a running query takes its result only if no
-// change names that. Otherwise it takes the result of the next query, which begins after its call. So a caller waits for two
-// queries at most. A key has one at a time, unless a change of the key has ended since that began.
+// change names that. Otherwise it takes the result of the next query, which begins after its call. A key has one query at a
+// time, and a second one if a change of the key has ended since the first began. A third waits until one of them has ended,
+// and all callers that arrive meanwhile share it.
+//
+// A cache runs a limited number of queries, and further misses wait. Without a cache, they would wait for a connection.
+
+var errNoPlace = fmt.Errorf("%w: %d queries run already, and no place was free within LoadTimeout", cluster.ErrOverloaded, callback.MaxLoaders)
 
 // maxBatch is how many keys LoadMany gets at most.
 const maxBatch = 1000
 
-// batchSize returns how many keys share a query, and so a LoadTimeout.
+// batchSize returns how many keys of a call are loaded at a time.
 func (c *Cache[K, V]) batchSize() int {
 	if c.o.LoadMany == nil {
 		return tasks.KeysAtATime
@@ -39,10 +47,12 @@ type flight[K comparable, V any] struct {
 
 // read is a caller's wait for one key. It is over when it has a record or an error.
 type read[K comparable, V any] struct {
-	key    K
-	flight *flight[K, V]
-	record *record[V]
-	err    error
+	key     K
+	flight  *flight[K, V]
+	isOwn   bool // the call has started the flight
+	isEarly bool // the flight's query had not begun when the read joined it
+	record  *record[V]
+	err     error
 }
 
 func (r *read[K, V]) isOver() bool { return r.record != nil || r.err != nil }
@@ -80,46 +90,77 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 			open = append(open, &reads[i])
 		}
 	}
-	if len(open) == 0 {
-		return
+	perQuery := maxBatch
+	if c.o.LoadMany == nil {
+		perQuery = 1
 	}
-	lane, err := c.takePlace(ctx)
-	if err != nil {
-		for _, r := range open {
-			r.err = err
+	for i := 0; i < len(open); i += perQuery {
+		batch := open[i:min(i+perQuery, len(open))]
+		if err := c.joinOrStart(ctx, batch, view); err != nil {
+			for _, r := range open[i:] {
+				r.err = err
+			}
+			break
 		}
-		return
-	}
-	own := c.joinFlights(open, view)
-	if len(own.flights) > 0 {
-		own.start(ctx, lane)
-	} else {
-		lane.freePlace()
 	}
 	for _, r := range open {
 		if !r.isOver() {
-			c.await(ctx, r, own, view, afterCall)
+			c.await(ctx, r, view, afterCall || r.isEarly)
 		}
 	}
 }
+
+// joinOrStart gives each read a flight or a record, and starts one query for the new flights.
+func (c *Cache[K, V]) joinOrStart(ctx context.Context, reads []*read[K, V], view journal.View) error {
+	depth := callback.Depth(ctx)
+	if err := c.takePlace(ctx, depth); err != nil {
+		return err
+	}
+	own := c.joinFlights(reads, view)
+	if len(own.flights) > 0 {
+		own.start(ctx, depth)
+	} else {
+		c.freePlace(depth)
+	}
+	return nil
+}
+
+// takePlace waits until a further query may run.
+func (c *Cache[K, V]) takePlace(ctx context.Context, depth int) error {
+	if err := c.parts.Gate.Check(ctx); err != nil {
+		return err
+	}
+	late := time.NewTimer(c.o.LoadTimeout)
+	defer late.Stop()
+	select {
+	case c.places.At(depth) <- struct{}{}:
+		return nil
+	case <-late.C:
+		return errNoPlace
+	case <-ctx.Done():
+		return c.parts.Gate.Ended(ctx)
+	}
+}
+
+func (c *Cache[K, V]) freePlace(depth int) { <-c.places.At(depth) }
 
 // joinFlights gives each read the flight of its key, and returns the query of the new ones.
 func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View) *query[K, V] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	q := &query[K, V]{cache: c, since: c.parts.Journal.Tick(), began: c.parts.Clock.Uptime(), mayStore: view.Tick != 0}
+	q := &query[K, V]{cache: c, mayStore: view.Tick != 0}
 	for _, r := range reads {
 		r.flight = c.flights[r.key]
-		if r.flight != nil && !c.isOutdated(r.flight) {
-			continue
+		if r.flight == nil || c.isOutdated(r.flight) {
+			r.record = c.current(r.key, view) // a flight may just have ended
+			if r.record != nil {
+				continue
+			}
+			r.flight = &flight[K, V]{key: c.keys.clone(r.key), query: q, done: make(chan struct{})}
+			c.flights[r.flight.key] = r.flight
+			q.flights = append(q.flights, r.flight)
 		}
-		r.record = c.current(r.key, view) // a flight may just have ended
-		if r.record != nil {
-			continue
-		}
-		r.flight = &flight[K, V]{key: c.keys.clone(r.key), query: q, done: make(chan struct{})}
-		c.flights[r.flight.key] = r.flight
-		q.flights = append(q.flights, r.flight)
+		r.isOwn, r.isEarly = r.flight.query == q, !r.flight.query.hasBegun
 	}
 	return q
 }
@@ -131,14 +172,14 @@ func (c *Cache[K, V]) isOutdated(f *flight[K, V]) bool {
 }
 
 // await waits for the flight of a read, and ends the read if it may take the result.
-func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], own *query[K, V], view journal.View, afterCall bool) {
+func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.View, afterCall bool) {
 	f := r.flight
 	if !awaitDone(ctx, f.done) {
 		r.err = c.parts.Gate.Ended(ctx)
 		return
 	}
 	switch {
-	case f.query == own:
+	case r.isOwn:
 		r.record, r.err = f.record, f.err
 	case f.err != nil:
 		r.err = c.parts.Errors.WrapLoad(f.err)

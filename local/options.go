@@ -46,9 +46,10 @@ type Options[K comparable, V any] struct {
 
 	// Size is how many entries a replica keeps, DefaultSize by default. With Weigher it is their total weight, and
 	// DefaultWeighedSize by default. A full cache evicts by how recently and how often entries were used.
-	// Values that have ended stay in memory until they are evicted or loaded again.
+	// Values that have ended stay in memory until their room is needed, or they are loaded again.
 	Size int
-	// Weigher returns about how many bytes a value takes.
+	// Weigher returns about how many bytes a value takes. If Size is at least 1 MiB, the cache adds the bytes of the key
+	// and of its own record, also for a missing row.
 	Weigher func(V) int64
 	// TTL is how long a value is served at most. Each gets up to a tenth less, so that they do not end together. Default DefaultTTL.
 	TTL time.Duration

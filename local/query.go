@@ -12,7 +12,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/journal"
-	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -22,28 +21,31 @@ var errHung = fmt.Errorf("local: the loader has not returned within LoadTimeout:
 type query[K comparable, V any] struct {
 	cache    *Cache[K, V]
 	flights  []*flight[K, V]
-	since    journal.Tick  // from before the loader began
+	mayStore bool // the caller has read the journal
+
+	// begin sets these under Cache.mu, before the loader runs.
+	hasBegun bool
+	since    journal.Tick
 	began    time.Duration // on the node's clock
-	mayStore bool          // the caller has read the journal
 
 	failed  sync.Once // guards failure until all flights have ended
 	failure error     // the first one
 }
 
 // start runs the query in the background, and frees its place at the end. It reads the caller's context only until it returns.
-func (q *query[K, V]) start(ctx context.Context, in *lane) {
+func (q *query[K, V]) start(ctx context.Context, depth int) {
 	c := q.cache
 	values, end, err := q.loaderContext(ctx)
 	if err == nil {
-		err = c.parts.Callbacks.SpawnOneOf(in.running, &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
-			q.watch(context.WithValue(values, depthIn{c}, in.depth+1), ending, r)
-			in.freePlace()
+		err = c.parts.Callbacks.SpawnOneOf(c.running.At(depth), &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
+			q.watch(callback.WithDepth(values, depth+1), ending, r)
+			c.freePlace(depth)
 			end.With(q.failure)
 		})
 	}
 	if err != nil {
 		q.failAll(err)
-		in.freePlace()
+		c.freePlace(depth)
 		end.With(err)
 	}
 }
@@ -68,9 +70,21 @@ func (q *query[K, V]) loaderContext(ctx context.Context) (values context.Context
 	return values, end, err
 }
 
+// begin waits until each key may have a further query. No other query of these keys waits, so two never wait for each other.
+func (q *query[K, V]) begin() {
+	c := q.cache
+	for _, f := range q.flights {
+		c.ofKey.Take(f.key)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q.hasBegun, q.since, q.began = true, c.parts.Journal.Tick(), c.parts.Clock.Uptime()
+}
+
 // watch runs the loader, and ends the flights without it if it is overdue.
 func (q *query[K, V]) watch(values, ending context.Context, r *callback.Run) {
 	c := q.cache
+	q.begin()
 	c.counts.Loads.Add(uint64(len(q.flights)))
 	ctx, cancel := context.WithTimeout(values, c.o.LoadTimeout)
 	defer cancel()
@@ -87,21 +101,17 @@ func (q *query[K, V]) watch(values, ending context.Context, r *callback.Run) {
 // run ends all flights. It calls functions of the application, which may panic.
 func (q *query[K, V]) run(ctx context.Context) {
 	c := q.cache
-	if c.o.Load == nil || c.o.LoadMany != nil && len(q.flights) > 1 {
-		if err := c.parts.Callbacks.Call("LoadMany, or a function of its options", func() error { return q.loadMany(ctx) }); err != nil {
-			q.failAll(err)
-		}
-		return
+	name, load := "Load", q.loadOne
+	if c.o.Load == nil || len(q.flights) > 1 {
+		name, load = "LoadMany", q.loadMany
 	}
-	tasks.EachKey(len(q.flights), func(i int) {
-		f := q.flights[i]
-		if err := c.parts.Callbacks.Call("Load, or a function of its options", func() error { return q.loadOne(ctx, f) }); err != nil {
-			q.fail(f, err)
-		}
-	})
+	if err := c.parts.Callbacks.Call(name+", or a function of its options", func() error { return load(ctx) }); err != nil {
+		q.failAll(err)
+	}
 }
 
-func (q *query[K, V]) loadOne(ctx context.Context, f *flight[K, V]) error {
+func (q *query[K, V]) loadOne(ctx context.Context) error {
+	f := q.flights[0]
 	names := q.cache.namesOf(f)
 	v, err := q.cache.o.Load(q.withLag(ctx, names), f.key)
 	missing := cluster.IsMiss(err) || errors.Is(err, sql.ErrNoRows)
@@ -217,27 +227,24 @@ func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 		case !c.confirm(r, q.since) || !q.mayStore:
 			c.counts.LoadsMarked.Add(1)
 		case r.expires <= q.began:
-			c.records.Invalidate(f.key)
-		case !c.records.add(f.key, r):
+			c.records.remove(f.key)
+		case !c.records.add(f.key, c.keys.stringBytes(f.key), r):
 			c.counts.NotStored.Add(1)
 		}
 	})
 }
 
-func (q *query[K, V]) fail(f *flight[K, V], err error) {
+// failAll ends the flights that have no result yet.
+func (q *query[K, V]) failAll(err error) {
 	if errors.Is(err, context.Canceled) && q.cache.parts.Gate.IsShut() {
 		err = cluster.ErrClosed
 	}
 	q.failed.Do(func() { q.failure = err })
-	q.end(f, func() {
-		f.err = err
-		q.cache.counts.LoadFailures.Add(1)
-	})
-}
-
-func (q *query[K, V]) failAll(err error) {
 	for _, f := range q.flights {
-		q.fail(f, err)
+		q.end(f, func() {
+			f.err = err
+			q.cache.counts.LoadFailures.Add(1)
+		})
 	}
 }
 
@@ -249,7 +256,10 @@ func (q *query[K, V]) end(f *flight[K, V], conclude func()) {
 	if f.record != nil || f.err != nil {
 		return
 	}
-	c.counts.LoadTime.Add(int64(c.parts.Clock.Uptime() - q.began))
+	if q.hasBegun {
+		c.counts.LoadTime.Add(int64(c.parts.Clock.Uptime() - q.began))
+		c.ofKey.Free(f.key)
+	}
 	conclude()
 	if c.flights[f.key] == f { // or a newer one has taken its place
 		delete(c.flights, f.key)
