@@ -51,7 +51,7 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 		return nil, err
 	}
 	name = strings.Clone(name)
-	parts, err := node.Of(n).OpenLocal(name, "")
+	parts, err := node.Of(n).OpenLocal(name, keys.fields.shape())
 	if err != nil {
 		return nil, err
 	}

@@ -204,6 +204,29 @@ func TestReadDoesNotWaitForAnOutdatedQuery(t *testing.T) {
 	})
 }
 
+func TestBusyKeyHoldsUpNoOtherKeyOfItsBatch(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		const slowKey, otherKey = 1, 2
+		c := open(t, n, options{LoadMany: func(_ context.Context, keys []int) (map[int]int, error) {
+			if slices.Contains(keys, slowKey) {
+				time.Sleep(time.Second)
+			}
+			return map[int]int{slowKey: 0, otherKey: 0}, nil
+		}})
+		var callers sync.WaitGroup
+		defer callers.Wait()
+		for _, keys := range [][]int{{slowKey}, {slowKey}, {slowKey, otherKey}} {
+			_ = c.Delete(t.Context(), slowKey)
+			callers.Go(func() { _, _ = c.GetMany(t.Context(), keys) })
+			time.Sleep(time.Millisecond)
+		}
+		begun := time.Now()
+		if _, err := c.Get(t.Context(), otherKey); err != nil || time.Since(begun) > 0 {
+			t.Errorf("got %v after %v", err, time.Since(begun))
+		}
+	})
+}
+
 func TestGetManyQueriesWhatIsLacking(t *testing.T) {
 	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
 		var batches []int

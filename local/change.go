@@ -16,7 +16,7 @@ var errEmptyTag = errors.New("local: a tag is empty")
 // ForKeys returns a target for cluster.Node.Change that names some keys. Name the key of an inserted row too, because the
 // cache remembers missing rows. A call with over 500 keys and tags of one cache ends all its values.
 func (c *Cache[K, V]) ForKeys(keys ...K) cluster.Target {
-	return c.target(c.removal(c.textsOf(keys), nil, false), nil)
+	return c.target(c.removalOf(keys), nil)
 }
 
 // ForTags returns a target for the values that have one of the tags before the commit, see Options.KeyTags and Tags.
@@ -30,7 +30,7 @@ func (c *Cache[K, V]) ForAll() cluster.Target { return c.target(c.removal(nil, n
 // Delete ends the values of some keys on all replicas, also those of running queries. It is for a source that has
 // already changed, so reads may be behind until it returns. After an error, the node goes on trying.
 func (c *Cache[K, V]) Delete(ctx context.Context, keys ...K) error {
-	return c.ByText().Delete(ctx, c.textsOf(keys)...)
+	return journal.Delete(ctx, c.removalOf(keys))
 }
 
 // InvalidateTags is Delete for the values that have one of the tags.
@@ -113,14 +113,15 @@ func (t *TextCache) Removal(keys, tags []string, all bool) journal.Removal {
 	return t.removal(keys, tags, all)
 }
 
-// textsOf leaves out the keys that have no text, because their values are never kept.
-func (c *Cache[K, V]) textsOf(keys []K) (texts []string) {
+// removalOf leaves out the keys that have no text, because their values are never kept.
+func (c *Cache[K, V]) removalOf(keys []K) journal.Removal {
+	var texts []string
 	for _, key := range keys {
 		if text, err := c.keys.text(key); err == nil {
 			texts = append(texts, text)
 		}
 	}
-	return texts
+	return c.removal(texts, nil, false).WithShape(c.shape)
 }
 
 func checkTags(tags []string) error {

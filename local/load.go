@@ -84,28 +84,40 @@ func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View) []r
 // loadRound lets each read that is not over wait for one query. afterCall says that every running query of their keys began
 // after the call.
 func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view journal.View, afterCall bool) {
-	var open []*read[K, V]
+	var free, busy []*read[K, V] // a busy key's next query has to wait, so it must not hold up other keys
 	for i := range reads {
-		if !reads[i].isOver() {
-			open = append(open, &reads[i])
+		r := &reads[i]
+		if r.isOver() {
+			continue
+		}
+		if c.ofKey.IsFull(r.key) {
+			busy = append(busy, r)
+		} else {
+			free = append(free, r)
 		}
 	}
+	c.startQueries(ctx, free, view)
+	c.startQueries(ctx, busy, view)
+	for i := range reads {
+		if r := &reads[i]; !r.isOver() {
+			c.await(ctx, r, view, afterCall || r.isEarly)
+		}
+	}
+}
+
+// startQueries gives each read a flight, a record or an error.
+func (c *Cache[K, V]) startQueries(ctx context.Context, reads []*read[K, V], view journal.View) {
 	perQuery := maxBatch
 	if c.o.LoadMany == nil {
 		perQuery = 1
 	}
-	for i := 0; i < len(open); i += perQuery {
-		batch := open[i:min(i+perQuery, len(open))]
+	for i := 0; i < len(reads); i += perQuery {
+		batch := reads[i:min(i+perQuery, len(reads))]
 		if err := c.joinOrStart(ctx, batch, view); err != nil {
-			for _, r := range open[i:] {
+			for _, r := range reads[i:] {
 				r.err = err
 			}
-			break
-		}
-	}
-	for _, r := range open {
-		if !r.isOver() {
-			c.await(ctx, r, view, afterCall || r.isEarly)
+			return
 		}
 	}
 }

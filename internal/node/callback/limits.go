@@ -2,8 +2,11 @@ package callback
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // A loader may read caches, and must not wait for a place that it holds, or that the loaders above it hold.
@@ -41,11 +44,18 @@ func (l *Limit) At(depth int) chan struct{} {
 	return places.(chan struct{})
 }
 
-// Do calls f once it has a place at the depth of ctx. If f ignores the end of ctx, it loses the place.
+// Do calls f once it has a place at the depth of ctx. It waits for half of the time of ctx at most, because a query
+// that is canceled soon only burdens the source. If f ignores the end of ctx, it loses the place.
 func (l *Limit) Do(ctx context.Context, f func() error) error {
 	places := l.At(Depth(ctx))
+	var late <-chan time.Time
+	if deadline, ok := ctx.Deadline(); ok && len(places) == cap(places) {
+		late = time.After(time.Until(deadline) / 2)
+	}
 	select {
 	case places <- struct{}{}:
+	case <-late:
+		return fmt.Errorf("%w: %d queries run already, and no place was free within half of LoadTimeout", failure.ErrOverloaded, l.Size)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -92,6 +102,14 @@ func (l *KeyLimit[K]) TryTake(key K, most int) bool {
 	p.users++
 	p.taken <- struct{}{}
 	return true
+}
+
+// IsFull reports whether Take would wait now.
+func (l *KeyLimit[K]) IsFull(key K) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.byKey[key]
+	return p != nil && p.users >= MaxOfKey
 }
 
 // Free gives a place back.

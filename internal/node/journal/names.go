@@ -74,7 +74,9 @@ func (j *Journal) Removal(cache string, counts registry.Counts, keys, tags []str
 // WithShape returns a removal whose keys are the texts of a type with that shape. It ends the whole cache on a replica
 // whose keys have another shape.
 func (r Removal) WithShape(fields string) Removal {
-	r.shapes = []shape{r.cache.shape(fields)}
+	if len(r.names) > 0 {
+		r.shapes = []shape{r.cache.shape(fields)}
+	}
 	return r
 }
 
