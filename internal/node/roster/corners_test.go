@@ -25,9 +25,9 @@ var corners = map[string]func(w *world, a *process) bool{
 		a.Paused(1, w.now, resumed)
 		a.Refused(resumed, 'b')
 		a.Inquiry.end(&a.out)
-		hadHeir := a.Pause.judgeCopies(a.Inquiry.open) == keepCopies
+		hadHeir := judge(a.Pause.facts(a.Inquiry.open)).verdict == keepCopies
 		a.Met(resumed, w.nodes[2].Self(), Terms{Known: true, Served: true, Behind: true}, true, true)
-		return hadHeir && a.Pause.judgeCopies(a.Inquiry.open) == dropCopies
+		return hadHeir && judge(a.Pause.facts(a.Inquiry.open)).verdict == dropCopies
 	},
 	"paused-member-is-heir": func(w *world, a *process) bool {
 		c, resumed := &w.nodes[2], w.now+time.Minute
@@ -36,7 +36,7 @@ var corners = map[string]func(w *world, a *process) bool{
 		a.Refused(resumed, 'b')
 		a.OthersLost(c.Losses.Report())
 		a.Inquiry.end(&a.out)
-		return a.Pause.judgeCopies(a.Inquiry.open) == dropCopies
+		return judge(a.Pause.facts(a.Inquiry.open)).verdict == dropCopies
 	},
 	"ignores-unheard-member": func(w *world, a *process) bool {
 		resumed := w.now + time.Minute
@@ -44,7 +44,7 @@ var corners = map[string]func(w *world, a *process) bool{
 		a.Heard(resumed, FromOthers, Record{Speaks: codec.Protocol, ID: 'd', Name: "d", State: Active})
 		a.Refused(resumed, 'b') // b and d may have had the only copies of a write
 		a.Inquiry.end(&a.out)
-		return a.Pause.judgeCopies(a.Inquiry.open) == holdCopies
+		return judge(a.Pause.facts(a.Inquiry.open)).verdict == holdCopies
 	},
 	"leaver-may-have-served": func(w *world, a *process) bool {
 		resumed := w.now + time.Minute
@@ -56,7 +56,7 @@ var corners = map[string]func(w *world, a *process) bool{
 		a.Refused(resumed, 'b') // the goodbyes are lost
 		a.Refused(resumed, 'c')
 		a.Inquiry.end(&a.out)
-		return a.Pause.judgeCopies(a.Inquiry.open) == keepCopies
+		return judge(a.Pause.facts(a.Inquiry.open)).verdict == keepCopies
 	},
 	"inquiry-never-ends": func(w *world, a *process) bool {
 		a.loseBothUnseen(w.now + time.Minute)
@@ -122,7 +122,7 @@ var corners = map[string]func(w *world, a *process) bool{
 		for _, i := range []int{3, 4} { // they were lost before the pause, and may have been back since
 			a.OthersLost([]Loss{{ID: idOf(i), At: w.now - beat, WaitLeft: time.Second}})
 		}
-		return a.Pause.judgeCopies(a.Inquiry.open) == holdCopies
+		return judge(a.Pause.facts(a.Inquiry.open)).verdict == holdCopies
 	},
 }
 

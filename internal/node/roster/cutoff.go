@@ -8,7 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// With the fence, a node that is cut off writes nothing. So it is absent like a paused one, and unmerged.go judges its copies.
+// With the fence, a node that is cut off writes nothing. So it is absent like a paused one, and verdict.go judges its copies.
 //
 // No write bypasses a copy until all members of the owner's table, and so a quorum, have dropped the copy's node. A member
 // that has dropped a node does not answer its pings. So a node has missed nothing before the last pings that a quorum has
@@ -57,15 +57,13 @@ type quorumHistory struct {
 func (p *Pause) isFenced() bool { return p.hasBegun && p.members.self.InTable() && !p.besideOlder() }
 
 // isBelowFence reports whether the next table has too few members to serve.
-func (p *Pause) isBelowFence() bool {
-	return 1+p.members.countOthers((*other).isAdmitted) < p.members.self.Fence
-}
+func (d *Directory) isBelowFence() bool { return 1+d.countOthers((*other).isAdmitted) < d.self.Fence }
 
 // hearsFence reports whether enough members of the next table give signs of life. One that sends no heartbeats is only probed
 // when it is overdue.
-func (p *Pause) hearsFence() bool {
-	isHeard := func(o *other) bool { return o.isAdmitted() && o.watch.silent < 2*p.members.table.Times.Overdue }
-	return 1+p.members.countOthers(isHeard) >= p.members.self.Fence
+func (d *Directory) hearsFence() bool {
+	isHeard := func(o *other) bool { return o.isAdmitted() && o.watch.silent < 2*d.table.Times.Overdue }
+	return 1+d.countOthers(isHeard) >= d.self.Fence
 }
 
 // checkQuorum begins or ends an absence by the answers to the pings.
@@ -77,10 +75,10 @@ func (p *Pause) checkQuorum(now time.Duration) {
 	if !p.hasBegun {
 		p.beginHistory()
 	}
-	if answeredAt := p.lastAnswerOf(p.members.self.Fence - 1); answeredAt > 0 {
+	if answeredAt := lastAnswerOf(p.members.self.Fence-1, p.inTable); answeredAt > 0 {
 		p.sureAt = max(p.sureAt, answeredAt)
 	}
-	if p.isBelowFence() || p.now >= p.sureAt+p.members.table.Times.Quorum {
+	if p.members.isBelowFence() || p.now >= p.sureAt+p.members.table.Times.Quorum {
 		p.noteContact(lostQuorum)
 	} else {
 		p.noteContact(regainedQuorum)
@@ -89,7 +87,7 @@ func (p *Pause) checkQuorum(now time.Duration) {
 		return
 	}
 	p.losses.noteOwnAbsence(p.now)
-	if p.hearsFence() {
+	if p.members.hearsFence() {
 		p.noteContact(heardQuorum)
 	} else if p.healedAt > 0 {
 		p.healedAt = p.now
@@ -111,13 +109,13 @@ func (p *Pause) beginHistory() {
 	}
 }
 
-// lastAnswerOf returns when the last pings were sent that so many members of the table have answered, or 0.
-func (p *Pause) lastAnswerOf(count int) time.Duration {
-	if len(p.inTable) < count {
+// lastAnswerOf returns when the last pings were sent that so many of the members have answered, or 0.
+func lastAnswerOf(count int, members []*other) time.Duration {
+	if len(members) < count {
 		return 0
 	}
-	times := make([]time.Duration, len(p.inTable))
-	for i, o := range p.inTable {
+	times := make([]time.Duration, len(members))
+	for i, o := range members {
 		times[i] = o.lease.answeredAt
 	}
 	slices.Sort(times)
@@ -169,7 +167,7 @@ func (p *Pause) noteMeeting(o *other, e event, apart, replaced bool) {
 	if apart {
 		p.healedAt = p.now
 	}
-	p.wentOn = p.wentOn || replaced && !p.hasAlibi(o)
+	p.wentOn = p.wentOn || replaced && !p.evidence().hasAlibi(o)
 }
 
 // cutOffFor returns Terms.CutOffFor for a member, which may be nil.
@@ -183,22 +181,9 @@ func (p *Pause) cutOffFor(o *other) time.Duration {
 	return max(p.now-p.sureAt, 1)
 }
 
-// mustVoidTable reports whether others might get this node's copies before its verdict. Members that lose their quorum too
-// admit this node, and may arrive at the table that its slots still have.
-func (p *Pause) mustVoidTable() bool { return p.contact == returning && p.wentOn && !p.voided }
-
 // lacksReports reports whether a node that returns has yet to hear from a member of its next table.
 func (p *Pause) lacksReports() bool {
 	return p.contact == returning && p.members.anyOther(func(o *other) bool { return o.isAdmitted() && !p.hasReported(o.ID) })
-}
-
-// renewReports lets a node that waits for members ask again from time to time. The others may learn that these have ended.
-func (p *Pause) renewReports(inquiring bool) {
-	if inquiring {
-		p.askedAt = p.now
-	} else if p.contact == returning && p.now >= p.askedAt+p.members.table.Times.Silence {
-		clear(p.reports)
-	}
 }
 
 func (p *Pause) forgetReport(id protocol.Member) { delete(p.reports, id) }
@@ -211,8 +196,49 @@ func (p *Pause) hasReported(id protocol.Member) bool {
 // noteVerdict is called when the slots may have the next table.
 func (p *Pause) noteVerdict() {
 	p.noteContact(judged)
-	if p.contact == withoutQuorum && !p.isBelowFence() {
+	if p.contact == withoutQuorum && !p.members.isBelowFence() {
 		p.sureAt = p.now
 		p.noteContact(regainedQuorum)
 	}
+}
+
+// alibi says that a member has been in no quorum without this node since a time, because it was cut off. It admits this
+// node when it says so. So that stays true until it drops this node again.
+type alibi struct {
+	given   bool
+	since   time.Duration
+	drops   uint64        // Terms.Drops
+	olderBy time.Duration // Terms.OlderBy
+}
+
+func (p *Pause) noteAlibi(o *other, theirs Terms) {
+	if !o.alibi.given || o.alibi.drops != theirs.Drops {
+		o.alibi = alibi{theirs.CutOffFor > 0, p.now - theirs.CutOffFor, theirs.Drops, theirs.OlderBy}
+	}
+}
+
+// noteListed notes that another node lists a member which this one has dropped.
+func (p *Pause) noteListed(id protocol.Member) {
+	if p.isAbsent() && !slices.Contains(p.listed, id) {
+		p.listed = append(slices.Clip(p.listed), id)
+	}
+}
+
+// countSeats returns how many members the cluster has, with those that are unmet or missing. A successor of these may have joined the
+// other side. Unknown nodes beyond that are not feared, or two nodes could not bear the loss of one.
+func (p *Pause) countSeats() int {
+	inTable := func(a Absence) bool { return p.evidence().memberBefore(a.ID) != nil }
+	missing := slices.DeleteFunc(p.missing.List(p.now), inTable)
+	unmet := p.members.countOthers(func(o *other) bool { return !o.isAdmitted() && (o.InTable() || p.replacesLost(o)) })
+	return 1 + len(p.before) + unmet + len(missing)
+}
+
+// replacesLost reports whether a node has the name and the address of a lost member, which is then missing no more.
+func (p *Pause) replacesLost(o *other) bool {
+	for _, g := range p.members.gone {
+		if !g.hasLeft() && o.replaces(&g.Record) {
+			return true
+		}
+	}
+	return false
 }

@@ -141,3 +141,10 @@ func (d *Directory) anyOther(f func(*other) bool) bool {
 	}
 	return false
 }
+
+func (d *Directory) isAdmitted(id protocol.Member) bool { return d.others[id].isAdmitted() }
+
+// unheardMayHoldAll reports whether all holders of a slot may have joined while this node was away.
+func (d *Directory) unheardMayHoldAll() bool {
+	return d.countOthers((*other).isUnheard) > d.table.Backups
+}

@@ -32,13 +32,10 @@
 // If nobody has gone on without the node, they stay as they are. Otherwise all members take their slots anew, which means
 // that each owner repeats the take, and the newer writes win that merge. But a newer write may be on no member that
 // the node can reach. That is so if more members are gone than a slot has backups, or if those may have served alone. The
-// node then waits for them during the patience, and drops its copies after that. Members that failed before they could
-// drop it do not count (unmerged.go, and alibis.go for the fence).
+// node then waits for them during the patience, and drops its copies after that. verdict.go has all rules for that.
 //
-// After a pause of a day in which the others went on, it always drops its copies, because their deletions are forgotten.
-//
-// With the fence, a node that has lost its quorum has written nothing either, and the same rule judges it (cutoff.go). Without
-// the fence it may have, so it offers its copies for the merge. Then only a pause of 1.25 s or more can make it drop them.
+// With the fence, a node that has lost its quorum has written nothing either, and the same rules judge it (cutoff.go). They also
+// judge its heirs, which join it meanwhile. Without the fence it may have written, so only a pause of 1.25 s can cost its copies.
 //
 // # What if there is no patience?
 //

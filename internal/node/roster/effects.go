@@ -24,6 +24,7 @@ type Effects struct {
 	Others []Contact
 	// Forget: the copies from before a pause are dropped with the next table.
 	Forget bool
+	Rule   string // the name of the rule that has decided that, see verdict.go
 	// Table is the new table for the slots; nil: the last one stays.
 	Table *Table
 

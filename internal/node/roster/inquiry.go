@@ -128,7 +128,7 @@ func (q *Inquiry) askAll(chosen func(*other) bool, out *Effects) (answered bool)
 }
 
 // awaitsAdmission reports whether a member has answered, but comes into the table only when it has caught up after a pause.
-// A node that resumes waits for such a member in judgeCopies, and must not wait here, or both would.
+// A node that resumes waits for such a member in its verdict, and must not wait here, or both would.
 func (q *Inquiry) awaitsAdmission(o *other) bool {
 	return o.InTable() && o.standing < deferred && q.members.self.InTable() && !q.pause.isResuming()
 }

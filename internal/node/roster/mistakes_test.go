@@ -87,10 +87,10 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 }
 
 func TestRulesNeededForRosters(t *testing.T) {
-	rules := allRules()
+	cases := allRules()
 	files, err := os.ReadDir("../../../testdata/mistakes/roster")
-	if err != nil || len(files) != len(shows)+len(corners)+len(rules) {
-		t.Errorf("%d mistakes in testdata/mistakes/roster, and tests for %d (%v)", len(files), len(shows)+len(corners)+len(rules), err)
+	if err != nil || len(files) != len(shows)+len(corners)+len(cases) {
+		t.Errorf("%d mistakes in testdata/mistakes/roster, and tests for %d (%v)", len(files), len(shows)+len(corners)+len(cases), err)
 	}
 	for name := range corners {
 		mistakes.Make("roster/" + name)
@@ -98,7 +98,7 @@ func TestRulesNeededForRosters(t *testing.T) {
 			t.Errorf("found nothing wrong with the mistake %s", name)
 		}
 	}
-	for name, holds := range rules {
+	for name, holds := range cases {
 		mistakes.Make("roster/" + name)
 		if holds() {
 			t.Errorf("found nothing wrong with the mistake %s", name)

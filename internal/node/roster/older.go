@@ -60,9 +60,7 @@ func (p *Pause) besideOlder() bool {
 	return p.members.knowsOlder() || slices.ContainsFunc(p.before, (*other).isOlder)
 }
 
-// outdatedBesideOlder reports whether members may have served slots without this node. An older one does not keep
-// all that a merge needs, so this node drops its copies then.
-func (p *Pause) outdatedBesideOlder() bool {
-	gone := func(m protocol.Member) bool { return m != p.members.self.ID && p.members.others[m] == nil }
-	return p.replaced || slices.ContainsFunc(p.members.table.Active, gone)
+// lacksActiveMember reports whether an active member of the last table is gone.
+func (d *Directory) lacksActiveMember() bool {
+	return slices.ContainsFunc(d.table.Active, func(m protocol.Member) bool { return m != d.self.ID && d.others[m] == nil })
 }

@@ -10,7 +10,7 @@ import (
 
 // Pause brings a node back after other members may have served its slots: it was paused, learns that it was dropped, or
 // has lost the quorum of its fence (cutoff.go). The node keeps its last table until all members have answered or are
-// gone. Then unmerged.go decides about its copies.
+// gone. Then verdict.go decides about its copies.
 //
 // Meanwhile nobody may get an old copy from it. Members that have dropped it do not admit it while it is Behind. And when it
 // offers its copies for a merge, it counts that in Record.Resets, so that its table has a new digest.
@@ -27,7 +27,7 @@ type Pause struct {
 	forSlots protocol.Resume // goes with the next table
 
 	contact       contact
-	voided        bool // see mustVoidTable
+	voided        bool // the last table was made void, see decide
 	wantsMeetings bool // members may have refused to admit this node while it was cut off
 	quorumHistory
 	ownAbsence
@@ -122,7 +122,7 @@ func (p *Pause) isResuming() bool {
 func (p *Pause) isAbsent() bool { return p.isResuming() || p.contact == withoutQuorum }
 
 // hasOffered reports whether takes may have got copies from before the absence.
-func (p *Pause) hasOffered() bool { return p.copies == merging || p.copies == withdrawn }
+func (a *ownAbsence) hasOffered() bool { return a.copies == merging || a.copies == withdrawn }
 
 // wasLong reports whether the node is resuming from a pause in which others may have dropped it.
 func (p *Pause) wasLong() bool { return p.lasted >= timing.OwnOf(p.members.self.Failover).Dropped }
@@ -183,65 +183,93 @@ func (p *Pause) CaughtUp(number uint64) {
 }
 
 type decision struct {
-	verdict verdict
-	retake  bool // all members have to take their slots anew
+	rule
+	retake bool // all members have to take their slots anew
 }
 
 // decide moves the absence on. Unless the verdict is holdCopies, the next table has to follow at once.
 func (p *Pause) decide(inquiring bool) decision {
 	p.checkQuorum(p.now)
-	if p.mustVoidTable() {
+	// Members that lose their quorum too admit this node. They may arrive at the table that its slots still have, and get its copies.
+	if p.contact == returning && p.wentOn && !p.voided {
 		p.voided = true
-		return decision{verdict: holdCopies, retake: true}
+		return decision{rule{verdict: holdCopies}, true}
 	}
-	if p.phase == asking || p.lacksReports() {
-		return decision{verdict: holdCopies}
+	if p.phase == asking || p.lacksReports() { // the facts are not known yet
+		return decision{rule{verdict: holdCopies}, false}
 	}
-	verdict := p.judgeCopies(inquiring)
-	if verdict == holdCopies {
-		p.renewReports(inquiring)
-		// The others would reach the offered table by dropping the members that this node has only heard of since.
-		withdraws := p.copies == merging && p.unheardMayHoldAll()
-		if withdraws {
-			p.on(heardOfMore)
-		}
-		return decision{verdict: verdict, retake: withdraws}
+	d := decision{rule: judge(p.facts(inquiring))}
+	switch {
+	case d.verdict == holdCopies:
+		d.retake = p.hold(inquiring)
+	case d.verdict == dropCopies:
+		p.drop()
+		d.retake = true
+	case p.isResuming():
+		d.retake = p.keep()
 	}
-	if !p.isResuming() {
-		return decision{verdict: verdict}
-	}
-	drops := verdict == dropCopies
-	wasJudged := p.contact == returning || drops
-	replaced := p.replaced && (p.wasLong() || p.members.isPatient())
-	outdated := p.copies == bypassed || p.Behind() && (replaced || drops)
-	outdated = outdated || p.contact == returning && p.replaced || p.contact != inTouch && drops
-	p.forSlots.Unmerged = p.forSlots.Unmerged || outdated
-	if drops {
-		p.forSlots.Drop = true
-		p.forSlots.BesideOlder = p.besideOlder()
-	}
-	areCurrent := p.isFenced() && !p.wentOn
-	if !drops && !areCurrent && (outdated || p.hasOffered()) {
-		p.on(offered)
-	} else {
-		p.endAbsence(drops)
-	}
-	if wasJudged {
-		p.noteVerdict()
-	}
-	return decision{verdict: verdict, retake: outdated || drops}
+	return d
 }
 
-// endAbsence notes that no copy waits for a merge. A node that is cut off stays absent, but anew if it has dropped its copies.
-func (p *Pause) endAbsence(dropped bool) {
-	switch {
-	case p.contact == inTouch:
+// hold keeps the copies back, and reports whether the table of their merge has to be made void. The others would reach that
+// table by dropping the members that this node has only heard of since.
+func (p *Pause) hold(inquiring bool) bool {
+	if inquiring {
+		p.askedAt = p.now
+	} else if p.contact == returning && p.now >= p.askedAt+p.members.table.Times.Silence {
+		clear(p.reports) // so it asks again: the others may have learnt that the awaited members have ended
+	}
+	withdraws := p.copies == merging && p.members.unheardMayHoldAll()
+	if withdraws {
+		p.on(heardOfMore)
+	}
+	return withdraws
+}
+
+// keep lets the copies into the next table, and reports whether they need a new merge.
+func (p *Pause) keep() bool {
+	outdated := p.isOutdated()
+	p.forSlots.Unmerged = p.forSlots.Unmerged || outdated
+	areCurrent := p.isFenced() && !p.wentOn
+	if !areCurrent && (outdated || p.hasOffered()) {
+		p.on(offered)
+	} else {
+		p.settle()
+	}
+	if p.contact == returning {
+		p.noteVerdict()
+	}
+	return outdated
+}
+
+// isOutdated reports whether a member may have served this node's slots since they got their table.
+func (p *Pause) isOutdated() bool {
+	shortPauseCounts := p.members.isPatient() // older members expect no merge after one
+	wasAway := p.contact == returning || p.Behind() && (p.wasLong() || shortPauseCounts)
+	return p.copies == bypassed || wasAway && p.replaced
+}
+
+// drop has the slots drop their copies. A node that is cut off begins a new absence, without the members that it has given up.
+func (p *Pause) drop() {
+	if !p.Merging() || p.contact != inTouch { // otherwise the copies that the merge has reached are current
+		p.forSlots.Unmerged = true
+	}
+	p.forSlots.Drop = true
+	p.forSlots.BesideOlder = p.besideOlder()
+	if p.contact == inTouch {
 		p.ownAbsence = ownAbsence{}
-	case dropped:
-		p.beginAbsence(p.now)
-		p.before = slices.DeleteFunc(slices.Clone(p.before), func(o *other) bool { return !p.isAdmitted(o.ID) })
-	default:
-		p.on(settled)
+		return
+	}
+	p.beginAbsence(p.now)
+	p.before = slices.DeleteFunc(slices.Clone(p.before), func(o *other) bool { return !p.members.isAdmitted(o.ID) })
+	p.noteVerdict()
+}
+
+// settle notes that no copy waits for a merge. That ends the absence, unless the node is still cut off.
+func (p *Pause) settle() {
+	p.on(settled)
+	if p.contact == inTouch {
+		p.ownAbsence = ownAbsence{}
 	}
 }
 
@@ -259,6 +287,6 @@ func (p *Pause) Merging() bool { return p.hasOffered() && !p.Behind() && p.conta
 // Merged notes that no such copy is left.
 func (p *Pause) Merged() {
 	if p.Merging() {
-		p.endAbsence(false)
+		p.settle()
 	}
 }

@@ -39,7 +39,7 @@ type Record struct {
 	// Together: the member has turned leaving because all active members were told to leave, see folder.go.
 	Together bool
 	Age      ring.Age // see age.go; zero while it is joining
-	// GaveUp: the member has left with entries that no other member had taken, see unmerged.go.
+	// GaveUp: the member has left with entries that no other member had taken, see verdict.go.
 	GaveUp bool
 
 	Raw string // as the member has written and signed it; empty: this node's own

@@ -174,6 +174,6 @@ func (r *Roster) finishResume() bool {
 		r.out.TellState, r.out.Spread = true, true
 		r.next.wanted, r.next.anew = true, true
 	}
-	r.out.Forget = d.verdict == dropCopies
+	r.out.Forget, r.out.Rule = d.verdict == dropCopies, d.name
 	return d.verdict != holdCopies
 }

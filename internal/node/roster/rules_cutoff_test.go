@@ -11,14 +11,14 @@ var cutOffRules = map[string]func(*Roster) bool{
 	"ignores-member-lost-again": func(r *Roster) bool {
 		r.returnToB()
 		r.Pause.Reported('b', []Loss{{ID: 'f', HeardAt: resumedAt}, {ID: 'g', HeardAt: t0}})
-		return slices.Equal(r.Pause.outOfReach(), []protocol.Member{'f'})
+		return slices.Equal(r.Pause.evidence().outOfReach(), []protocol.Member{'f'})
 	},
 	"leaver-is-witness": func(r *Roster) bool {
 		r.returnToB()
 		r.Losses.lose(fellSilent, 'd', 'e')
-		countsActive := r.Pause.hasWitnessInEachQuorum()
+		countsActive := r.Pause.evidence().hasWitnessInEachQuorum()
 		r.Members.others['c'].State = Leaving
-		return countsActive && !r.Pause.hasWitnessInEachQuorum()
+		return countsActive && !r.Pause.evidence().hasWitnessInEachQuorum()
 	},
 	"firewall-is-a-crash": func(r *Roster) bool {
 		r.setFence(3)
@@ -26,21 +26,21 @@ var cutOffRules = map[string]func(*Roster) bool{
 		for _, id := range refusing {
 			r.Refused(t0+beat, id)
 		}
-		looksLikeCrashes := r.Pause.allEndedInTouch(refusing)
+		looksLikeCrashes := r.Pause.evidence().allEndedInTouch(refusing)
 		r.meetB(Terms{Drops: 1})
-		return looksLikeCrashes && !r.Pause.allEndedInTouch(refusing)
+		return looksLikeCrashes && !r.Pause.evidence().allEndedInTouch(refusing)
 	},
 	"alibi-outlasts-drop": func(r *Roster) bool {
 		r.loseQuorum()
 		r.meetB(Terms{Drops: 1, CutOffFor: resumedAt - t0})
-		believed := !r.Pause.wasDropped()
+		believed := !r.Pause.evidence().dropped
 		r.meetB(Terms{Drops: 2})
-		return believed && r.Pause.wasDropped()
+		return believed && r.Pause.evidence().dropped
 	},
 	"ignores-alibi": func(r *Roster) bool {
 		r.loseQuorum()
 		r.meetB(Terms{Drops: 1, CutOffFor: resumedAt - t0})
-		return !r.Pause.wasDropped()
+		return !r.Pause.evidence().dropped
 	},
 	"trusts-terms-of-stranger": func(r *Roster) bool {
 		r.returnToB()
@@ -65,7 +65,7 @@ var cutOffRules = map[string]func(*Roster) bool{
 	},
 	"heir-trusts-its-seats": func(r *Roster) bool {
 		r.joinBelowFence()
-		return !r.Pause.hasWitnessInEachQuorum()
+		return !r.Pause.evidence().hasWitnessInEachQuorum()
 	},
 	"successor-has-no-seat": func(r *Roster) bool {
 		r.setFence(3)
@@ -82,7 +82,7 @@ var cutOffRules = map[string]func(*Roster) bool{
 		for _, id := range []protocol.Member{'c', 'd'} { // they have joined too, and this node meets them again
 			r.Pause.before = append(r.Pause.before, r.Members.list(id, Active, voter))
 		}
-		return !r.Pause.hasWitnessInEachQuorum()
+		return !r.Pause.evidence().hasWitnessInEachQuorum()
 	},
 	"judges-without-reports": func(r *Roster) bool {
 		r.returnToB()
@@ -98,7 +98,7 @@ var cutOffRules = map[string]func(*Roster) bool{
 		r.setFence(5)
 		r.Pause.checkQuorum(resumedAt)
 		r.Losses.lose(fellSilent, 'e')
-		return r.Pause.hasWitnessInEachQuorum()
+		return r.Pause.evidence().hasWitnessInEachQuorum()
 	},
 	"forgets-empty-seat": func(r *Roster) bool {
 		r.setFence(3)
@@ -106,7 +106,7 @@ var cutOffRules = map[string]func(*Roster) bool{
 		r.Effects(false)
 		r.Pause.checkQuorum(resumedAt)
 		r.Losses.lose(fellSilent, 'c', 'd')
-		return !r.Pause.hasWitnessInEachQuorum() // c, d and a successor of e
+		return !r.Pause.evidence().hasWitnessInEachQuorum() // c, d and a successor of e
 	},
 }
 

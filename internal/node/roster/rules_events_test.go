@@ -198,7 +198,7 @@ var eventRules = map[string]func(*Roster) bool{
 		r.Members.list('f', Active, meeting).on(cameBack)
 		r.Paused(1, t0, resumedAt)
 		r.Met(resumedAt, recordOf('f', Active), Terms{Served: true}, true, true)
-		return !r.Pause.wasDropped()
+		return !r.Pause.evidence().dropped
 	},
 	"hearsay-moves-member": func(r *Roster) bool {
 		moved := recordOf('b', Active)

@@ -130,7 +130,7 @@ var goneRules = map[string]func(*Roster) bool{
 		r.OthersLost([]Loss{{ID: 'f', At: t0, WaitLeft: time.Minute}})
 		r.Effects(false)
 		r.Paused(1, t0, resumedAt)
-		return slices.Equal(r.Pause.outOfReach(), []protocol.Member{'f'})
+		return slices.Equal(r.Pause.evidence().outOfReach(), []protocol.Member{'f'})
 	},
 }
 

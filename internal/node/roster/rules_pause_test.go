@@ -11,94 +11,94 @@ import (
 var pauseRules = map[string]func(*Pause) bool{
 	"early-failure-counts": func(p *Pause) bool {
 		p.loseTwo(t0+beat, t0+beat)
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 	"late-failure-is-early": func(p *Pause) bool {
 		p.loseTwo(t0+5*beat, t0+5*beat)
-		return p.judgeCopies(false) == dropCopies
+		return judge(p.facts(false)).verdict == dropCopies
 	},
 	"one-report-is-enough": func(p *Pause) bool {
 		p.loseTwo(t0+beat, resumedAt)
-		return p.judgeCopies(false) == dropCopies
+		return judge(p.facts(false)).verdict == dropCopies
 	},
 	"report-of-another-loss-counts": func(p *Pause) bool {
 		p.loseTwo(t0+beat, t0+beat)
 		p.Reported('c', []Loss{{ID: 'f'}})
-		return p.judgeCopies(false) == dropCopies
+		return judge(p.facts(false)).verdict == dropCopies
 	},
 	"absent-members-need-not-report": func(p *Pause) bool {
 		p.loseTwo(t0+beat, resumedAt)
 		p.losses.noteAbsence(p.members.others['c'], resumedAt)
-		trustedB := p.failedBeforeDrop('d')
+		trustedB := p.evidence().failedBeforeDrop('d')
 		p.losses.noteAbsence(p.members.others['b'], resumedAt)
-		return trustedB && !p.failedBeforeDrop('d')
+		return trustedB && !p.evidence().failedBeforeDrop('d')
 	},
 	"drop-counts-from-pause": func(p *Pause) bool {
 		p.members.others['d'].lease.answeredAt -= time.Second
 		p.loseTwo(t0+beat, t0+beat)
-		return !p.failedBeforeDrop('d')
+		return !p.evidence().failedBeforeDrop('d')
 	},
 	"drop-counts-from-later-answer": func(p *Pause) bool {
 		p.members.others['d'].lease.answeredAt = resumedAt
 		p.loseTwo(resumedAt, resumedAt)
-		return !p.failedBeforeDrop('d')
+		return !p.evidence().failedBeforeDrop('d')
 	},
 	"unanswered-member-failed-early": func(p *Pause) bool {
 		p.members.others['d'].lease.answeredAt = 0
 		p.loseTwo(beat, beat)
-		return !p.failedBeforeDrop('d')
+		return !p.evidence().failedBeforeDrop('d')
 	},
 	"short-pause-drops": func(p *Pause) bool {
 		p.begin(1, t0, t0+time.Second)
 		p.noteTerms(Terms{}, true)
 		p.losses.lose(portClosed, 'd', 'e')
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 	"merges-beside-older": func(p *Pause) bool {
 		p.members.others['b'].Speaks.Minor = 4
 		p.resumeDropped(resumedAt)
-		return p.judgeCopies(false) == dropCopies
+		return judge(p.facts(false)).verdict == dropCopies
 	},
 	"forgets-lost-older-member": func(p *Pause) bool {
 		p.members.others['b'].Speaks.Minor = 4
 		p.begin(1, t0, resumedAt)
 		p.losses.lose(portClosed, 'b')
-		return p.judgeCopies(false) == dropCopies
+		return judge(p.facts(false)).verdict == dropCopies
 	},
 	"merges-after-a-day": func(p *Pause) bool {
 		p.begin(1, t0, t0+MissingFor)
-		keptAlone := p.judgeCopies(false) == keepCopies
+		keptAlone := judge(p.facts(false)).verdict == keepCopies
 		p.noteTerms(Terms{}, true)
-		return keptAlone && p.judgeCopies(false) == dropCopies
+		return keptAlone && judge(p.facts(false)).verdict == dropCopies
 	},
 	"ignores-loss-in-pause": func(p *Pause) bool {
 		p.resumeDropped(resumedAt)
 		p.losses.adopt(Loss{ID: 'f', At: resumedAt})
 		p.losses.adopt(Loss{ID: 'g', At: t0 - beat})
-		return slices.Equal(p.outOfReach(), []protocol.Member{'f'})
+		return slices.Equal(p.evidence().outOfReach(), []protocol.Member{'f'})
 	},
 	"served-below-fence": func(p *Pause) bool {
 		p.members.self.Fence = 3
 		p.members.others['b'].Speaks.Minor = 4 // so cutoff.go does not apply
 		p.begin(1, t0, resumedAt)
-		return p.cannotHaveServedAlone([]protocol.Member{'d', 'e'})
+		return p.evidence().cannotHaveServedAlone([]protocol.Member{'d', 'e'})
 	},
 	"answer-after-pause-is-ignored": func(p *Pause) bool {
 		p.begin(1, t0, resumedAt)
 		p.members.others['b'].lease.answeredAt = resumedAt
-		return p.cannotHaveServedAlone([]protocol.Member{'b'})
+		return p.evidence().cannotHaveServedAlone([]protocol.Member{'b'})
 	},
 	"ended-member-outwaits": func(p *Pause) bool {
 		p.members.others['b'].lease.lastPing.Patience = timing.DefaultPatience
 		p.begin(1, t0, t0+time.Minute)
 		p.losses.lose(portClosed, 'b')
-		return p.cannotHaveServedAlone([]protocol.Member{'b'})
+		return p.evidence().cannotHaveServedAlone([]protocol.Member{'b'})
 	},
 	"trusts-older-goodbye": func(p *Pause) bool {
 		p.members.others['b'].Speaks.Minor = 5
 		p.resumeDropped(resumedAt)
 		p.losses.lose(saidGoodbye, 'b', 'c', 'd', 'e')
-		return p.judgeCopies(false) == dropCopies
+		return judge(p.facts(false)).verdict == dropCopies
 	},
 	"merge-ends-second-pause": func(p *Pause) bool {
 		p.resumeDropped(resumedAt)
@@ -147,50 +147,50 @@ var pauseRules = map[string]func(*Pause) bool{
 	"short-pause-always-holds": func(p *Pause) bool {
 		p.resumeDropped(t0 + time.Second)
 		p.losses.lose(fellSilent, 'e')
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 	"forgotten-loss-is-in-reach": func(p *Pause) bool {
 		p.resumeDropped(resumedAt)
 		p.losses.lose(portClosed, 'd', 'e')
 		clear(p.losses.lost)
-		return p.judgeCopies(false) == dropCopies
+		return judge(p.facts(false)).verdict == dropCopies
 	},
 	"fenced-minority-is-patient": func(p *Pause) bool {
 		p.members.self.Fence = 1
 		p.members.others['b'].lease.lastPing.Patience = timing.DefaultPatience
 		p.begin(1, t0, resumedAt)
-		return !p.cannotHaveServedAlone([]protocol.Member{'b'})
+		return !p.evidence().cannotHaveServedAlone([]protocol.Member{'b'})
 	},
 	"silent-member-has-ended": func(p *Pause) bool {
 		p.members.others['b'].lease.lastPing.Patience = timing.DefaultPatience
 		p.begin(1, t0, t0+time.Minute)
 		p.losses.lose(fellSilent, 'b')
-		return !p.cannotHaveServedAlone([]protocol.Member{'b'})
+		return !p.evidence().cannotHaveServedAlone([]protocol.Member{'b'})
 	},
 	"joiners-must-report": func(p *Pause) bool {
 		p.loseTwo(t0+beat, t0+beat)
 		p.losses.noteAbsence(p.members.others['b'], resumedAt)
 		p.losses.noteAbsence(p.members.others['c'], resumedAt)
 		p.members.list('f', Joining, unmet)
-		return p.failedBeforeDrop('d')
+		return p.evidence().failedBeforeDrop('d')
 	},
 	"merge-unsettles-loss": func(p *Pause) bool {
 		p.losses.adopt(Loss{ID: 'f', WaitLeft: time.Minute})
 		p.losses.noteTable(nil, false)
 		p.resumeDropped(resumedAt)
 		p.losses.noteTable(nil, true)
-		return len(p.outOfReach()) == 0
+		return len(p.evidence().outOfReach()) == 0
 	},
 	"holds-for-joiners": func(p *Pause) bool {
 		p.resumeDropped(resumedAt)
 		p.members.listCrowd()
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 	"holds-for-heard-members": func(p *Pause) bool {
 		p.resumeDropped(resumedAt)
 		p.members.list('f', Active, meeting).watch.begun = true
 		p.members.list('g', Active, meeting).watch.begun = true
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 	"short-pause-resets-beside-older": func(p *Pause) bool {
 		p.members.others['b'].Speaks.Minor = 4
@@ -211,30 +211,30 @@ var pauseRules = map[string]func(*Pause) bool{
 	"stranger-holds-table": func(p *Pause) bool {
 		p.noteTerms(Terms{}, true)
 		p.losses.lose(fellSilent, 'd', 'e')
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 	"short-pause-holds-undropped": func(p *Pause) bool {
 		p.begin(1, t0, t0+time.Second)
 		p.losses.lose(fellSilent, 'd', 'e')
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 	"one-unheard-member-holds": func(p *Pause) bool {
 		p.resumeDropped(resumedAt)
 		p.members.list('f', Active, meeting)
-		return len(p.outOfReach()) == 0
+		return len(p.evidence().outOfReach()) == 0
 	},
 	"absent-member-counts-twice": func(p *Pause) bool {
 		p.losses.lose(fellSilent, 'e')
 		p.resumeDropped(resumedAt)
 		p.members.list('e', Active, meeting)
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 	"earlier-awaited-always-counts": func(p *Pause) bool {
 		p.losses.adopt(Loss{ID: 'f', WaitLeft: time.Minute})
 		p.losses.noteTable(nil, false)
 		p.begin(1, t0, resumedAt)
 		p.losses.lose(portClosed, 'e')
-		return p.judgeCopies(false) == keepCopies
+		return judge(p.facts(false)).verdict == keepCopies
 	},
 }
 
