@@ -223,22 +223,3 @@ func (p *Pause) noteListed(id protocol.Member) {
 		p.listed = append(slices.Clip(p.listed), id)
 	}
 }
-
-// countSeats returns how many members the cluster has, with those that are unmet or missing. A successor of these may have joined the
-// other side. Unknown nodes beyond that are not feared, or two nodes could not bear the loss of one.
-func (p *Pause) countSeats() int {
-	inTable := func(a Absence) bool { return p.evidence().memberBefore(a.ID) != nil }
-	missing := slices.DeleteFunc(p.missing.List(p.now), inTable)
-	unmet := p.members.countOthers(func(o *other) bool { return !o.isAdmitted() && (o.InTable() || p.replacesLost(o)) })
-	return 1 + len(p.before) + unmet + len(missing)
-}
-
-// replacesLost reports whether a node has the name and the address of a lost member, which is then missing no more.
-func (p *Pause) replacesLost(o *other) bool {
-	for _, g := range p.members.gone {
-		if !g.hasLeft() && o.replaces(&g.Record) {
-			return true
-		}
-	}
-	return false
-}

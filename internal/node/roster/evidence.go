@@ -174,7 +174,8 @@ func (e evidence) namedByOthers() []protocol.Member {
 
 // hasWitnessInEachQuorum reports whether no quorum can have served without this node or a member that is here now. A new
 // process counts for nothing, because it does not know what its predecessor has done. If members have gone on, a leaving
-// one does not count either, because it holds none of their writes.
+// one does not count either, because it holds none of their writes. Fewer witnesses never do, however small the
+// cluster was, because new nodes may have joined the other side.
 func (e evidence) hasWitnessInEachQuorum() bool {
 	witnesses := e.members.countOthers(func(o *other) bool {
 		ranAllAlong := e.memberBefore(o.ID) != nil && !e.isHeir || e.hasAlibi(o)
@@ -183,9 +184,7 @@ func (e evidence) hasWitnessInEachQuorum() bool {
 	if !e.isHeir {
 		witnesses++
 	}
-	fence := e.members.self.Fence
-	hasCounted := e.seats > 0 && !e.isHeir // a node that has never had a quorum does not know how large the cluster is
-	return witnesses >= fence || hasCounted && e.seats-witnesses < fence
+	return witnesses >= e.members.self.Fence
 }
 
 // allEndedInTouch reports whether the processes of these members have ended before they could serve without this node.

@@ -68,7 +68,7 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"never-asks-again", "five fenced", "c....32 cxxcc6", noAgreement},
 	{"ignores-listed-member", "five fenced and cut", "cc...6 ..c..11 ..ccc11", staleRead},
 	{"keeps-table-from-before-cut", "five fenced and cut", "cc...6 ..c..11 ..ccc32", staleRead},
-	{"unmet-member-has-no-seat", "three fenced, two restart", "pcc--11 cc.--11 xx..-11", staleRead},
+	{"no-successor-joins-other-side", "two fenced get two successors, by word", "lc.-26 oc.j26 o.c.26", staleRead},
 
 	{"closed-port-is-a-crash", "three, two leave, by word", "lc.9", staleRead},
 	{"goodbye-lowers-quorum", "three, two leave, early", "lc.9", staleRead},

@@ -19,7 +19,6 @@ import (
 // Copies are dropped only with a table whose slots are taken anew. A node that is not absent remembers no absence.
 type Pause struct {
 	members *Directory
-	missing *Missing
 	losses  *Losses
 
 	inTable  []*other        // the other members of the last table; the pointers stay valid when one is dropped
@@ -54,7 +53,6 @@ type ownAbsence struct {
 	completeAt time.Duration     // when all of those had last answered
 	leaving    []protocol.Member // those of them that owned nothing
 	awaited    []protocol.Member
-	seats      int // see countSeats
 }
 
 // The events of an absence. It ends from any state when no copy waits for a merge any more.
@@ -141,9 +139,6 @@ func (p *Pause) begin(number uint64, since, now time.Duration) {
 func (p *Pause) beginAbsence(since time.Duration) {
 	p.ownAbsence = ownAbsence{since: since, before: p.inTable, completeAt: since, awaited: p.losses.awaited()}
 	p.reports = make(map[protocol.Member][]Loss)
-	if p.isFenced() {
-		p.seats = p.countSeats()
-	}
 	for _, o := range p.before {
 		p.completeAt = min(p.completeAt, o.lease.answeredAt)
 		if !slices.Contains(p.members.table.Active, o.ID) {

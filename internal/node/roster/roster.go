@@ -49,7 +49,7 @@ func (r *Roster) connectParts() {
 	r.Losses.members = members
 	r.wave.members = members
 	r.Quorum.members, r.Quorum.losses, r.Quorum.wave = members, losses, &r.wave
-	r.Pause.members, r.Pause.missing, r.Pause.losses = members, &r.Missing, losses
+	r.Pause.members, r.Pause.losses = members, losses
 	r.Detector.members, r.Detector.quorum, r.Detector.pause = members, quorum, pause
 	r.Inquiry.members, r.Inquiry.losses, r.Inquiry.quorum, r.Inquiry.pause = members, losses, quorum, pause
 }

@@ -63,20 +63,6 @@ var cutOffRules = map[string]func(*Roster) bool{
 		r.Pause.checkQuorum(resumedAt + beat)
 		return r.Terms('b', true, false).CutOffFor == beat
 	},
-	"heir-trusts-its-seats": func(r *Roster) bool {
-		r.joinBelowFence()
-		return !r.Pause.evidence().hasWitnessInEachQuorum()
-	},
-	"successor-has-no-seat": func(r *Roster) bool {
-		r.setFence(3)
-		successor := r.Members.others['e'].Record
-		successor.ID, successor.State = 'f', Joining
-		r.Refused(t0, 'e')
-		r.Heard(t0, FromItself, successor)
-		r.Effects(false)
-		r.Pause.checkQuorum(resumedAt)
-		return r.Pause.seats == 5
-	},
 	"heir-is-witness": func(r *Roster) bool {
 		r.joinBelowFence()
 		for _, id := range []protocol.Member{'c', 'd'} { // they have joined too, and this node meets them again
@@ -93,20 +79,6 @@ var cutOffRules = map[string]func(*Roster) bool{
 		r.loseQuorum()
 		terms := r.Terms('b', true, false)
 		return terms.Behind && terms.CutOffFor == resumedAt-t0
-	},
-	"one-silent-member-is-a-quorum": func(r *Roster) bool {
-		r.setFence(5)
-		r.Pause.checkQuorum(resumedAt)
-		r.Losses.lose(fellSilent, 'e')
-		return r.Pause.evidence().hasWitnessInEachQuorum()
-	},
-	"forgets-empty-seat": func(r *Roster) bool {
-		r.setFence(3)
-		r.Refused(t0, 'e')
-		r.Effects(false)
-		r.Pause.checkQuorum(resumedAt)
-		r.Losses.lose(fellSilent, 'c', 'd')
-		return !r.Pause.evidence().hasWitnessInEachQuorum() // c, d and a successor of e
 	},
 }
 

@@ -33,6 +33,7 @@ var deploys = []bounds{
 	{name: "three, two leave", founders: 3, backups: 1, conditions: ".pclk", leaves: 2, phases: 2, lengths: []int{1, 3, 9}},
 	{name: "three, one gives up", founders: 3, backups: 1, conditions: ".plq", leaves: 2, crashes: 2, phases: 2, lengths: []int{1, 9}},
 	{name: "two fenced are replaced", founders: 2, joiners: 1, backups: 1, fence: 2, conditions: ".pcl", leaves: 1, phases: 2, lengths: []int{3, 9}},
+	{name: "two fenced get two successors", founders: 2, joiners: 2, backups: 1, fence: 2, conditions: ".cl", leaves: 1, phases: 3, lengths: []int{26}},
 	{name: "three fenced, one leaves", founders: 3, backups: 1, fence: 2, conditions: ".pclk", leaves: 1, phases: 2, lengths: []int{1, 3, 9}},
 	{name: "three are replaced", founders: 3, joiners: 1, backups: 1, conditions: ".pcl", leaves: 2, phases: 2, lengths: []int{3, 9}},
 	{name: "four are replaced", founders: 4, joiners: 1, backups: 1, conditions: ".pl", leaves: 2, phases: 2, lengths: []int{2, 9}},

@@ -177,7 +177,16 @@ var quorumStories = []quorumStory{
 		time.Sleep(10 * time.Second)
 		m.startAgain(1, 2, 3)
 	}},
-	{"one leaves, and another loses power", 3, 2, 1, 0, func(m *majority, _ sim.Cut) {
+	{"a deploy goes on across a cut", 3, 2, 1, 100, func(m *majority, _ sim.Cut) {
+		m.leave(0)
+		m.cutOff(sim.BlackHole, m.nodes[2])
+		m.startAgain(0)
+		m.logOutWithout(1, sim.BlackHole, 40*time.Second)
+		m.leave(1)
+		m.cutOff(sim.BlackHole, m.nodes[0])
+		m.startAgain(1)
+	}},
+	{"one leaves, and another loses power", 3, 2, 1, 100, func(m *majority, _ sim.Cut) {
 		m.leave(0)
 		m.Crash(true, m.nodes[1])
 		m.startAgain(0)
@@ -205,7 +214,23 @@ var quorumStories = []quorumStory{
 		time.Sleep(30 * time.Second)
 		m.startAgain(0, 1)
 	}},
-	{"one of two loses power", 2, 2, 1, 0, func(m *majority, _ sim.Cut) {
+	{"one leaves, and another crashes", 3, 2, 1, 0, func(m *majority, _ sim.Cut) {
+		m.leave(0)
+		m.Crash(false, m.nodes[1])
+		m.startAgain(0)
+	}},
+	{"one leaves, and a cut between the others heals", 3, 2, 1, 0, func(m *majority, how sim.Cut) {
+		m.leave(0)
+		m.cutOff(how, m.nodes[2])
+		time.Sleep(time.Minute)
+		m.Net.Heal()
+	}},
+	{"one of two crashes", 2, 2, 1, 0, func(m *majority, _ sim.Cut) {
+		m.Crash(false, m.nodes[0])
+		time.Sleep(30 * time.Second)
+		m.Join("another")
+	}},
+	{"one of two loses power", 2, 2, 1, 100, func(m *majority, _ sim.Cut) {
 		m.Crash(true, m.nodes[0])
 		time.Sleep(30 * time.Second)
 		m.Join("another")
