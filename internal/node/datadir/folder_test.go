@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,6 +50,16 @@ func (m *Memory) hold() *Memory {
 			s.Restore(protocol.Saved{Term: protocol.Term{Count: 3, Raiser: 9}, Known: 4, Origin: protocol.Origin{Since: 5, Lost: num == 7}})
 		})
 	}
+	return m
+}
+
+// descend gives the copy of slot 1 two ancestors. They are in testdata, so they never change.
+func (m *Memory) descend() *Memory {
+	m.Slots.Look(1, func(s *protocol.Slot) {
+		saved := s.Save()
+		saved.Ancestors = []protocol.Ancestor{{Term: protocol.Term{Count: 2, Raiser: 23}, Holder: 1 << 63}, {Term: protocol.Term{Count: 1, Raiser: 24}}}
+		s.Restore(saved)
+	})
 	return m
 }
 
@@ -207,7 +218,7 @@ func restores(t *testing.T, f *Folder, want *Memory) {
 }
 
 // Every later version reads what the earlier ones have written. Format 2 has changed only the note, and
-// entries2 and entries3 only the file of entries.
+// entries2 to entries4 only the file of entries.
 func TestSamplesOfAllFormats(t *testing.T) {
 	lost := []Absentee{{Name: "c", Folder: 'c', Run: 1, For: NeededFor - time.Minute}, {Name: "d", Folder: 'd', Run: 1, For: NeededFor}}
 	for path, history := range map[string]History{
@@ -215,13 +226,17 @@ func TestSamplesOfAllFormats(t *testing.T) {
 		"testdata/format2":  sampleHistory(),
 		"testdata/entries2": sampleHistory(),
 		"testdata/entries3": sampleHistory(),
+		"testdata/entries4": sampleHistory(),
 	} {
 		m := sample(t)
-		if path == "testdata/entries3" {
+		if path == "testdata/entries4" {
+			m.descend()
+		}
+		if path == "testdata/entries3" || path == "testdata/entries4" {
 			must(t, m.Caches.Reserve("sessions", 0.25, true))
 			m.Store.RaiseFloors(1, cache.FloorIn(m.Caches.Get("empty").Number, 22))
 		}
-		if path == "testdata/entries2" || path == "testdata/entries3" {
+		if strings.HasPrefix(path, "testdata/entries") {
 			m.Ends.Merge([]ends.Record{{Scope: ends.Scope{Tag: 17, Only: 18}, Version: 20, Spared: []ends.Spared{{Hash: 21, EndedAt: 19}}}})
 		}
 		if _, err := os.Stat(path); *writeSample && err != nil {

@@ -30,7 +30,8 @@ const (
 	magic = "peercache\n"
 	// The formats that this version writes. It reads all earlier ones. Format 2 of the note has added the History,
 	// and format 2 of the entries recordEnd. Their format 3 has added recordReserve, and the floors of single caches.
-	entriesFormat = 3
+	// Format 4 has added the ancestors to recordSlot.
+	entriesFormat = 4
 	noteFormat    = 2
 
 	saltBytes   = 32

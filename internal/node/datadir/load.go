@@ -166,6 +166,20 @@ func (im *Image) slot(d *codec.Decoder) {
 	}
 	im.slots[num].Known = known
 	im.memory.Store.RaiseWatermarks(num, im.watermarks(d, cache.MaxWatermarks+1))
+	if im.format >= 4 {
+		im.slots[num].Ancestors = ancestors(d)
+	}
+	if im.readsAside { // its entries may be ones that an ancestor of the other file has deleted
+		im.slots[num].Ancestors = nil
+	}
+}
+
+func ancestors(d *codec.Decoder) (list []protocol.Ancestor) {
+	for range d.UpTo(protocol.MaxAncestors) {
+		term := protocol.Term{Count: d.Uvarint(), Raiser: protocol.Member(d.Uvarint())}
+		list = append(list, protocol.Ancestor{Term: term, Holder: protocol.Member(d.Uvarint())})
+	}
+	return list
 }
 
 func (im *Image) watermarks(d *codec.Decoder, most int) (list []cache.Watermark) {

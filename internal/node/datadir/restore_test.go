@@ -18,3 +18,19 @@ func TestRestoredSlotsWaitForATable(t *testing.T) {
 		t.Errorf("%d slots are held, and %d are being handed over", m.Slots.Held(), m.Slots.Lost())
 	}
 }
+
+// A file that is brought back may have entries that an ancestor has deleted, so that one's floor must count again.
+func TestFileFromAsideVoidsTheAncestors(t *testing.T) {
+	cfg := config(t.TempDir())
+	for range 2 { // the second run sets the first file aside
+		must(t, run(cfg, sample(t).descend()))
+	}
+	f := open(t, cfg)
+	image, fault := f.Load(t.Context(), *newMemory(t, 0))
+	if fault != nil || len(image.slots[1].Ancestors) != 2 {
+		t.Fatalf("the present file has not given two ancestors: %v", fault)
+	}
+	if fault := f.LoadAside(t.Context(), image); fault != nil || image.slots[1].Ancestors != nil {
+		t.Errorf("the ancestors are %v: %v", image.slots[1].Ancestors, fault)
+	}
+}

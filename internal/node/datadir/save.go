@@ -133,6 +133,10 @@ func (s *saver) slot(num int, x protocol.Saved, floors cache.Floors, deletions [
 	s.begin(recordSlot, uint64(num), x.Term.Count, uint64(x.Term.Raiser), x.Known, x.Origin.Since, bits(x.Origin.Lost), floors.Rest)
 	s.watermarks(floors.Caches)
 	s.watermarks(deletions)
+	s.b = appendNumbers(s.b, uint64(len(x.Ancestors)))
+	for _, a := range x.Ancestors {
+		s.b = appendNumbers(s.b, a.Term.Count, uint64(a.Term.Raiser), uint64(a.Holder))
+	}
 }
 
 func (s *saver) watermarks(list []cache.Watermark) {

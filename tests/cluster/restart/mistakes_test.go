@@ -33,6 +33,12 @@ func TestSimNeedsRulesOfFolders(t *testing.T) {
 	}
 }
 
+func TestSimNeedsTheSavedAncestors(t *testing.T) {
+	defer mistakes.Make("")
+	mistakes.Make("restart/restores-no-ancestors")
+	found.Among(t, "restores-no-ancestors", restartBesideCutOff(t, 1, true), "entries, want")
+}
+
 func TestSimStoriesNeedRulesOfFolders(t *testing.T) {
 	defer mistakes.Make("")
 	for _, c := range []struct {

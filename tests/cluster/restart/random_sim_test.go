@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -29,6 +30,40 @@ func (g *game) strictRounds() {
 	for round := 0; round < 6 && g.goesOn(); round++ {
 		g.round(round%2 == 1)
 	}
+}
+
+// TestSimRestartsBesideACutOffNode lets a quorum stop and start while another node keeps running behind a partition.
+// That node then drops its copies, which must cost the others nothing.
+func TestSimRestartsBesideACutOffNode(t *testing.T) {
+	slow.Test(t)
+	harness.EachSeed(t, 3, func(t *testing.T, seed uint64) { restartBesideCutOff(t, seed, false) })
+}
+
+func restartBesideCutOff(t *testing.T, seed uint64, expectsErrors bool) (found []string) {
+	r := rand.New(rand.NewPCG(seed, 1))
+	simulateSeed(t, seed, 3, func(s *site, all ...*machine) {
+		s.Change, s.ExpectsErrors = fenced, expectsErrors
+		s.filled(all...)
+		majority, last := all[:2], all[2]
+		s.cutOff(sim.BlackHole, majority, last)
+		deleted := 0
+		for range 1 + r.IntN(2) {
+			if seed%3 != 0 { // otherwise they stop before they have dropped the last node
+				time.Sleep(harness.Between(r, 5*time.Second, 30*time.Second))
+				deleted += 10
+				s.remove(majority[0], deleted)
+			}
+			each(0, majority, func(m *machine) { _ = m.leave() }) // while the last node is awaited, it saves and returns an error
+			s.start(majority...)
+			s.agreed(majority...)
+			s.hasAllBut(deleted, majority...)
+		}
+		s.Net.Heal()
+		s.agreed(all...)
+		s.hasAllBut(deleted, all...)
+		found = s.Errors()
+	})
+	return found
 }
 
 func (g *game) goesOn() bool { return !g.T.Failed() && g.ErrorCount.Load() == 0 }
