@@ -20,6 +20,9 @@ import (
 // confirmed, the node tells them that they may forget. It skips this if it gave up on a member or
 // one is missing.
 //
+// A member that this node has dropped may still be in the table of another, as when only some links are broken. It then
+// serves on. So an answer that names such a member does not count, and its sender is asked until it has dropped it too.
+//
 // If Shared.Fenced is set, a member that was removed without a goodbye may still serve for
 // a while. So an answer counts only if its sender has this node's table. When the table
 // changes, all are asked again. The clear is done when no removed member can serve any
@@ -107,6 +110,9 @@ func (c *Clears) ask(x *clearing, members []Member) {
 
 func (c *Clears) send(x *clearing, to []Member, out *Out) {
 	known := sumOf(x.asked) + sumOf(x.gone) + sumOf([]Member{c.shared.Self})
+	if slices.ContainsFunc(x.gone, c.mayReturn) {
+		known = 0 // so every answer lists its sender's members
+	}
 	for _, m := range to {
 		ask := Message{Kind: Clear, Nonce: x.number, Digest: known, Scope: x.scope, Generation: x.gen}
 		if x.scope.Tag != 0 && slices.Contains(x.first, m) {
@@ -160,6 +166,11 @@ func (c *Clears) onCleared(from Member, m *Message, now time.Duration, out *Out)
 	if m.Wait > 0 {
 		x.after = max(x.after, now+m.Wait)
 	}
+	for _, named := range m.Members {
+		if c.mayReturn(named) {
+			x.drop(named)
+		}
+	}
 	known := len(x.asked)
 	c.ask(x, m.Members)
 	gen := x.gen.Merge(m.Generation)
@@ -192,7 +203,16 @@ func (x *clearing) uninformed(from Member, behind bool, named []Member, raised b
 
 // confirms reports whether an answer confirms the clear.
 func (c *Clears) confirms(m *Message, x *clearing) bool {
+	isEarlier := len(m.Members) == 0 && slices.ContainsFunc(x.gone, c.mayReturn) // than the drop, see send
+	if isEarlier || slices.ContainsFunc(m.Members, c.mayReturn) {
+		return false
+	}
 	return m.Generation == x.gen && (!c.shared.Fenced || c.table != nil && m.Digest == c.table.digestForClears())
+}
+
+// mayReturn reports whether a member was dropped, and may still run.
+func (c *Clears) mayReturn(m Member) bool {
+	return c.table != nil && slices.Contains(c.table.MayReturn, m)
 }
 
 func (c *Clears) finish(x *clearing, out *Out) {
@@ -215,8 +235,7 @@ func (c *Clears) finish(x *clearing, out *Out) {
 // Switch gives the clears a new table. A clear does not wait for members that are no longer in it,
 // but for the end of their backup leases.
 //
-// If Shared.Fenced is set, all members confirm again with the new table. Another member may still
-// name one that was removed. Then the clear waits for that one too.
+// If Shared.Fenced is set, or a removed member may still run, all members confirm again. They may still name that member.
 func (c *Clears) Switch(t *Table, now time.Duration, out *Out) {
 	old := c.table
 	c.table = t
@@ -242,9 +261,10 @@ func (c *Clears) Switch(t *Table, now time.Duration, out *Out) {
 			}
 		}
 		c.askReturned(x, old, out)
-		if c.shared.Fenced {
+		if c.shared.Fenced || slices.ContainsFunc(old.Reach, c.mayReturn) {
 			c.ask(x, t.Reach)
 			x.wait = append(x.wait[:0], x.asked...)
+			x.resend.start(now, c.shared.Resend)
 			c.send(x, x.wait, out)
 		}
 		c.finish(x, out)
@@ -295,6 +315,11 @@ func (c *Clears) Tick(now time.Duration, out *Out) {
 	for _, x := range c.open {
 		if now >= x.deadline && x.call != 0 {
 			a := Answer{Call: x.call, Status: Partial, Unconfirmed: slices.Clone(x.wait)}
+			for _, m := range x.gone {
+				if c.mayReturn(m) {
+					a.Unconfirmed = append(a.Unconfirmed, m)
+				}
+			}
 			if len(x.wait) == 0 {
 				a.Unconfirmed = c.shared.reading(c.former, now)
 			}

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -226,5 +227,42 @@ func TestClearAsksAMemberThatIsBack(t *testing.T) {
 	n.clears.Switch(sc.built[1], now, &out)
 	if asked := sent(&out, Clear); len(asked) != 1 || asked[0].To != member(1) {
 		t.Errorf("the clear asks %+v, want B", asked)
+	}
+}
+
+// A drops C, which B still has. That may be before the clear, after B's answer, or while that answer is on its way.
+func TestClearWaitsUntilAllHaveDroppedAMember(t *testing.T) {
+	first := func(int) int { return 0 }
+	for _, when := range []string{"before", "after the answer", "during the answer"} {
+		nodes := clearers(3)
+		a, b := &nodes[0].clears, &nodes[1].clears
+		withoutC := *clearers(2)[0].clears.table
+		withoutC.MayReturn = []Member{member(nodeC)}
+		var out, answer Out
+		if when == "before" {
+			a.Switch(&withoutC, now, &out)
+		}
+		a.Start(1, Scope{Cache: ref.Cache}, now+later, now, &out)
+		b.Handle(member(nodeA), &sent(&out, Clear)[0].Message, now, &answer)
+		out.Reset()
+		if when == "during the answer" {
+			a.Switch(&withoutC, now, &out)
+		}
+		a.Handle(member(nodeB), &sent(&answer, Cleared)[0].Message, now, &out)
+		if when == "after the answer" {
+			a.Switch(&withoutC, now, &out)
+		}
+		if ended := pass(nodes, &out, nodeA, first); len(ended) > 0 {
+			t.Fatalf("%s: the clear has ended with %v while B has C", when, ended)
+		}
+		a.Tick(now+later, &out)
+		if len(out.Answers) != 1 || out.Answers[0].Status != Partial || !slices.Contains(out.Answers[0].Unconfirmed, member(nodeC)) {
+			t.Fatalf("%s: the answers are %+v, want one that names C", when, out.Answers)
+		}
+		b.Switch(&withoutC, now, &Out{})
+		a.Tick(never-time.Hour, &out)
+		if pass(nodes, &out, nodeA, first); a.Open() != 0 {
+			t.Errorf("%s: the clear is still open after B has dropped C", when)
+		}
 	}
 }
