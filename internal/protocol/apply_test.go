@@ -451,7 +451,7 @@ func (r *runner) deliver(w *world, p *packet) {
 				case slices.ContainsFunc(reply.items, same):
 					reply.items = slices.DeleteFunc(reply.items, same)
 					reply.earlier = append(reply.earlier, have)
-				case have.Deletion():
+				case have.Keyless():
 					reply.drop |= 2
 				default:
 					reply.drop |= 1

@@ -203,9 +203,9 @@ func (s *taker) merge(g *grant, items []Item, now time.Duration) {
 	for i := range items {
 		it := &items[i]
 		s.take.noteEntry(g, it.Ref, it.Version, it.Tombstone)
-		if !it.Deletion() && it.Count < s.shared.Generations.Of(it.Ref.Cache).Count {
+		if !it.Keyless() && it.Count < s.shared.Generations.Of(it.Ref.Cache).Count {
 			s.history.leaveTombstone(it.Ref, it.Version, now)
-		} else if it.Deletion() || s.admits(it) {
+		} else if it.Keyless() || s.admits(it) {
 			s.history.put(it.Ref, it.entry(cache.Owned, now))
 		}
 	}

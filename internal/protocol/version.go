@@ -6,23 +6,40 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// version gives the write its version, and reports whether the clock had one. The version
-// is above the key's last one, all that the slot has forgotten, and every version in a message.
-func (s *writer) version(k *key, w *write, now time.Duration) bool {
-	sh, c := s.shared, &w.call
+// prepare gives a write its version and its entry, together with those that it is combined with. It reports whether the
+// clock had a version. Otherwise the write stays as it is.
+func (s *writer) prepare(k *key, w *write, now time.Duration) bool {
 	old := s.before(w)
 	if w.kind == repair && old.Version != 0 && !s.history.hidesValue(&old) {
-		w.kind, w.entry = loadResult, old
+		w.kind, w.entry = loadResult, old // the backups get the entry as it is
 		return true
 	}
 	count, buries := k.combinable()
-	version, ok := sh.Clock.Next(s.history.newest(&old))
+	version, ok := s.version(w, &old, buries, now)
+	if !ok {
+		return false
+	}
+	s.combine(k, count) // from here on w.call is the last of the combined calls
+	if buries {
+		w.buried = burial{old.Version, old.Expires}
+	} else if s.accepts(w.call.Offer, &old, version) {
+		w.offeredBy = w.call.Offer.From
+	}
+	s.execute(k, w, &old, version, now)
+	return true
+}
+
+// version returns a version above the key's last one, all that the slot has forgotten, and every version in a message.
+// If the write buries a Delete, old becomes its tombstone, with a version in between.
+func (s *writer) version(w *write, old *cache.Entry, buries bool, now time.Duration) (uint64, bool) {
+	sh, c := s.shared, &w.call
+	version, ok := sh.Clock.Next(s.history.newest(old))
 	if ok && buries {
-		old = s.history.entryOf(&WriteCall{Op: OpDelete}, &old, version, 0, now)
+		*old = s.history.entryOf(&WriteCall{Op: OpDelete}, old, version, 0, now)
 		version, ok = sh.Clock.Next(version)
 	}
 	if !ok || !sh.mayWrite() {
-		return false
+		return 0, false
 	}
 	if sh.MarksLoads && (w.storesNothing() || c.refreshes || c.Op == OpTouch && ByLoader(old.Version)) {
 		version += loaderMark
@@ -32,27 +49,26 @@ func (s *writer) version(k *key, w *write, now time.Duration) bool {
 		version = touched(old.Version)
 		sh.Clock.Observe(version)
 	}
-	s.combine(k, count) // from here on c is the last of the combined calls
-	if buries {
-		w.buried = burial{old.Version, old.Expires}
-	} else if s.accepts(c.Offer, &old, version) {
-		w.offeredBy = c.Offer.From
-	}
-	generation := sh.Generations.Of(c.Ref.Cache).Count
+	return version, true
+}
+
+// execute works out the write's entry, and the value for its caller.
+func (s *writer) execute(k *key, w *write, old *cache.Entry, version uint64, now time.Duration) {
+	c := &w.call
+	generation := s.shared.Generations.Of(c.Ref.Cache).Count
 	if c.Op > OpDelete { // it keeps something of old, which a clear may have removed meanwhile
-		old, _ = sh.Memory.Peek(c.Ref, cache.Owned)
+		*old, _ = s.shared.Memory.Peek(c.Ref, cache.Owned)
 	}
 	if c.Op == OpAdd {
-		s.join(k, w, &old)
+		s.join(k, w, old)
 	}
 	if c.Op == OpDelete && c.Reports {
-		w.value = report(hasValue(&old))
-		if s.history.isUnknown(&old) {
+		w.value = report(hasValue(old))
+		if s.history.isUnknown(old) {
 			w.value[0] = unknownReport
 		}
 	}
-	w.entry = s.history.entryOf(c, &old, version, generation, now)
-	return true
+	w.entry = s.history.entryOf(c, old, version, generation, now)
 }
 
 // before returns the entry that a write replaces. Only a repair needs its value, which is a copy if the entry is cold.

@@ -57,7 +57,7 @@ func (c *coder) cachesOfDeletions(items []protocol.Item) {
 	extended := c.extended()
 	for i := range items {
 		switch it := &items[i]; {
-		case !it.Deletion():
+		case !it.Keyless():
 		case extended:
 			c.cache(&it.Ref.Cache)
 		default:

@@ -11,7 +11,7 @@ import (
 
 // extends reports whether protocol 5.2 adds to a message.
 func extends(m *protocol.Message) bool {
-	hasDeletion := slices.ContainsFunc(m.Content, func(it protocol.Item) bool { return it.Deletion() })
+	hasDeletion := slices.ContainsFunc(m.Content, func(it protocol.Item) bool { return it.Keyless() })
 	return m.NeedsClears() || m.Scope.Tag != 0 || hasDeletion || m.Kind == protocol.Replicated
 }
 

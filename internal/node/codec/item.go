@@ -54,7 +54,7 @@ func (c *coder) item(it *protocol.Item) {
 	c.flags(&it.Tombstone, &it.Negative, &it.RaisesFloor, &tagged, &it.AfterDelete, &it.Pinned)
 	c.version(&it.Version)
 	c.duration(&it.Left)
-	if it.Deletion() {
+	if it.Keyless() {
 		fixed(c, &it.Ref.Hash)
 		return
 	}
