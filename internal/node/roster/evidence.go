@@ -49,7 +49,7 @@ func (p *Pause) facts(inquiring bool) facts {
 		if !g.hasHandedOver() && !e.failedBeforeDrop(id) {
 			f.lost++
 		}
-		f.wereLeaving = f.wereLeaving && slices.Contains(e.leaving, id)
+		f.wereLeaving = f.wereLeaving && slices.Contains(e.leaving, id) && !e.fenced
 		f.handedOver = f.handedOver && g.hasHandedOver() && compat.ForPeer(g.Speaks).HasGaveUp()
 	}
 	f.servedAlone = !e.cannotHaveServedAlone(away)
@@ -150,8 +150,6 @@ func (e evidence) memberBefore(id protocol.Member) *other {
 	return nil
 }
 
-// The rest is for the fence.
-
 // hasAlibi reports whether a member has lost its quorum before it could drop this node.
 func (e evidence) hasAlibi(o *other) bool {
 	return o.alibi.given && o.alibi.since < e.since+timing.OwnOf(e.members.self.Failover).Awake
@@ -172,10 +170,9 @@ func (e evidence) namedByOthers() []protocol.Member {
 	return list
 }
 
-// hasWitnessInEachQuorum reports whether no quorum can have served without this node or a member that is here now. A new
-// process counts for nothing, because it does not know what its predecessor has done. If members have gone on, a leaving
-// one does not count either, because it holds none of their writes. Fewer witnesses never do, however small the
-// cluster was, because new nodes may have joined the other side.
+// hasWitnessInEachQuorum reports whether the witnesses are a quorum, so that no other can have served without one of them.
+// That many are needed however small the cluster was, because new nodes may have joined the other side. A new process does
+// not know what its predecessor has done, so it is no witness. A leaving member is none for writes that it does not hold.
 func (e evidence) hasWitnessInEachQuorum() bool {
 	witnesses := e.members.countOthers(func(o *other) bool {
 		ranAllAlong := e.memberBefore(o.ID) != nil && !e.isHeir || e.hasAlibi(o)
@@ -208,8 +205,10 @@ func (e evidence) mayStillHeal(id protocol.Member) bool {
 	return !e.members.hearsFence() || !isGivenUp && e.healedAt > 0 && e.now < e.healedAt+e.members.longestWait()
 }
 
-// isGivenUp reports whether a member that was not cut off too has lost another, and awaits it no more.
+// isGivenUp reports whether a member that was not cut off too has lost another, and awaits it no more. A report
+// also lists its sender's own absence, which is no such loss.
 func (e evidence) isGivenUp(id protocol.Member) bool {
 	isOver := func(x Loss) bool { return x.ID == id && x.WaitLeft <= 0 }
-	return e.members.anyOther(func(o *other) bool { return !e.hasAlibi(o) && slices.ContainsFunc(e.reports[o.ID], isOver) })
+	saysSo := func(o *other) bool { return o.ID != id && !e.hasAlibi(o) && slices.ContainsFunc(e.reports[o.ID], isOver) }
+	return e.members.anyOther(saysSo)
 }

@@ -69,6 +69,8 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"ignores-listed-member", "five fenced and cut", "cc...6 ..c..11 ..ccc11", staleRead},
 	{"keeps-table-from-before-cut", "five fenced and cut", "cc...6 ..c..11 ..ccc32", staleRead},
 	{"no-successor-joins-other-side", "two fenced get two successors, by word", "lc.-26 oc.j26 o.c.26", staleRead},
+	{"leaver-gives-no-quorum", "two fenced get two successors, by word", "lcj-26 c.c-26 o...26", staleRead},
+	{"member-gives-itself-up", "two fenced are replaced, by word", "c..9 plc9", needlessDrop},
 
 	{"closed-port-is-a-crash", "three, two leave, by word", "lc.9", staleRead},
 	{"goodbye-lowers-quorum", "three, two leave, early", "lc.9", staleRead},

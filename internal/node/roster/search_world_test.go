@@ -168,6 +168,7 @@ func (w *world) start(i int) {
 	n.Roster = New(self, false)
 	n.Members.SetPatience(patienceBeats * beat)
 	n.ranAt = w.now
+	n.Pause.now = w.now // a real node's clock begins with its process
 	for j := range w.linked(i).all() {
 		w.tellMembers(i, j)
 		w.tellMembers(j, i)

@@ -29,7 +29,7 @@ type facts struct {
 
 	unreachable int  // members that are not in the next table; the rest is about these
 	lost        int  // those that neither handed their entries over, nor failed before they could drop this node
-	wereLeaving bool // all were leaving before the absence
+	wereLeaving bool // all were leaving before the absence; with the fence that never counts, as one may give a joiner its quorum
 	handedOver  bool // all have left gracefully
 	servedAlone bool // they may have confirmed a write in a table of only themselves
 	wereWatched bool // a member from before the absence is here, and has heard a quorum all the while
