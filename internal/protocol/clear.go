@@ -110,7 +110,7 @@ func (c *Clears) ask(x *clearing, members []Member) {
 
 func (c *Clears) send(x *clearing, to []Member, out *Out) {
 	known := sumOf(x.asked) + sumOf(x.gone) + sumOf([]Member{c.shared.Self})
-	if slices.ContainsFunc(x.gone, c.mayReturn) {
+	if len(c.mayRun(x.gone)) > 0 {
 		known = 0 // so every answer lists its sender's members
 	}
 	for _, m := range to {
@@ -166,10 +166,8 @@ func (c *Clears) onCleared(from Member, m *Message, now time.Duration, out *Out)
 	if m.Wait > 0 {
 		x.after = max(x.after, now+m.Wait)
 	}
-	for _, named := range m.Members {
-		if c.mayReturn(named) {
-			x.drop(named)
-		}
+	for _, named := range c.mayRun(m.Members) {
+		x.drop(named)
 	}
 	known := len(x.asked)
 	c.ask(x, m.Members)
@@ -203,16 +201,16 @@ func (x *clearing) uninformed(from Member, behind bool, named []Member, raised b
 
 // confirms reports whether an answer confirms the clear.
 func (c *Clears) confirms(m *Message, x *clearing) bool {
-	isEarlier := len(m.Members) == 0 && slices.ContainsFunc(x.gone, c.mayReturn) // than the drop, see send
-	if isEarlier || slices.ContainsFunc(m.Members, c.mayReturn) {
+	predatesDrop := len(m.Members) == 0 && len(c.mayRun(x.gone)) > 0 // see send
+	if predatesDrop || len(c.mayRun(m.Members)) > 0 {
 		return false
 	}
 	return m.Generation == x.gen && (!c.shared.Fenced || c.table != nil && m.Digest == c.table.digestForClears())
 }
 
-// mayReturn reports whether a member was dropped, and may still run.
-func (c *Clears) mayReturn(m Member) bool {
-	return c.table != nil && slices.Contains(c.table.MayReturn, m)
+// mayRun returns those of the members that this node has dropped, and whose processes may still run.
+func (c *Clears) mayRun(members []Member) []Member {
+	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return c.table == nil || !slices.Contains(c.table.MayReturn, m) })
 }
 
 func (c *Clears) finish(x *clearing, out *Out) {
@@ -261,7 +259,7 @@ func (c *Clears) Switch(t *Table, now time.Duration, out *Out) {
 			}
 		}
 		c.askReturned(x, old, out)
-		if c.shared.Fenced || slices.ContainsFunc(old.Reach, c.mayReturn) {
+		if c.shared.Fenced || len(c.mayRun(old.Reach)) > 0 {
 			c.ask(x, t.Reach)
 			x.wait = append(x.wait[:0], x.asked...)
 			x.resend.start(now, c.shared.Resend)
@@ -314,12 +312,7 @@ func (x *clearing) drop(m Member) {
 func (c *Clears) Tick(now time.Duration, out *Out) {
 	for _, x := range c.open {
 		if now >= x.deadline && x.call != 0 {
-			a := Answer{Call: x.call, Status: Partial, Unconfirmed: slices.Clone(x.wait)}
-			for _, m := range x.gone {
-				if c.mayReturn(m) {
-					a.Unconfirmed = append(a.Unconfirmed, m)
-				}
-			}
+			a := Answer{Call: x.call, Status: Partial, Unconfirmed: slices.Concat(x.wait, c.mayRun(x.gone))}
 			if len(x.wait) == 0 {
 				a.Unconfirmed = c.shared.reading(c.former, now)
 			}

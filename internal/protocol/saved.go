@@ -3,8 +3,8 @@ package protocol
 // When all members stop, each saves its copies, and the next run of each restores them. That is like a pause in which all
 // owners were replaced. The first takes then ask all members, as always.
 
-// A file stores Memory.Floors with each slot. The floors of dropped copies are not saved. But a member that has kept running
-// may bring such a floor, so a copy saves the ancestors that show it to be exempt (freed.go).
+// A file stores Memory.Floors with each slot, but not the floors of dropped copies. A member that has kept running may
+// bring such a floor, and only the ancestors keep it from dropping the restored entries (freed.go).
 
 // Saved describes a copy that outlasts its node. The zero Term means that there is none.
 type Saved struct {

@@ -28,9 +28,8 @@ import (
 
 const (
 	magic = "peercache\n"
-	// The formats that this version writes. It reads all earlier ones. Format 2 of the note has added the History,
-	// and format 2 of the entries recordEnd. Their format 3 has added recordReserve, and the floors of single caches.
-	// Format 4 has added the ancestors to recordSlot.
+	// The formats that this version writes. It reads all earlier ones. Format 2 of the note has added the History. The
+	// entries have gained recordEnd in format 2, recordReserve and the floors of single caches in 3, and ancestors in 4.
 	entriesFormat = 4
 	noteFormat    = 2
 
