@@ -6,8 +6,7 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// prepare gives a write its version and its entry, together with those that it is combined with. It reports whether the
-// clock had a version. Otherwise the write stays as it is.
+// prepare combines a write with those behind it, and gives it its version and its entry. It fails if the clock has no version.
 func (s *writer) prepare(k *key, w *write, now time.Duration) bool {
 	old := s.before(w)
 	if w.kind == repair && old.Version != 0 && !s.history.hidesValue(&old) {

@@ -22,10 +22,15 @@ func TestRestoredSlotsWaitForATable(t *testing.T) {
 // A file that is brought back may have entries that an ancestor has deleted, so that one's floor must count again.
 func TestFileFromAsideVoidsTheAncestors(t *testing.T) {
 	cfg := config(t.TempDir())
-	for range 2 { // the second run sets the first file aside
-		must(t, run(cfg, sample(t).descend()))
-	}
+	must(t, run(cfg, sample(t).descend()))
 	f := open(t, cfg)
+	last, _ := f.Found()
+	must(t, f.Void(&last, fault(Incomplete, "a node is missing")))
+	_, err := f.Leave(sampleNeeds, sampleHistory(), sample(t).descend())
+	must(t, err)
+	f.Close()
+
+	f = open(t, cfg)
 	image, fault := f.Load(t.Context(), *newMemory(t, 0))
 	if fault != nil || len(image.slots[1].Ancestors) != 2 {
 		t.Fatalf("the present file has not given two ancestors: %v", fault)

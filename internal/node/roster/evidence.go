@@ -209,6 +209,8 @@ func (e evidence) mayStillHeal(id protocol.Member) bool {
 // also lists its sender's own absence, which is no such loss.
 func (e evidence) isGivenUp(id protocol.Member) bool {
 	isOver := func(x Loss) bool { return x.ID == id && x.WaitLeft <= 0 }
-	saysSo := func(o *other) bool { return o.ID != id && !e.hasAlibi(o) && slices.ContainsFunc(e.reports[o.ID], isOver) }
+	saysSo := func(o *other) bool {
+		return o.ID != id && !e.hasAlibi(o) && slices.ContainsFunc(e.reports[o.ID], isOver)
+	}
 	return e.members.anyOther(saysSo)
 }
