@@ -85,7 +85,7 @@ func TestSimFaultsOfTheFile(t *testing.T) {
 		"cut short":       {edited("entries", func(b []byte) []byte { return b[:len(b)-20] }), "damaged", "is cut short"},
 		"damaged":         {edited("entries", flipLate), "damaged", "is damaged"},
 		"a damaged note":  {edited("note", flipLate), "damaged", "is damaged"},
-		"a newer format":  {edited("entries", func(b []byte) []byte { b[11] = 4; return b }), "newer", "has format 4"},
+		"a newer format":  {edited("entries", func(b []byte) []byte { b[11] = 5; return b }), "newer", "has format 5"},
 		"another cluster": {startedWith(func(c *cluster.Config) { c.Cluster = "other" }), "foreign", "another name"},
 		"another secret":  {startedWith(harness.WithSecret(wire.NewSecret())), "foreign", "a secret that this node has"},
 		"no secret":       {startedWith(harness.WithSecret("")), "foreign", "a secret that this node has"},
