@@ -40,7 +40,6 @@ func (p *Pause) facts(inquiring bool) facts {
 	f.droppedForADay = p.replaced && p.lasted >= MissingFor
 	f.olderWentOn = p.besideOlder() && (p.replaced || p.members.lacksActiveMember())
 	f.backups = p.members.table.Backups
-
 	away := e.outOfReach()
 	f.unreachable = len(away)
 	f.wereLeaving, f.handedOver = true, true
@@ -205,8 +204,7 @@ func (e evidence) mayStillHeal(id protocol.Member) bool {
 	return !e.members.hearsFence() || !isGivenUp && e.healedAt > 0 && e.now < e.healedAt+e.members.longestWait()
 }
 
-// isGivenUp reports whether a member that was not cut off too has lost another, and awaits it no more. A report
-// also lists its sender's own absence, which is no such loss.
+// isGivenUp reports whether another member has lost this one and awaits it no more, and was not cut off too.
 func (e evidence) isGivenUp(id protocol.Member) bool {
 	isOver := func(x Loss) bool { return x.ID == id && x.WaitLeft <= 0 }
 	saysSo := func(o *other) bool {
