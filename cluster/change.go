@@ -20,8 +20,8 @@ import (
 // ErrCommitNotRun. It fails at once on a node that has lacked its quorum for Config.Failover.
 // Otherwise Change calls commit once, removes the values again even if ctx has ended, and returns
 // the result of commit. If commit fails or panics, the marks stay for twice the timeout, because the source
-// may still commit. They end at once if the error's SQLState method proves a rollback: 40001, 40P01 or class 23.
-// If there are too many marks, Change marks the whole cache, and still removes only its targets.
+// may still commit. They end at once if the error's SQLState, or GORM's translation of it, proves a rollback:
+// 40001, 40P01 or class 23. If there are too many marks, Change marks the whole cache, and still removes only its targets.
 // Marking and removing must also fit into the timeout, so use ForAll for very many keys.
 //
 // While a value is marked, its reads run the loader, and nothing is stored. An Update or Edit that writes waits until

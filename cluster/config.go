@@ -171,7 +171,7 @@ type Config struct {
 	// Set it to more than half of the largest number of nodes that ever run together, on
 	// all nodes or on none. Nodes with and without a fence do not join each other. The
 	// price: after a crash, the dead node's keys are served again up to FenceFor later than
-	// without. Of two nodes, neither serves without the other. And if a majority loses power,
+	// without. Of two nodes, neither serves without the other. And if a power loss ends the quorum,
 	// the others drop their entries, because they cannot tell that from a partition.
 	Fence int
 	// MinMembers is how many members, this one included, the node must know before Ready
