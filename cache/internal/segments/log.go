@@ -73,7 +73,7 @@ func New(cfg Config) *Log {
 }
 
 // Add stores a copy of an entry. It returns false if the key has one, the head has 64 KiB or more, or the log has
-// run out of addresses, which takes 4 GiB at least.
+// run out of addresses, which takes 1 GiB at least.
 func (l *Log) Add(key Key, head, value []byte) bool {
 	if l.groups == nil {
 		l.groups = make([]table, l.cfg.Groups)

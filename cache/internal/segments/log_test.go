@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"reflect"
+	"runtime/debug"
 	"slices"
 	"testing"
 )
@@ -140,6 +141,41 @@ func TestGapsAreBounded(t *testing.T) {
 		if l.dead > l.used/gapShare+testSegment {
 			t.Fatalf("%d of %d bytes are gaps", l.dead, l.used)
 		}
+	}
+}
+
+// The unused end of a segment is free in a mapping, but not on the heap.
+func TestLongEntriesWasteLittleOfTheHeap(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 50))
+	const segment, count = 128 << 10, 400
+	for _, size := range []int{9_000, 19_000, 26_300} {
+		l, rnd := New(Config{Groups: 1, SegmentBytes: segment, MaxMappings: 1000}), rand.New(rand.NewPCG(1, 2))
+		value := make([]byte, size)
+		for range 5 * count {
+			key := Key{ID: rnd.Uint32N(count)}
+			l.Delete(key)
+			l.Add(key, []byte("head"), value)
+		}
+		taken := len(l.spare.bytes)
+		for _, s := range l.segments {
+			taken += len(s.bytes)
+		}
+		if ratio := float64(taken) / float64(len(l.IDs(0))*size); ratio > 1.05 {
+			t.Errorf("values of %d bytes take %.2f times their size", size, ratio)
+		}
+	}
+}
+
+// A mapping of its own would round an entry up to whole pages, and cost two system calls.
+func TestLongEntriesShareAMapping(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	l := New(Config{Groups: 1, SegmentBytes: 128 << 10, MaxMappings: 1000})
+	t.Cleanup(l.Unmap)
+	for id := range uint32(10) {
+		l.Add(Key{ID: id}, []byte("head"), make([]byte, 9_000))
+	}
+	if l.MappedBytes() > 0 && len(l.segments) != 1 {
+		t.Errorf("ten entries have %d segments", len(l.segments))
 	}
 }
 

@@ -12,6 +12,8 @@ const (
 	idleGapShare = 3
 	// ownShare is the part of a segment, 1/4, from which an entry gets its own.
 	ownShare = 4
+	// ownHeapShare holds on the heap. There the unused end of a segment takes memory, and a short one needs no whole pages.
+	ownHeapShare = 16
 	// tidySegments bounds the work of one Tidy.
 	tidySegments = 16
 )
@@ -40,7 +42,7 @@ func (l *Log) isFull() bool { return len(l.segments) > int(math.MaxUint32/l.step
 func (l *Log) allocate(bytes int) (address, frame) {
 	number := l.tail
 	switch {
-	case bytes > l.cfg.SegmentBytes/ownShare:
+	case l.needsOwnSegment(bytes):
 		number = l.addSegment(bytes)
 	case number == none || l.segments[number].used+bytes > l.cfg.SegmentBytes:
 		number = l.addSegment(l.cfg.SegmentBytes)
@@ -51,6 +53,13 @@ func (l *Log) allocate(bytes int) (address, frame) {
 	s.used += bytes
 	l.used += bytes
 	return l.addressOf(number, offset), s.bytes[offset:s.used]
+}
+
+func (l *Log) needsOwnSegment(bytes int) bool {
+	if bytes > l.cfg.SegmentBytes/ownShare {
+		return true
+	}
+	return bytes > l.cfg.SegmentBytes/ownHeapShare && (!canMap || hasMemoryLimit())
 }
 
 func (l *Log) addSegment(bytes int) (number int) {
