@@ -24,7 +24,8 @@ func full(budget int64) int64 { return int64(overhead * float64(min(budget, none
 
 // A process without a memory limit keeps its cold entries outside the heap. It takes most while it fills up fast, because
 // Go returns the heap late. These are the parts of the budget that are then live on the heap, and outside it.
-const peakHeap, peakMapped = 0.5, 0.8
+// With the default GOGC they come to twice the budget, as the manual advises.
+const peakHeap, peakMapped = 0.6, 0.8
 
 // Container is the memory limit of a container, in bytes. It can change while the process runs.
 type Container int64

@@ -14,9 +14,10 @@ func TestCheck(t *testing.T) {
 	}{
 		{Limits{none, none, 2}, "<nil>"},
 		{Limits{none, none, 1e17}, "<nil>"},
-		{Limits{none, 461 * mib, 2}, "<nil>"},      // the guide's sizes
-		{Limits{384 * mib, 448 * mib, 2}, "<nil>"}, // with GOMEMLIMIT
-		{Limits{none, 400 * mib, 1.5}, "<nil>"},
+		{Limits{none, 500 * mib, 2}, "set GOMEMLIMIT to 437 MiB"}, // a fast fill peaks at up to twice the budget
+		{Limits{none, 512 * mib, 2}, "<nil>"},                     // the guide's sizes
+		{Limits{384 * mib, 448 * mib, 2}, "<nil>"},                // with GOMEMLIMIT
+		{Limits{none, 440 * mib, 1.5}, "<nil>"},
 		{Limits{256 * mib, none, 2}, "GOMEMLIMIT is 256 MiB"},
 		{Limits{none, 256 * mib, 2}, "limit is 256 MiB, so the process may be killed"},
 		{Limits{306 * mib, 340 * mib, 2}, "limit is 340 MiB"}, // after Steer
