@@ -30,8 +30,9 @@ type transport struct {
 	memberlist.Transport // the network
 	warn                 func(error)
 	id                   atomic.Pointer[identity]
-	asks                 sync.Map    // address -> error, see ask
-	reached              atomic.Bool // see Gossip.Reached
+	asks                 sync.Map      // address -> error, see ask
+	reached              atomic.Bool   // see Gossip.Reached
+	news                 chan struct{} // has room for one; filled at a sign of news, see rounds.go
 
 	*life    // each stream is a use, also while it is dialed
 	packets  chan *memberlist.Packet
@@ -54,7 +55,7 @@ type receiver struct {
 func newTransport(l *life, network memberlist.Transport, id identity, warn func(error)) *transport {
 	t := &transport{
 		Transport: network, warn: warn, life: l,
-		packets: make(chan *memberlist.Packet),
+		packets: make(chan *memberlist.Packet), news: make(chan struct{}, 1),
 	}
 	t.receiver.Store(&receiver{make(chan net.Conn), func(net.Addr) {}})
 	t.setIdentity(id)
@@ -78,6 +79,7 @@ func (t *transport) WriteTo(b []byte, addr string) (at time.Time, err error) {
 	if t.ctx.Err() != nil {
 		return time.Time{}, net.ErrClosed
 	}
+	t.noteNews(b)
 	for _, p := range t.id.Load().seal(b) {
 		if at, err = t.Transport.WriteTo(p, addr); err != nil {
 			break
@@ -125,6 +127,7 @@ func (t *transport) takePacket(p *memberlist.Packet) {
 	case err == nil && id.history != nil && forAnother(p.Buf, id.member):
 	case err == nil:
 		t.reached.Store(true)
+		t.noteNews(p.Buf)
 		select {
 		case t.packets <- p:
 		case <-t.ctx.Done():

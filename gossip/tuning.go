@@ -34,9 +34,7 @@ func tune() *memberlist.Config {
 	// the dead ones confirm nothing either.
 	c.AwarenessMaxMultiplier = 4
 
-	// Half of the default 200 ms, so that news and objections arrive sooner. It costs traffic
-	// only while there is news.
-	c.GossipInterval = 100 * time.Millisecond
+	c.GossipInterval = roundEvery
 	// With 4, some members missed an objection: of 2000 members that stalled for 0.2 to 1.2
 	// s, one was declared dead. And of 30 starts of 30 nodes at once, two took over 10 s to
 	// agree. With 6 none of 150 did, and objection.go covers the objections that are still missed.
