@@ -1,10 +1,10 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick one build node micro vet
+.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick one beside build node micro vet
 
-bench: build node ## all published tables and charts, in 36 minutes at most, or 52 with TRACES; rewrites results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),52m -traces "$(TRACES)",35m30s) -node $(BIN)/peercache $(ARGS)
+bench: build node ## all published tables and charts, in 37 minutes at most, or 54 with TRACES; rewrites results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),53m15s -traces "$(TRACES)",36m45s) -node $(BIN)/peercache $(ARGS)
 
 bench-all: build ## everything, 5 rounds; writes results/all/
 	$(BIN)/bench -at-most 4h -out results/all $(ARGS)
@@ -31,6 +31,15 @@ bench-quick: build ## one short round of everything (5 minutes); writes results/
 	$(BIN)/bench -quick -out results/quick $(ARGS)
 
 one: build ## one of them: make one BENCH=remote
+	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
+
+beside: build ## the same with the library of another commit first: make beside BASE=v0.8.0 BENCH=idle
+	rm -rf $(BIN)/base && mkdir $(BIN)/base
+	git -C .. archive $(or $(BASE),$(error set BASE to a commit)) | tar -x -C $(BIN)/base
+	cp go.mod go.sum $(BIN)/base/bench
+	$(GO) mod edit -replace github.com/peercache/peercache=$(BIN)/base $(BIN)/base/bench/go.mod
+	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
+	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
 build:

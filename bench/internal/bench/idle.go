@@ -2,102 +2,152 @@ package bench
 
 import (
 	"context"
+	"fmt"
 	"time"
 
-	"github.com/peercache/peercache/bench/internal/hang"
+	"github.com/peercache/peercache/bench/internal/idle"
 	"github.com/peercache/peercache/bench/internal/loopback"
 	"github.com/peercache/peercache/bench/internal/proc"
+	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // A process with a network of its own starts the idle cluster. Its children share that network, so
 // nothing else is counted.
 const (
 	idleRole = "idle"
-	doIdle   = "idle" // idleQuestion: the figures by name
+	doIdle   = "idle" // idleQuestion: report.Row
 )
 
-type idleQuestion struct {
-	Nodes int           `json:"nodes"`
-	For   time.Duration `json:"for"`
+// The figures of an idle replica.
+const (
+	idleCPUFigure = "cpu_ms_per_s"
+	wakesFigure   = "wakes_per_s"
+	packetsFigure = "packets_per_s"
+)
+
+// idleRound is the length of a round, in units of Options.Time.
+const idleRound = 5
+
+type idleCase struct {
+	Name     string `json:"name"`
+	Replicas int    `json:"replicas"`
+	Watched  bool   `json:"watched"`
+	// Spread lies between the slowest and the fastest clock. The others are evenly between them.
+	Spread time.Duration `json:"spread"`
 }
 
-// idleRounds returns the medians of what a node uses in a second. It returns no figures if the system
-// refuses the network.
-func (r *Run) idleRounds(ctx context.Context, kase string, q idleQuestion) (map[string]float64, error) {
+var idleCases = []idleCase{
+	{Name: "a lone node", Replicas: 1},
+	{Name: "12 replicas", Replicas: 12},
+	{Name: "12 with the dashboard and the metrics", Replicas: 12, Watched: true},
+	{Name: "12 whose clocks differ by up to 5 ms", Replicas: 12, Spread: 5 * time.Millisecond},
+}
+
+type idleQuestion struct {
+	Case   idleCase      `json:"case"`
+	Rounds int           `json:"rounds"`
+	For    time.Duration `json:"for"` // each round
+}
+
+// idleReplicas measures what a replica uses in a second without requests. Each case starts one cluster for all rounds.
+func idleReplicas(ctx context.Context, r *Run) error {
 	c, err := r.Group.Start(idleRole, proc.Options{Name: "idle cluster", OwnNetwork: true})
 	if err != nil {
 		r.Note("idle clusters are left out, because a network of their own is refused: %v", err)
-		return nil, nil
+		return nil
 	}
-	defer c.Stop()
-	rounds := make(map[string][]float64)
-	for round := range r.Rounds {
-		r.Log("%s, round %d of %d", kase, round+1, r.Rounds)
-		var figures map[string]float64
-		if err := ask(ctx, c, doIdle, q, &figures, prepareFor); err != nil {
-			return nil, err
+	for _, kase := range idleCases {
+		if !r.wantedCase(kase.Name) {
+			continue
 		}
-		for name, value := range figures {
-			rounds[name] = append(rounds[name], value)
+		r.Log("%s", kase.Name)
+		q := idleQuestion{Case: kase, Rounds: r.Rounds, For: idleRound * r.Time}
+		var row report.Row
+		if err := ask(ctx, c, doIdle, q, &row, prepareFor+time.Duration(q.Rounds)*q.For); err != nil {
+			return err
 		}
+		r.Add(row)
 	}
-	medians := make(map[string]float64)
-	for name, values := range rounds {
-		medians[name] = report.Median(values)
-	}
-	return medians, nil
+	return nil
 }
 
 func newIdle() (map[string]proc.Handler, func()) {
 	return map[string]proc.Handler{doIdle: proc.Handle(measureIdle)}, nil
 }
 
-func measureIdle(q idleQuestion) (map[string]float64, error) {
+func measureIdle(q idleQuestion) (report.Row, error) {
+	row := report.Row{Product: product.Peercache, Case: q.Case.Name, Rounds: q.Rounds}
 	if err := loopback.Up(); err != nil {
-		return nil, err
+		return row, err
 	}
 	ctx := context.Background() // each question has a time limit
 	var g proc.Group
 	defer g.Stop()
-	rs, err := startReplicas(ctx, &g, hang.Open{Replicas: q.Nodes, For: time.Second})
+	all, err := q.Case.start(ctx, &g)
 	if err != nil {
-		return nil, err
+		return row, err
 	}
-	time.Sleep(time.Until(rs.usual))
-	before, err := rs.used(ctx)
+	time.Sleep(time.Until(leasesEnd(0)))
+	before, err := usedBy(ctx, all)
 	if err != nil {
-		return nil, err
+		return row, err
 	}
-	time.Sleep(q.For)
-	after, err := rs.used(ctx)
-	if err != nil {
-		return nil, err
+	for range q.Rounds {
+		time.Sleep(q.For)
+		after, err := usedBy(ctx, all)
+		if err != nil {
+			return row, err
+		}
+		replicaSeconds := float64(len(all)) * after.at.Sub(before.at).Seconds()
+		row.Record(idleCPUFigure, millis(after.CPU-before.CPU)/replicaSeconds)
+		row.Record(wakesFigure, float64(after.Wakes-before.Wakes)/replicaSeconds)
+		row.Record(packetsFigure, float64(after.sent.Packets-before.sent.Packets)/replicaSeconds)
+		row.Record("bytes_per_s", float64(after.sent.Bytes-before.sent.Bytes)/replicaSeconds)
+		before = after
 	}
-	nodeSeconds := float64(q.Nodes) * after.at.Sub(before.at).Seconds()
-	return map[string]float64{
-		"node_cpu_us_per_s":  micros(after.cpu-before.cpu) / nodeSeconds,
-		"node_bytes_per_s":   float64(after.sent.Bytes-before.sent.Bytes) / nodeSeconds,
-		"node_packets_per_s": float64(after.sent.Packets-before.sent.Packets) / nodeSeconds,
-	}, nil
+	return row, nil
+}
+
+// start returns when the replicas have met.
+func (k idleCase) start(ctx context.Context, g *proc.Group) ([]*proc.Child, error) {
+	var all []*proc.Child
+	o := idle.Open{Secret: wire.NewSecret(), Watched: k.Watched}
+	for i := range k.Replicas {
+		o.Name = fmt.Sprint("n", i)
+		o.Ahead = k.Spread * time.Duration(i) / time.Duration(max(k.Replicas-1, 1))
+		c, err := g.Start(idle.Role, proc.Options{Name: fmt.Sprint("replica ", i)})
+		if err != nil {
+			return nil, err
+		}
+		var addr string
+		if err := ask(ctx, c, idle.DoOpen, o, &addr, openFor); err != nil {
+			return nil, err
+		}
+		all = append(all, c)
+		o.Join = append(o.Join, addr)
+	}
+	return all, together(all, func(_ int, c *proc.Child) error { return ask(ctx, c, idle.DoMeet, k.Replicas, nil, openFor) })
 }
 
 // clusterUse is what all replicas have used until a moment.
 type clusterUse struct {
+	idle.Used
 	at   time.Time
-	cpu  time.Duration
 	sent loopback.Traffic
 }
 
-func (rs *replicas) used(ctx context.Context) (u clusterUse, err error) {
-	for _, c := range rs.all {
-		var cpu time.Duration
-		if err := ask(ctx, c, hang.DoUsed, nil, &cpu, time.Minute); err != nil {
-			return u, err
+func usedBy(ctx context.Context, all []*proc.Child) (sum clusterUse, err error) {
+	for _, c := range all {
+		var u idle.Used
+		if err := ask(ctx, c, idle.DoUsed, nil, &u, time.Minute); err != nil {
+			return sum, err
 		}
-		u.cpu += cpu
+		sum.CPU += u.CPU
+		sum.Wakes += u.Wakes
 	}
-	u.at = time.Now()
-	u.sent, err = loopback.Sent()
-	return u, err
+	sum.at = time.Now()
+	sum.sent, err = loopback.Sent()
+	return sum, err
 }

@@ -41,8 +41,8 @@ func steadyCases(lasts time.Duration) []steadyCase {
 	}
 }
 
-// steadiness measures the price of a short failover: members that are dropped although they live, and the
-// cost of watching them. Each round has a new cluster.
+// steadiness measures the price of a short failover: members that are dropped although they live.
+// Each round has a new cluster.
 func steadiness(ctx context.Context, r *Run) error {
 	sizes := []int{3, 5}
 	if r.Quick {
@@ -51,31 +51,24 @@ func steadiness(ctx context.Context, r *Run) error {
 	lasts := min(12*r.Time, longestFault)
 	for _, nodes := range sizes {
 		for _, c := range steadyCases(lasts) {
-			r.steadyRow(ctx, nodes, c.name, func(kase string) (map[string]float64, error) {
-				return r.steadyRounds(ctx, kase, nodes, c)
-			})
+			r.steadyRow(ctx, nodes, c)
 		}
-		r.steadyRow(ctx, nodes, "idle", func(kase string) (map[string]float64, error) {
-			return r.idleRounds(ctx, kase, idleQuestion{Nodes: nodes, For: lasts})
-		})
 	}
 	return context.Cause(ctx)
 }
 
 // steadyRow measures a case if it is wanted.
-func (r *Run) steadyRow(ctx context.Context, nodes int, name string, measure func(kase string) (map[string]float64, error)) {
-	kase := fmt.Sprintf("%d nodes, %s", nodes, name)
+func (r *Run) steadyRow(ctx context.Context, nodes int, c steadyCase) {
+	kase := fmt.Sprintf("%d nodes, %s", nodes, c.name)
 	if ctx.Err() != nil || !r.wanted(product.Peercache+", "+kase) {
 		return
 	}
-	figures, err := measure(kase)
+	figures, err := r.steadyRounds(ctx, kase, nodes, c)
 	if err != nil {
 		r.Fail(kase, err)
 		return
 	}
-	if figures != nil {
-		r.Add(report.Row{Product: product.Peercache, Case: kase, Rounds: r.Rounds, Figures: figures})
-	}
+	r.Add(report.Row{Product: product.Peercache, Case: kase, Rounds: r.Rounds, Figures: figures})
 }
 
 // steadyRounds returns sums of all replicas and rounds. late_longest_ms shows how hard the fault has hit a process.

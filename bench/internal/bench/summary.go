@@ -26,6 +26,7 @@ type shown struct{ head, figure string }
 var summaries = []summary{
 	{"database", storefrontBenches, databaseSummary},
 	{"changes", changesBenches, changesSummary},
+	listing("idle", caseOf, []shown{{"CPU ms a second", idleCPUFigure}, {"wakes a second", wakesFigure}, {"packets a second", packetsFigure}}),
 	{"hits", []string{"local"}, hitsSummary},
 	{"workloads", benchesOf(workloads), workloadsSummary},
 	{"views", benchesOf(visitedSites), viewsSummary},

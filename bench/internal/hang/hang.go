@@ -23,7 +23,6 @@ const (
 	DoWarm  = "warm"  // nothing
 	DoCall  = "call"  // time.Time, of the first call: Outcome
 	DoCheck = "check" // Checked
-	DoUsed  = "used"  // time.Duration: its processor time so far
 )
 
 // Calls of each replica in a second.
@@ -79,7 +78,7 @@ func New() (map[string]proc.Handler, func()) {
 	}
 	return map[string]proc.Handler{
 		DoOpen: proc.Handle(r.open), DoFill: step(r.fill), DoWarm: step(r.warm), DoCall: proc.Handle(r.call),
-		DoCheck: proc.Handle(r.check), DoUsed: proc.Handle(used),
+		DoCheck: proc.Handle(r.check),
 	}, end
 }
 
@@ -95,8 +94,6 @@ func (r *replica) open(o Open) (_ string, err error) {
 	r.shared, err = openShared(r.ctx, r.store, o.Ledger)
 	return r.node.GossipAddr(), err
 }
-
-func used(struct{}) (time.Duration, error) { return load.CPU(), nil }
 
 // tokens returns the sessions that a replica uses for one kind of call.
 func (r *replica) tokens(index int, k kind) []string {
