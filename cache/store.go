@@ -63,6 +63,9 @@ type Config struct {
 	// BackupsFirst, if not nil, reports whether such values are now evicted first if they are backups: see
 	// [Store.SetBackup]. It must return soon, and must not call the store.
 	BackupsFirst func() bool
+	// NewTicker, if not nil, takes the place of [time.NewTicker] for the sweeper, so that it can wake together with
+	// the caller's own periodic work. Close calls stop.
+	NewTicker func(period time.Duration) (ticks <-chan time.Time, stop func())
 }
 
 // Store is the memory of one node. Its methods are safe for concurrent use.
@@ -158,7 +161,7 @@ func New(cfg Config) (*Store, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
-	s.sweeper.Go(func() { s.sweep(ctx) }) // ended by Close
+	s.sweeper.Go(func() { s.sweep(ctx, cfg.NewTicker) }) // ended by Close
 	return s, nil
 }
 

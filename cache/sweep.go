@@ -14,14 +14,17 @@ const (
 
 // sweep frees entries that have ended, until ctx is done. Each tick visits the next part of the
 // slots, and locks a shard for one slot at a time.
-func (s *Store) sweep(ctx context.Context) {
-	tick := time.NewTicker(sweepEvery)
-	defer tick.Stop()
+func (s *Store) sweep(ctx context.Context, newTicker func(time.Duration) (<-chan time.Time, func())) {
+	if newTicker == nil {
+		newTicker = ownTicker
+	}
+	ticks, stop := newTicker(sweepEvery)
+	defer stop()
 	for n := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-ticks:
 		}
 		s.noteRoom()
 		s.cool()
@@ -36,6 +39,11 @@ func (s *Store) sweep(ctx context.Context) {
 			}
 		}
 	}
+}
+
+func ownTicker(period time.Duration) (<-chan time.Time, func()) {
+	t := time.NewTicker(period)
+	return t.C, t.Stop
 }
 
 func (s *Store) sweepSlot(slot int) {

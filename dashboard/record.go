@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 )
 
 const (
@@ -81,7 +82,7 @@ type event struct {
 
 // record notes points and events until the node is closed.
 func (d *dashboard) record(events <-chan cluster.Event) {
-	t := time.NewTicker(step)
+	t := node.Of(d.node).Parts().Tasks.Beat.NewTicker(step)
 	defer t.Stop()
 	for {
 		select {

@@ -92,7 +92,7 @@ func (m *Monitor) Verdict(ctx context.Context) Verdict {
 func (m *Monitor) run(ctx context.Context, events <-chan cluster.Event) {
 	m.share(ctx)
 	close(m.informed)
-	ticker := time.NewTicker(readEvery)
+	ticker := m.parts.Tasks.Beat.NewTicker(readEvery)
 	defer ticker.Stop()
 	logFrom := time.Now().Add(quietFor)
 	var logged []Condition

@@ -137,21 +137,23 @@ func (b *Bus) start() {
 
 // run looks after the peers. It ends with the node.
 func (b *Bus) run(ctx context.Context) {
-	beat := time.NewTicker(beatEvery)
+	beat, watch := b.host.Beat.NewTicker(beatEvery), b.host.Beat.NewTicker(watchEvery)
 	defer beat.Stop()
+	defer watch.Stop()
 	for ctx.Err() == nil {
 		b.mu.Lock()
 		wait := beatEvery
+		var due <-chan time.Time // nil if the next beat is soon enough
 		if !b.review() {
-			wait = knockEvery
+			wait, due = knockEvery, time.After(knockEvery)
 		} else if len(b.subscriptions) > 0 {
-			wait = watchEvery
+			wait, due = watchEvery, watch.C
 		}
 		b.absence.dueAt = b.now() + wait
 		b.unlock()
 		select {
 		case <-b.changed:
-		case <-time.After(wait):
+		case <-due:
 		case <-beat.C:
 			b.beat()
 		case <-ctx.Done():

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
@@ -38,7 +39,7 @@ func (s *Server) startMonitor() {
 
 // repeat ends with ctx, or with the server's node.
 func (s *Server) repeat(ctx context.Context, check func()) {
-	ticker := time.NewTicker(monitorEvery)
+	ticker := node.Of(s.node).Parts().Tasks.Beat.NewTicker(monitorEvery)
 	defer ticker.Stop()
 	for {
 		select {

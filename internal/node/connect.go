@@ -79,9 +79,14 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	if cfg.Env.Wall != nil {
 		n.clock.Wall = cfg.Env.Wall
 	}
+	n.tasks.Beat = timing.NewBeat(timing.OwnOf(cfg.Failover).Beat, func() time.Time { return n.clock.Wall().Add(cfg.Env.BeatsEarly) })
 	n.store, err = cache.New(cache.Config{
 		Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake,
 		ByLoader: protocol.ByLoader, BackupsFirst: func() bool { return n.members.View().Compat.CacheFloors() },
+		NewTicker: func(period time.Duration) (<-chan time.Time, func()) {
+			t := n.tasks.Beat.NewTicker(period)
+			return t.C, t.Stop
+		},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)

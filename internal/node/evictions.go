@@ -25,16 +25,9 @@ type loggedEvictions struct {
 // watchMemory tells the store which caches are protected, logs evictions from them, and counts the copies that this
 // node lacks, until ctx ends.
 func (n *Node) watchMemory(ctx context.Context) {
-	t := time.NewTicker(memoryEvery)
-	defer t.Stop()
 	logged := make(map[uint32]loggedEvictions)
 	auditor := n.Listings.NewAuditor()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	for range n.tasks.Beat.Ticks(ctx, memoryEvery) {
 		if n.quit.Load() {
 			return // its entries are moving to the others
 		}

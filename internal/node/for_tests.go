@@ -24,6 +24,8 @@ type Env struct {
 	Resolver  address.Resolver
 	// Wall is the time of day.
 	Wall func() time.Time
+	// BeatsEarly is added to Wall for the beat alone. So the nodes of a simulation beat apart, and still agree on versions.
+	BeatsEarly time.Duration
 	// Stall is called by the goroutines that act on a timer. While it blocks, the process seems paused.
 	Stall func()
 	// SwitchTakes is added to the measured time of a switch of tables, which is none in virtual time.

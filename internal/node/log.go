@@ -37,11 +37,11 @@ func (n *Node) logServing() {
 // logMembers logs which members join, leave and are lost, and when this node begins and
 // ends to lack members.
 func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
-	t := time.NewTicker(lackEvery)
+	t := n.tasks.Beat.NewTicker(lackEvery)
 	defer t.Stop()
 	late := time.NewTimer(seedsFor)
 	defer late.Stop()
-	isolation := time.NewTicker(seedsFor)
+	isolation := n.tasks.Beat.NewTicker(seedsFor)
 	defer isolation.Stop()
 	lacking, isolated := false, false
 	for {

@@ -58,7 +58,7 @@ func (n *Node) Service(number byte, create func(messaging.Host) messaging.Servic
 		Memory: n.cfg.Memory, MaxValue: n.Gate.MaxValue, OlderMember: func() string { return n.members.View().Compat.WithoutWideMessages() },
 		Members: n.serviceMembers, Clients: n.serviceClients, Serves: n.authority.MayAnswer, Go: n.tasks.Go,
 		HasLeft: func(id uint64) bool { return n.members.View().HasLeft(protocol.Member(id)) },
-		Stall:   n.cfg.Env.Stall,
+		Stall:   n.cfg.Env.Stall, Beat: n.tasks.Beat,
 	})
 	all := map[byte]messaging.Service{number: service}
 	maps.Copy(all, n.services.list())

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/quietlog"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 const (
@@ -67,6 +68,8 @@ type Config struct {
 	Credentials *Credentials
 	// Flusher writes the frames. All connections of a node should share one. Default: a new one.
 	Flusher *Flusher
+	// Beat times the search for silent peers. All connections of a node should share one. Default: a new one.
+	Beat *timing.Beat
 	// Receipts lets a connection measure its Backlog.
 	Receipts bool
 	// Logger gets the log lines. Default: no logging.
@@ -103,6 +106,9 @@ func (c Config) withDefaults() (*Config, error) {
 	}
 	if c.Flusher == nil {
 		c.Flusher = NewFlusher()
+	}
+	if c.Beat == nil {
+		c.Beat = timing.NewBeat(MaxSilence/quarters, time.Now)
 	}
 	if c.Dial == nil {
 		c.Dial = new(net.Dialer).DialContext

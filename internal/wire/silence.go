@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"hash/crc32"
 	"io"
 	"net"
 	"sync/atomic"
@@ -66,22 +65,19 @@ func (c *Conn) Carried() uint64 {
 }
 
 // listen ends the connection when the peer is silent, and shrinks a quiet one. It ends with the connection.
-//
-// All connections of a node end their quarters at the same moments, since each moment wakes the
-// process. Another Hello gives other moments, so that the two sides take turns to ask.
 func (c *Conn) listen() {
 	quarter := MaxSilence / quarters
-	phase := time.Duration(crc32.ChecksumIEEE(c.set.Hello))
+	ticker := c.set.Beat.NewTicker(quarter)
+	defer ticker.Stop()
 	var s silence
 	for {
-		begin := time.Now()
-		wait := quarter - (time.Duration(begin.UnixNano())+phase)%quarter
+		var due time.Time
 		select {
 		case <-c.done:
 			return
-		case <-time.After(wait):
+		case due = <-ticker.C:
 		}
-		late := time.Since(begin) > wait+quarter/lateBy
+		late := time.Since(due) > quarter/lateBy
 		c.shrink()
 		strained := c.set.Strained != nil && c.set.Strained()
 		if turns := c.ear.turns.Load(); turns != s.turns || turns%2 == 0 {

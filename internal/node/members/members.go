@@ -124,7 +124,7 @@ type Members struct {
 
 	spreading chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed   chan struct{} // see NoteProgress
-	nextTick  time.Duration // only Tick uses it
+	tickedYet atomic.Bool   // the roster was told the time since the last tick of timeTicks
 }
 
 // Parts are the jobs of membership that other packages use. The node gives each package those that it needs.

@@ -221,8 +221,7 @@ func (m *Members) Tick() {
 	if m.pinger.wantsVersion.Swap(false) {
 		m.pinger.pings(nil)
 	}
-	if now := m.cfg.Clock.Uptime(); now >= m.nextTick {
-		m.nextTick = now + roster.TickEvery
+	if !m.tickedYet.Swap(true) {
 		seeks := m.gossip.Load().Sought()
 		m.Update(func(r *roster.Roster, now time.Duration) {
 			m.cfg.OnTick()
@@ -230,7 +229,6 @@ func (m *Members) Tick() {
 		})
 	}
 	m.tickAge(m.cfg.Clock.Uptime())
-	m.cfg.Alarm.By(m.nextTick)
 }
 
 // introduce tells a node of this joiner. Gossip would too, but a wave should not wait for that.

@@ -36,16 +36,9 @@ type watchdog struct{ m *Members }
 // wakes the heartbeat. It ends with the node.
 func (wd *watchdog) watch(ctx context.Context) {
 	own := timing.OwnOf(wd.m.cfg.Failover)
-	t := time.NewTicker(own.Beat)
-	defer t.Stop()
 	last := wd.m.cfg.Clock.Uptime()
 	pinged := -timing.Max
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	for range wd.m.cfg.Tasks.Beat.Ticks(ctx, own.Beat) {
 		wd.m.cfg.Stall()
 		now := wd.m.cfg.Clock.Uptime()
 		if stopped := now - last; stopped > own.Awake {

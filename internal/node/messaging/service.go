@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -38,6 +39,8 @@ type Host struct {
 	Members, Clients func() []Remote
 	// HasLeft reports whether a member has left in order a short time ago.
 	HasLeft func(id uint64) bool
+	// Beat times the service's periodic work.
+	Beat *timing.Beat
 	// Stall blocks while a simulation pauses the process. A goroutine calls it when its timer has fired.
 	Stall func()
 	// Serves is false while the node lacks its quorum, or was paused and has not caught up.

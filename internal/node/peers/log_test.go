@@ -23,7 +23,7 @@ import (
 // A peer that sends nonsense gets a few lines of the log, and hides no other peer.
 func TestLogIsLimited(t *testing.T) {
 	var out bytes.Buffer
-	s := New(Config{Log: quietlog.New(slog.New(slog.NewTextHandler(&out, nil)), 10, quietlog.Peer)})
+	s := New(Config{Tasks: tasks.New(), Log: quietlog.New(slog.New(slog.NewTextHandler(&out, nil)), 10, quietlog.Peer)})
 	for range 1000 {
 		s.NoteMalformed(protocol.Member(1), codec.ErrMalformed)
 	}
@@ -39,7 +39,7 @@ func TestOutageIsLoggedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, err := New(Config{ID: 2, Name: "n2", Serve: func(*wire.Conn, wire.Request) {}}).Listen(ln, func(string) {})
+	server, err := New(Config{ID: 2, Name: "n2", Tasks: tasks.New(), Serve: func(*wire.Conn, wire.Request) {}}).Listen(ln, func(string) {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,6 @@ import (
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
-	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/timing"
 )
 
@@ -191,9 +190,9 @@ func (r *Reach) AddressError() error {
 
 // Watch logs what the evidence says, until ctx ends. Gossip exchanges state only every ten
 // seconds, so it asks for more exchanges while it is in doubt.
-func (r *Reach) Watch(ctx context.Context) {
+func (r *Reach) Watch(ctx context.Context, beat *timing.Beat) {
 	logged := false
-	for tasks.Sleep(ctx, time.Second); ctx.Err() == nil; tasks.Sleep(ctx, time.Second) {
+	for range beat.Ticks(ctx, time.Second) {
 		r.cfg.Stall()
 		err := r.AddressError()
 		if err != nil && !logged {

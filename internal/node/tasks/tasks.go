@@ -15,12 +15,16 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/timing"
 
 	"golang.org/x/sync/errgroup"
 )
 
 // Group is the goroutines of one node. All methods may be called from any goroutine.
 type Group struct {
+	// Beat times their periodic work. Replace it only before the first goroutine starts.
+	Beat *timing.Beat
+
 	ctx     context.Context
 	singles sync.Map // the keys of Single that run
 
@@ -32,7 +36,7 @@ type Group struct {
 // New returns an empty group.
 func New() *Group {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Group{ctx: ctx, cancel: cancel}
+	return &Group{Beat: timing.NewBeat(timing.OwnOf(0).Beat, time.Now), ctx: ctx, cancel: cancel}
 }
 
 // Context ends with Stop.

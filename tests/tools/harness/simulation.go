@@ -3,6 +3,7 @@ package harness
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -203,7 +204,17 @@ func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []str
 		cfg.Memory, cfg.MaxValue = FullMemory, 32<<10
 	}
 	*Env(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: p.ForMemberlist, Wall: h.Now, Rings: simRings, SwitchTakes: s.SwitchTakes}
+	Env(&cfg).BeatsEarly = s.phaseOf(h)
 	return cfg
+}
+
+// phaseOf returns how early a host's nodes beat. Half of the hosts beat together, as those with good clocks do.
+func (s *Simulation) phaseOf(h *sim.Host) time.Duration {
+	r := rand.New(rand.NewPCG(s.Seed, uint64(crc32.ChecksumIEEE([]byte(h.Name())))))
+	if r.IntN(2) == 0 {
+		return 0
+	}
+	return time.Duration(r.Int64N(int64(time.Second)))
 }
 
 // StartOn starts a node on a host and returns before it is active. No calls are
