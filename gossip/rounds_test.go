@@ -21,7 +21,7 @@ func TestRoundsAreFewWithoutNews(t *testing.T) {
 		for end := time.Now().Add(seconds * time.Second); time.Now().Before(end); rounds++ {
 			<-watched.C
 		}
-		if rounds > seconds {
+		if rounds > 2*seconds { // not 10 a second, but an exchange of state every 5 s brings up to 8
 			t.Errorf("%d rounds in %d s", rounds, seconds)
 		}
 		if sent := net.packetsSent() - before; sent < seconds {

@@ -77,7 +77,7 @@ func TestCopyAwaitsTagsOnlyInTheBackground(t *testing.T) {
 			for tag := range uint64(1000) {
 				store.InvalidateTag(tag+1, 1)
 			}
-			others := peers.New(peers.Config{Store: store, Log: slog.New(slog.DiscardHandler)})
+			others := peers.New(peers.Config{Tasks: tasks.New(), Store: store, Log: slog.New(slog.DiscardHandler)})
 			others.Set([]roster.Contact{{ID: 2}}) // it never gets the tags
 			s := New(Config{Tasks: tasks.New(), Peers: others})
 			defer s.cfg.Tasks.Stop()
