@@ -130,6 +130,9 @@ func (p *Peer) Heard() bool {
 	}
 	before := p.heard
 	p.heard = heard{c, c.Turns()}
+	if c.Err() != nil { // its end has turned the reader too, and a silent connection ends on this very beat
+		return alive
+	}
 	busy := p.heard.turns%2 == 0
 	hasRead := c == before.conn && p.heard.turns != before.turns // going back to an older connection proves nothing
 	return alive || busy || hasRead
