@@ -101,6 +101,8 @@ type CacheStats struct {
 	HasLoader bool `json:"has_loader"`
 	// Local says that this is a cache of package local. Its hits count as HitsOwned, and its Bytes are what its Weigher says.
 	Local bool `json:"local,omitempty"`
+	// Size is the local.Options.Size of such a cache.
+	Size int64 `json:"size,omitempty"`
 	// Drops counts how often such a cache has dropped all its values by itself. Stats.Local says why.
 	Drops uint64 `json:"drops,omitempty"`
 	// LostField names the exported fields of the values that the default codec leaves out, as for the tag
@@ -141,6 +143,9 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 	if opened := ns.Opened.Load(); opened != nil && opened.Local {
 		s.Local, s.Drops = true, c.Local.Drops.Load()
 		s.Usage = cache.Usage{Entries: int(c.Local.Entries.Load()), Bytes: c.Local.Bytes.Load(), Evictions: c.Local.Evictions.Load()}
+	}
+	if o := c.Local.Options.Load(); o != nil {
+		s.Size = o.Size
 	}
 	if parts.Members.View().Ring.Backups() == 0 {
 		s.CopiesMissing = 0
@@ -238,6 +243,8 @@ type Stats struct {
 
 // LocalStats say why a node's local caches have dropped their values, keep none, or cannot be changed.
 type LocalStats struct {
+	// Caches is how many are open on this node. Without one, the other fields do not concern its application.
+	Caches int `json:"caches,omitempty"`
 	// Drops counts by reason how often they have dropped values that the application has not named. docs/metrics.md lists the reasons.
 	Drops          map[string]uint64 `json:"drops,omitempty"`
 	LastDrop       time.Time         `json:"last_drop,omitzero"`
@@ -272,7 +279,6 @@ func (n *Node) Stats() Stats {
 	s.Patience = parts.Members.PatienceNow()
 	s.Silent = parts.Members.SilentNames()
 	s.InMinority = parts.Members.InMinority()
-	s.Local = LocalStats(n.node.Journal.Status())
 	s.FileAside, s.FilesMissing, s.SlotsLost = restart.Aside, restart.FilesMissing, restart.SlotsLost
 	s.DroppedInDoubt = parts.Slots.DroppedInDoubt()
 	s.Client, s.Clients = parts.Config.Client, parts.Clients.Count()
@@ -296,6 +302,20 @@ func (n *Node) Stats() Stats {
 		s.Caches[ns.Name] = cacheStats(parts, ns)
 		delete(s.Unwritten, ns.Name)
 	}
+	s.Local = n.localStats(s.Caches, s.Unwritten)
 	s.sumReads()
+	return s
+}
+
+func (n *Node) localStats(lists ...map[string]CacheStats) LocalStats {
+	j := n.node.Journal.Status()
+	s := LocalStats{Drops: j.Drops, LastDrop: j.LastDrop, LastDropReason: j.LastDropReason, OlderNode: j.OlderNode, Unreached: j.Unreached}
+	for _, caches := range lists {
+		for _, c := range caches {
+			if c.Local {
+				s.Caches++
+			}
+		}
+	}
 	return s
 }

@@ -44,6 +44,14 @@ type LocalUsage struct {
 	Entries, Bytes atomic.Int64
 	Evictions      atomic.Uint64
 	Drops          atomic.Uint64 // of all its values, which the application has not asked for
+	Options        atomic.Pointer[LocalOptions]
+}
+
+// LocalOptions are what the tools of an operator need to know of a local cache.
+type LocalOptions struct {
+	Size       int64
+	KeyShape   string
+	CanHaveKey func(text string) bool
 }
 
 // NoteMiss counts a miss at the key's owner, if an eviction has caused it.
