@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/listing"
 )
 
 // command is a subcommand of peercache that works on one cache.
@@ -41,7 +42,8 @@ A cache's options belong to the application, and the members do not apply them h
   - The value can be evicted, even in a cache with NeverEvict.`},
 	{name: "delete", form: "CACHE [KEY...]", least: 1, most: math.MaxInt, do: (*tool).delete, help: `
 Deletes the keys on all members. Without a KEY it reads them from standard input, as "keys" prints them.
-A key without a value is no error. An application with KeepDeleted cannot set the keys again for that time.`},
+A key without a value is no error. An application with KeepDeleted cannot set the keys again for that time.
+The key of a local cache is its text, such as 7, or 7:3 for a struct whose fields are sorted by name.`},
 	{name: "keys", form: "CACHE", least: 1, most: 1, do: (*tool).keys, tag: "list only the keys whose values have this tag", help: `
 Prints the keys that have a value, one on each line and in no useful order. A key with control
 characters is in quotes. The keys of sessions are passwords.`},
@@ -121,6 +123,7 @@ func (t *tool) delete(ctx context.Context) error {
 	if len(keys) == 0 && t.inTerminal {
 		return errors.New("no key is given: want " + t.form + ", or keys in a pipe")
 	}
+	kind := t.findKind(ctx)
 	count, found := 0, 0
 	for ; len(keys) == 0 || count < len(keys); count++ {
 		var key string
@@ -132,7 +135,7 @@ func (t *tool) delete(ctx context.Context) error {
 		}
 		had := false
 		if err == nil {
-			had, err = t.cache.Remove(ctx, key)
+			had, err = t.removeKey(ctx, kind, key)
 		}
 		if err != nil {
 			return fmt.Errorf("key %d, after all before it were deleted: %w", count+1, err)
@@ -168,25 +171,35 @@ func nextKey(lines *bufio.Scanner) (string, error) {
 }
 
 func (t *tool) clear(ctx context.Context) error {
-	if err := t.confirm(ctx, "ALL values"); err != nil {
+	kind := t.findKind(ctx)
+	err := t.confirm(ctx, kind, "ALL values")
+	if err == nil && !kind.IsOnlyLocal {
+		err = t.cache.Clear(ctx)
+	}
+	if err != nil {
 		return err
 	}
-	return t.cache.Clear(ctx)
+	return t.removeLocal(ctx, kind, nil, nil)
 }
 
 func (t *tool) invalidate(ctx context.Context) error {
-	if err := t.confirm(ctx, fmt.Sprintf("all values with one of the tags %q", t.args[1:])); err != nil {
+	kind, tags := t.findKind(ctx), t.args[1:]
+	err := t.confirm(ctx, kind, fmt.Sprintf("all values with one of the tags %q", tags))
+	if err == nil && !kind.IsOnlyLocal {
+		err = t.cache.InvalidateTags(ctx, tags...)
+	}
+	if err != nil {
 		return err
 	}
-	return t.cache.InvalidateTags(ctx, t.args[1:]...)
+	return t.removeLocal(ctx, kind, nil, tags)
 }
 
 // confirm asks before values are removed. It names the members, so that a wrong cluster is noticed. A
 // mistyped name of a cache is no error, so it also says if the cache is empty.
-func (t *tool) confirm(ctx context.Context, what string) error {
+func (t *tool) confirm(ctx context.Context, kind listing.Kind, what string) error {
 	looking, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if keys, next, err := t.cache.KeysPage(looking, 0, 1); err == nil && len(keys) == 0 && next == 0 {
+	if keys, next, err := t.cache.KeysPage(looking, 0, 1); err == nil && len(keys) == 0 && next == 0 && kind.Shape == "" {
 		t.say("the cache %q is empty: check its name", t.args[0])
 	}
 	if t.yes {

@@ -1,4 +1,4 @@
-// Package listing has the calls that ask all members: pages of keys, counts of keys, the names of caches, and the audit
+// Package listing has the calls that ask all members: pages of keys, counts of keys, the names and kinds of caches, and the audit
 // of copies. It keeps nothing between calls, except in an auditor. It may call gate, callback and asks, read the local slots and
 // the store, and send requests to the peers. It writes no key, and uses package calls only to count a failure.
 package listing
@@ -57,6 +57,7 @@ type Lister struct {
 func New(cfg Config) *Lister {
 	ls := &Lister{cfg}
 	cfg.Asks.Handle(namesService, ls.onCacheNames)
+	cfg.Asks.Handle(kindService, ls.onKind)
 	cfg.Asks.Handle(tallyService, ls.onTally)
 	cfg.Asks.Handle(tallyCopiesService, ls.onTallyCopies)
 	cfg.Asks.Handle(slotKeysService, ls.onSlotKeys)

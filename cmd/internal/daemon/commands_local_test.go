@@ -1,0 +1,149 @@
+package daemon
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/local"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// localRows is a local cache of the keys 1 to 3, whose odd ones have the tag "odd".
+type localRows struct {
+	*local.Cache[int, int]
+	t       *testing.T
+	queries atomic.Int64
+}
+
+func openRows(t *testing.T, n *cluster.Node) *localRows {
+	rows := &localRows{t: t}
+	var err error
+	rows.Cache, err = local.New(n, "rows", local.Options[int, int]{
+		Load:    func(context.Context, int) (int, error) { return int(rows.queries.Add(1)), nil },
+		KeyTags: func(key int) []string { return []string{[]string{"even", "odd"}[key%2]} },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rows
+}
+
+// queried reads all keys, and returns those that were not cached.
+func (rows *localRows) queried() (keys []int) {
+	for key := 1; key <= 3; key++ {
+		before := rows.queries.Load()
+		if _, err := rows.Get(rows.t.Context(), key); err != nil {
+			rows.t.Fatal(err)
+		}
+		if rows.queries.Load() > before {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// wantEnded checks that a command ends the values of these keys.
+func (rows *localRows) wantEnded(command func(), want ...int) {
+	rows.t.Helper()
+	harness.Eventually(rows.t, "all keys are cached", func() bool { return len(rows.queried()) == 0 })
+	command()
+	got := rows.queried()
+	if slices.ContainsFunc(want, func(key int) bool { return !slices.Contains(got, key) }) {
+		rows.t.Errorf("the keys %v were queried again, want %v", got, want)
+	}
+}
+
+func TestCommandsReachLocalCaches(t *testing.T) {
+	nodes := clustertest.Start(t, 2)
+	s := &shell{t: t, env: variables("PEERCACHE_JOIN", nodes[0].GossipAddr())}
+	rows := openRows(t, nodes[1])
+	rows.wantEnded(func() { s.run(exitOK, "", "", "delete", "rows", "2") }, 2)
+	rows.wantEnded(func() { s.run(exitOK, "", "1\n3\n", "delete", "rows") }, 1, 3)
+	rows.wantEnded(func() { s.run(exitOK, "", "", "invalidate", "-y", "rows", "odd") }, 1, 3)
+	rows.wantEnded(func() { s.run(exitOK, "", "", "clear", "-y", "rows") }, 1, 2, 3)
+	rows.wantEnded(func() {
+		s.run(exitFailed, "key 2, after all before it were deleted: no key", "", "delete", "rows", "1", "02")
+	}, 1)
+	for _, n := range nodes {
+		if _, isShared := n.Stats().Caches["rows"]; isShared {
+			t.Errorf("the commands have made a shared cache on %s", n.Name())
+		}
+	}
+}
+
+func TestCommandsReachALocalCacheOfClients(t *testing.T) {
+	member := clustertest.Start(t, 1)[0]
+	client := clustertest.Start(t, 1, func(c *cluster.Config) { c.Name, c.Client, c.Join = "worker", true, []string{member.GossipAddr()} })[0]
+	s := &shell{t: t, env: variables("PEERCACHE_JOIN", member.GossipAddr())}
+	rows := openRows(t, client)
+	rows.wantEnded(func() { s.run(exitOK, "is empty", "", "clear", "-y", "rows") }, 1, 2, 3)
+	rows.wantEnded(func() { s.run(exitOK, "had no value", "", "delete", "rows", "2") }, 2)
+}
+
+func TestCommandsAnnounceNothingForASharedCache(t *testing.T) {
+	nodes := clustertest.Start(t, 2)
+	s := &shell{t: t, env: variables("PEERCACHE_JOIN", nodes[0].GossipAddr())}
+	announcements := func() (sum uint64) {
+		for _, n := range nodes {
+			sum += n.Stats().Requests["changes"]
+		}
+		return sum
+	}
+	openRows(t, nodes[0]).wantEnded(func() {})
+	openRows(t, nodes[1]).wantEnded(func() {})
+	before := announcements()
+	s.run(exitOK, "", "", "set", "c", "a", "1")
+	s.run(exitOK, "", "", "delete", "c", "a")
+	if after := announcements(); after != before || before == 0 {
+		t.Errorf("the members had sent %d announcements, and now %d", before, after)
+	}
+}
+
+// simulatedTool is a command for the cache "rows" that has connected.
+func simulatedTool(s *harness.Simulation) *tool {
+	n := s.StartClient("tool", s.Addrs()).Node
+	return &tool{
+		console: console{err: io.Discard}, command: commands[0], args: []string{"rows"}, yes: true, timeout: 10 * time.Second,
+		node: n, cache: harness.OpenBytes(s.T, n, "rows"),
+	}
+}
+
+func TestClearNamesTheMembersThatItCannotReach(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		for _, n := range nodes {
+			openRows(s.T, n.Node)
+		}
+		command := simulatedTool(s)
+		for _, n := range nodes[1:] {
+			n.Freeze()
+			defer n.Thaw()
+		}
+		err := command.clear(s.T.Context())
+		if want := "no answer from " + nodes[1].Name() + " and " + nodes[2].Name(); err == nil || !strings.Contains(err.Error(), want) {
+			s.Errorf("got %v, want an error with %q", err, want)
+		}
+	})
+}
+
+// A member of v0.8.0 cannot say which caches it has, and reads their changes from one entry.
+func TestClearReachesLocalCachesOfOlderMembers(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		old := s.JoinWith(s.Host(), "old", func(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 8} })
+		if err := simulatedTool(s).clear(s.T.Context()); err != nil {
+			s.Errorf("clear: %v", err)
+		}
+		if _, err := harness.OpenBytes(s.T, old.Node, "peercache-changes").Get(s.T.Context(), "*journal"); err != nil {
+			s.Errorf("the entry of changes: %v", err)
+		}
+	})
+}

@@ -1,0 +1,114 @@
+package listing
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+)
+
+// kindService is the service of Ask by which a member says what kind of cache has a name. It exists since protocol 5.9.
+const kindService = "\x00kind"
+
+// kindRequest has bytes, because JSON would change a string that is not UTF-8.
+type kindRequest struct {
+	Cache []byte `json:"cache"`
+	Key   []byte `json:"key"`
+}
+
+type kindAnswer struct {
+	IsShared bool   `json:"shared"`
+	Shape    string `json:"shape"` // of the keys of a local cache; empty if the member has none of that name
+	FitsKey  bool   `json:"fits_key"`
+}
+
+// Kind is what the members know of a cache's name. A tool needs it, because it opens no local cache.
+type Kind struct {
+	// IsOnlyLocal says that a member has a local cache of that name, and none has a shared one.
+	IsOnlyLocal bool
+	// MayBeLocal is also true for a name that no member knows, because a client or a member without an answer may have the cache.
+	MayBeLocal bool
+	Shape      string   // of the keys on one member that has the local cache, or empty
+	Silent     []string // the members that have not answered
+
+	cache, holder string
+}
+
+// KindOf asks all members at once, and waits for a failover at most.
+func (ls *Lister) KindOf(ctx context.Context, cache string) Kind {
+	ctx, cancel := context.WithTimeout(ctx, ls.cfg.Members.View().Times.Failover)
+	defer cancel()
+	var mu sync.Mutex // guards the next three
+	k := Kind{cache: cache}
+	isShared, allowsLocal := false, false
+	tasks.Each(slices.Values(ls.cfg.Members.Others()), func(m roster.Record) {
+		var a kindAnswer
+		var err error
+		speaks := compat.ForPeer(m.Speaks)
+		if m.InTable() && speaks.HasAnnouncements() {
+			a, err = ls.askKind(ctx, m.Name, cache, "")
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		isShared = isShared || a.IsShared
+		allowsLocal = allowsLocal || speaks.HasKeyTags() // local caches came with the same protocol
+		if err != nil {
+			k.Silent = append(k.Silent, m.Name)
+		}
+		if a.Shape != "" && m.Name > k.holder {
+			k.holder, k.Shape = m.Name, a.Shape
+		}
+	})
+	slices.Sort(k.Silent)
+	k.IsOnlyLocal = k.holder != "" && !isShared
+	k.MayBeLocal = k.holder != "" || allowsLocal && !isShared
+	return k
+}
+
+// CheckKey returns an error if no key of a member's local cache can have this text, or if that member does not answer.
+func (ls *Lister) CheckKey(ctx context.Context, k Kind, text string) error {
+	if k.holder == "" {
+		return nil
+	}
+	a, err := ls.askKind(ctx, k.holder, k.cache, text)
+	if err == nil && !a.FitsKey {
+		return fmt.Errorf("no key of the local cache can have this text: its keys are (%s)", k.Shape)
+	}
+	return err
+}
+
+func (ls *Lister) askKind(ctx context.Context, member, cache, key string) (a kindAnswer, err error) {
+	request, _ := json.Marshal(kindRequest{[]byte(cache), []byte(key)}) // it has only bytes
+	b, err := ls.cfg.Asks.Ask(ctx, member, kindService, string(request))
+	if err == nil {
+		err = json.Unmarshal(b, &a)
+	}
+	return a, err
+}
+
+// onKind answers kindService.
+func (ls *Lister) onKind(_ context.Context, request string) ([]byte, error) {
+	var r kindRequest
+	if err := json.Unmarshal([]byte(request), &r); err != nil {
+		return nil, fmt.Errorf("cluster: a question about the kind of a cache is malformed: %w", err)
+	}
+	var a kindAnswer
+	for _, ns := range append(ls.cfg.Caches.AllUnlisted(), ls.cfg.Caches.All()...) {
+		if ns.Name != string(r.Cache) {
+			continue
+		}
+		opened := ns.Opened.Load()
+		hasEntries := ns.Number != registry.Unlisted && ls.cfg.Store.Usage(ns.Number).Entries > 0
+		a.IsShared = hasEntries || opened != nil && !opened.Local
+		if o := ns.Counts.Local.Options.Load(); o != nil {
+			a.Shape, a.FitsKey = o.KeyShape, o.CanHaveKey(string(r.Key))
+		}
+	}
+	return json.Marshal(a)
+}
