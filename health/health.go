@@ -27,7 +27,7 @@ const (
 	Amber   Level = "amber"   // somebody should look tomorrow
 	Unknown Level = "unknown" // a member does not report its trouble
 	Busy    Level = "busy"    // nodes join or leave, which ends by itself
-	Green   Level = "green"
+	Green   Level = "green"   // no trouble; a condition of this level only informs
 )
 
 // rank is lower for a more urgent level.

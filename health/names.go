@@ -19,6 +19,7 @@ const (
 	patternsDiffer         name = "patterns_differ"
 	collectionFull         name = "collection_full"
 	peerUnreachable        name = "peer_unreachable"
+	localChangesFail       name = "local_changes_fail"
 	overloaded             name = "overloaded"
 	deletesUnconfirmed     name = "deletes_unconfirmed"
 	manyRefusalsInDoubt    name = "many_refusals_in_doubt"
@@ -61,6 +62,7 @@ const (
 	nodePaused             name = "node_paused"
 	memberUnseen           name = "member_unseen"
 	rebalancing            name = "rebalancing"
+	localCachesBypassed    name = "local_caches_bypassed"
 )
 
 // rank returns the place of a condition in the table, or -1 for one that only a later version knows.

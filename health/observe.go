@@ -86,6 +86,12 @@ func (o *observer) observe(r *reading, x *facts) {
 	} else if r.notReady != nil {
 		o.hold(finding{Name: notReady, Detail: o.says(r.notReady)})
 	}
+	if r.Local.Caches > 0 && r.Local.Unreached != "" {
+		o.hold(finding{Name: localChangesFail, Subject: r.Local.Unreached})
+	}
+	if r.Local.Caches > 0 && r.Local.OlderNode != "" {
+		o.hold(finding{Name: localCachesBypassed, Subject: r.Local.OlderNode})
+	}
 	if r.WritingBytes > r.Store.Budget/10 {
 		o.hold(finding{Name: writesWait})
 	}

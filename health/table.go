@@ -121,6 +121,12 @@ var table = []rule{
 		next:  "Open its peer port, and check the address that it advertises.",
 	},
 	{
+		name: localChangesFail, level: Red, about: aMember,
+		title: "Changes of local caches fail on {nodes}, which cannot reach {subjects}",
+		means: "A replica cannot reach a member that others list, not even through a relay, so its changes of local caches fail.",
+		next:  "Repair the network between the two, or stop one of them.",
+	},
+	{
 		name: overloaded, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second,
 		title: "{count} refused for overload",
 		means: "Overload refuses at least 1 % of the writes and remote reads.",
@@ -371,5 +377,11 @@ var table = []rule{
 		title: "Entries are moving",
 		means: "Nodes join or leave, or backups are being made.",
 		next:  "Wait before you stop another node.",
+	},
+	{
+		name: localCachesBypassed, level: Green, about: aMember, // an upgrade waits for green before it stops the next node
+		title: "Local caches send every read to their loaders until {subjects} is upgraded",
+		means: "Local caches keep no values beside a member or client of v0.8.0 or older. This is expected during an upgrade.",
+		next:  "Finish the upgrade, also of the clients, and watch the database's load until then.",
 	},
 }

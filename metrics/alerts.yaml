@@ -110,6 +110,14 @@ groups:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member's gossip port answers, but not its peer port."
           description: "Open its peer port, and check the address that it advertises. The status and the log have the details."
 
+      - alert: PeercacheLocalChangesFail
+        expr: max by (job, cache, member) (peercache_condition{condition="local_changes_fail"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A replica cannot reach a member that others list, not even through a relay, so its changes of local caches fail."
+          description: "Repair the network between the two, or stop one of them. The status and the log have the details."
+
       - alert: PeercacheOverloaded
         expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="overloaded"}[1m]) or peercache_condition{condition="overloaded"})
         for: 2m
