@@ -60,6 +60,7 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(f.desc, f.kind, f.value(&s))
 	}
 	c.collectNode(&s, out)
+	collectLocal(&s.Local, out)
 	collectPeers(s.Peers, out)
 	ctx, cancel := context.WithTimeout(context.Background(), verdictWait)
 	defer cancel()

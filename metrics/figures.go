@@ -125,6 +125,10 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return number(s.Protected) * float64(s.CopiesMissing) }),
 	ofCache(counter, "expirations_total", "Entries that were removed because their time was over.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Expirations) }),
+	ofCache(gauge, "local_cache_size", "The Size of a local cache: entries, or their weight if it has a Weigher. 0 for a shared cache.",
+		func(s *cluster.CacheStats) float64 { return float64(s.Size) }),
+	ofCache(counter, "local_cache_drops_total", "Times that a local cache has dropped all its values by itself.",
+		func(s *cluster.CacheStats) float64 { return float64(s.Drops) }),
 }
 
 func node(kind prometheus.ValueType, name, help string, value func(*cluster.Stats) float64) figure[cluster.Stats] {
@@ -221,5 +225,5 @@ var (
 	peerQueued    = desc("peer_queued_bytes", "Messages that wait for the connection to the other node.", "peer")
 	peerReads     = desc("peer_read_duration_seconds", "How long the other node took to answer reads.", "peer")
 
-	others = []*prometheus.Desc{info, verdict, condition, ready, members, notRestored, restoreFailed, messages, revocations, requests, peerConnected, peerRelayed, peerFailures, peerQueued, peerReads}
+	others = []*prometheus.Desc{info, verdict, condition, ready, members, notRestored, restoreFailed, messages, revocations, requests, peerConnected, peerRelayed, peerFailures, peerQueued, peerReads, localDrops, localLastDrop, localOlderNode, localUnreached}
 )

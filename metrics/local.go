@@ -1,0 +1,34 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/journal"
+)
+
+var (
+	localDrops     = desc("local_drops_total", "Times that local caches have dropped values which the application has not named.", "reason")
+	localLastDrop  = desc("local_last_drop_timestamp_seconds", "When they last did.", "reason")
+	localOlderNode = desc("local_older_node", "1 while local caches send every read to their loaders, because this node has v0.8.0 or older.", "member")
+	localUnreached = desc("local_unreached", "1 while changes of local caches fail here, because others list this member and it cannot be reached.", "member")
+)
+
+// collectLocal collects nothing on a node without a local cache.
+func collectLocal(s *cluster.LocalStats, out chan<- prometheus.Metric) {
+	if s.Caches == 0 {
+		return
+	}
+	for _, reason := range journal.DropReasons() {
+		out <- prometheus.MustNewConstMetric(localDrops, counter, float64(s.Drops[reason]), reason)
+	}
+	if s.LastDropReason != "" {
+		out <- prometheus.MustNewConstMetric(localLastDrop, gauge, float64(s.LastDrop.Unix()), valid(s.LastDropReason))
+	}
+	if s.OlderNode != "" {
+		out <- prometheus.MustNewConstMetric(localOlderNode, gauge, 1, valid(s.OlderNode))
+	}
+	if s.Unreached != "" {
+		out <- prometheus.MustNewConstMetric(localUnreached, gauge, 1, valid(s.Unreached))
+	}
+}
