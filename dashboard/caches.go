@@ -34,8 +34,11 @@ type cacheState struct {
 	EvictedShare *float64 `json:"evicted_share"` // of Misses
 	// Protected says that evictions from the cache are trouble.
 	Protected bool `json:"protected,omitempty"`
-	// Local says that each replica has its own entries.
-	Local bool `json:"local,omitempty"`
+	// Local says that each replica has its own entries. Only such a cache has the next three, and it has no EvictedShare.
+	Local   bool   `json:"local,omitempty"`
+	Fill    string `json:"fill,omitempty"`
+	Changes uint64 `json:"changes"`
+	Drops   uint64 `json:"drops"`
 	// Warning is shown below the name.
 	Warning string `json:"warning,omitempty"`
 }
@@ -53,14 +56,18 @@ func (r *recent) table() (list []cacheState) {
 		c := r.caches[name]
 		n := &c.Counts
 		missesEvicted := min(n[missedEvicted], n[missed]) // owners also count those of clients, which do not report
-		list = append(list, cacheState{
+		line := cacheState{
 			Name: name, Entries: c.Entries, Bytes: c.Bytes, Hits: n[found], Misses: n[missed], Evictions: n[evicted],
 			Failed: n[failed] + n[unconfirmed], Refused: n[refused], InDoubt: n[inDoubt], NotDecoded: n[notDecoded],
 			Mismatched: n[mismatched], NotStored: n[notStored], TagsForgotten: n[tagsForgotten], Protected: c.Protected,
 			Loads: n[loaded], MissesEvicted: missesEvicted, HitRatio: quotient(n[found], n[found]+n[missed]),
 			LoadMillis: quotient(n[loadMicros], 1000*n[loaded]), EvictedShare: quotient(missesEvicted, n[missed]),
-			Local: c.Local, Warning: lostFieldWarning(c.LostField),
-		})
+			Local: c.Local, Warning: lostFieldWarning(c.LostField), Changes: n[changed], Drops: n[droppedAll],
+		}
+		if c.Local {
+			line.Fill, line.EvictedShare = c.Fill.String(), nil
+		}
+		list = append(list, line)
 	}
 	return list
 }

@@ -32,6 +32,7 @@ type collector struct {
 
 // member is what a member has said.
 type member struct {
+	name     string
 	report           // the last one
 	points   series  // by this node's clock
 	newest   float64 // the time of the last point, by the member's clock
@@ -81,7 +82,7 @@ func (c *collector) heard(name string, r report, err error) {
 	defer c.mu.Unlock()
 	m := c.members[name]
 	if m == nil {
-		m = &member{answered: time.Now()}
+		m = &member{name: name, answered: time.Now()}
 		c.members[name] = m
 	}
 	if m.err = err; err != nil {

@@ -19,7 +19,7 @@ package dashboard
 //   - collect.go asks all members for their reports (ask.go), and report.go is their answer.
 //   - state.go turns the reports into what the page shows, and table.go that into plain text.
 //   - headline.go shows the verdict of package health. verdict.go and memory.go say what may fail now.
-//   - history.go adds up the counts of all members, and caches.go lists them by cache.
+//   - history.go adds up the counts of all members, and caches.go lists them by cache. local.go is about local caches.
 //   - starting.go is the page of a node that waits for the others.
 //   - find.go looks for a key, and deletes one.
 //

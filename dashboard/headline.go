@@ -8,7 +8,7 @@ import (
 )
 
 // pageLevels are the page's names for the levels of package health.
-var pageLevels = map[health.Level]string{health.Red: "bad", health.Amber: "warn", health.Unknown: "off", health.Busy: "busy"}
+var pageLevels = map[health.Level]string{health.Red: "bad", health.Amber: "warn", health.Unknown: "off", health.Busy: "busy", health.Green: "busy"}
 
 func lineOf(c health.Condition) verdict {
 	return verdict{Condition: c.Name, Level: pageLevels[c.Level], Title: c.Title, Text: c.Evidence, Advice: c.Next}
@@ -47,8 +47,11 @@ func (s *state) untroubled(r *recent, here []*member) verdict {
 		v.Title = "No trouble since the start, " + words.Ago(time.Duration(s.Now-from)*time.Millisecond)
 	}
 	v.Text = "The nodes have counted " + words.Plural(r.total(allCalls), "call") + "."
-	if n := r.total(evicted); n > 0 {
+	if _, n := evictionsIn(s.caches(false)); n > 0 {
 		v.Text += " Memory is full: " + words.Plural(n, "eviction") + " made room."
+	}
+	if full, n := evictionsIn(s.caches(true)); n > 0 {
+		v.Text += " Size is reached in " + words.Few(full) + ": " + words.Plural(n, "eviction") + " made room."
 	}
 	return v
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/growth"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -31,7 +32,8 @@ type report struct {
 	Points   series      `json:"points"`
 	Health   *history    `json:"health"` // nil from an older version
 
-	LimitedBy string `json:"limited_by,omitempty"` // cluster.Stats.BackupsLimitedBy
+	LimitedBy string             `json:"limited_by,omitempty"` // cluster.Stats.BackupsLimitedBy
+	Local     cluster.LocalStats `json:"local,omitzero"`
 
 	// Only dashboards up to v0.4.0 read these.
 	Growing  []growth.Collection `json:"growing,omitempty"`
@@ -86,7 +88,7 @@ func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget, s.Store.Near.Bytes, s.Store.MappedBytes},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups, LimitedBy: s.BackupsLimitedBy, Fence: s.Fence,
 		Sampling: d.o.Sampler, Growing: growing[:min(len(growing), maxGrowing)],
-		Symptoms: symptoms.Of(d.node).Report(),
+		Symptoms: symptoms.Of(d.node).Report(), Local: s.Local,
 	}
 	r.Patterns = patternTrouble(&r.Symptoms)
 	for _, k := range d.node.HotKeys() {

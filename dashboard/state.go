@@ -21,7 +21,8 @@ type state struct {
 	Headline  verdict                `json:"headline"` // the worst thing of the present
 	Troubles  []verdict              `json:"troubles"` // the others, and then those of the last 15 minutes
 	Table     []cacheState           `json:"table"`
-	Sizing    string                 `json:"sizing,omitempty"` // says that more memory would help
+	Sizing    string                 `json:"sizing,omitempty"`     // says that more memory would help
+	LocalNote string                 `json:"local_note,omitempty"` // is shown below the table of local caches
 	Safety    verdict                `json:"safety"`
 	Zones     verdict                `json:"zones"` // empty if no node has a zone
 	Freshness verdict                `json:"freshness"`
@@ -108,6 +109,7 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 		s.Safety.Text = "That holds for those that are left: others were lost."
 	}
 	s.Zones = s.zones(here)
+	s.judgeLocal(here)
 	s.Freshness, s.Wrong = freshness(members)
 	s.Headline, s.Troubles = s.headline(v, r, here)
 }

@@ -51,9 +51,15 @@ func (s *state) String() string {
 	if s.hasUnlistedEntries() {
 		b.WriteString("The entries include peercache's own, such as the record of the Redis patterns.\n")
 	}
-	if len(s.Table) > 0 {
+	if local := s.caches(true); len(local) > 0 {
 		b.WriteString("\n")
-		align(&b, cacheRows(s.Table), 1)
+		align(&b, localRows(local), 1)
+		b.WriteString(s.LocalNote + "\n")
+	}
+	shared := s.caches(false)
+	if len(shared) > 0 {
+		b.WriteString("\n")
+		align(&b, cacheRows(shared), 1)
 		for _, c := range s.Table {
 			if c.Warning != "" {
 				fmt.Fprintf(&b, "%s: %s\n", cmp.Or(c.Name, otherCaches), c.Warning)
@@ -63,7 +69,7 @@ func (s *state) String() string {
 	}
 	if s.hasReads() {
 		b.WriteString("\n")
-		align(&b, benefitRows(s.Table), 1)
+		align(&b, benefitRows(shared), 1)
 	}
 	s.printHotKeys(&b)
 	if len(s.Events) > 0 {
@@ -128,9 +134,9 @@ func (s *state) printHotKeys(b *strings.Builder) {
 	}
 }
 
-// hasReads reports whether any cache was read in the last 15 minutes.
+// hasReads reports whether any shared cache was read in the last 15 minutes.
 func (s *state) hasReads() bool {
-	return slices.ContainsFunc(s.Table, func(c cacheState) bool { return c.Hits+c.Misses > 0 })
+	return slices.ContainsFunc(s.caches(false), func(c cacheState) bool { return c.Hits+c.Misses > 0 })
 }
 
 // hasUnlistedEntries reports whether the nodes that answer show more entries than the table of caches.
@@ -141,7 +147,7 @@ func (s *state) hasUnlistedEntries() bool {
 			unlisted += n.Entries
 		}
 	}
-	for _, c := range s.Table {
+	for _, c := range s.caches(false) {
 		unlisted -= c.Entries
 	}
 	return unlisted > 0

@@ -34,6 +34,8 @@ const (
 	loaded
 	loadMicros
 	missedEvicted
+	changed // only of local caches, like the next one
+	droppedAll
 	kinds
 )
 
@@ -46,6 +48,9 @@ func countsOf(s *cluster.CacheStats) counts {
 		notDecoded: s.Undecodable, mismatched: s.Mismatched, notStored: s.NotStored, tagsForgotten: s.TagsForgotten,
 		loadFailed: s.LoadFailures, notExtended: s.PostponesFailed,
 		loaded: s.Loads, loadMicros: uint64(s.LoadTime.Microseconds()), missedEvicted: s.MissesEvicted,
+	}
+	if s.Local {
+		c[changed], c[droppedAll] = s.Writes, s.Drops
 	}
 	if s.Protected {
 		c[evictedProtected] = s.Evictions
@@ -69,6 +74,8 @@ type row struct {
 	LostField string `json:"lost_field,omitempty"`
 	// Members of v0.7.0 and earlier have no local caches.
 	Local bool `json:"local,omitempty"`
+	// Fill is that of the fullest replica. Members of v0.8.0 send none.
+	Fill fullness `json:"fill,omitzero"`
 }
 
 // rows are caches by name. The empty name stands for those that did not fit.
@@ -82,6 +89,9 @@ func (all rows) add(name string, r row) {
 	sum.Protected = name != "" && (sum.Protected || r.Protected) // the others are a mix
 	sum.HasLoader = name != "" && (sum.HasLoader || r.HasLoader)
 	sum.Local = name != "" && (sum.Local || r.Local)
+	if r.Fill.share() > sum.Fill.share() {
+		sum.Fill = r.Fill
+	}
 	sum.LostField = max(sum.LostField, r.LostField)
 	for kind, n := range r.Counts {
 		sum.Counts[kind] += n
@@ -196,7 +206,11 @@ func (t *tally) note(now time.Time, s *cluster.Stats) {
 func (t *tally) sum(s *cluster.Stats) (all rows, lost uint64) {
 	all = make(rows)
 	for name, c := range applicationCaches(s) {
-		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, HasLoader: c.HasLoader, LostField: c.LostField, Local: c.Local}
+		r := row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, HasLoader: c.HasLoader, LostField: c.LostField, Local: c.Local}
+		if c.Local {
+			r.Fill = fullness{Entries: c.Entries, Weight: c.Bytes, Size: c.Size}
+		}
+		all[name] = r
 	}
 	for _, p := range t.periods {
 		lost += p.lost

@@ -1,4 +1,4 @@
-// The headline, the further troubles below it, and the table of caches.
+// The headline, the further troubles below it, and the tables of caches.
 
 // During an upgrade a node of an older version may answer this page. It sends none of these.
 const olderNode = { level: 'off', title: 'Trouble cannot be seen', text: 'The node that answers this page runs an older version.' }
@@ -27,14 +27,27 @@ function showAdvice(element, v) {
   element.hidden = !v.advice
 }
 
-const cacheFormats = { bytes: size, hit_ratio: percent, evicted_share: percent, load_ms: milliseconds }
-const plainColumns = [...Object.keys(cacheFormats), 'entries', 'hits', 'misses', 'loads', 'evictions', 'refused']
-const cacheHeads = [...document.querySelectorAll('#table th[data-of]')]
-const cacheColumns = cacheHeads.map(th => th.dataset.of)
+const cacheFormats = { fill: String, bytes: size, hit_ratio: percent, evicted_share: percent, load_ms: milliseconds }
+const plainColumns = [...Object.keys(cacheFormats), 'entries', 'hits', 'misses', 'loads', 'evictions', 'refused', 'changes', 'drops']
 
 function showTable(s) {
-  const caches = s.table ?? []
-  list($('#table tbody'), caches, c => c.name, c => {
+  const local = (s.table ?? []).filter(c => c.local), shared = (s.table ?? []).filter(c => !c.local)
+  showRows($('#local'), local)
+  $('#local').hidden = !local.length
+  text($('#local .note'), s.local_note ?? '')
+  showRows($('#table'), shared)
+  $('#table').hidden = local.length > 0 && !shared.length
+  text($('#table-title'), local.length ? 'Shared caches' : 'Caches')
+  $('#table .scroll').hidden = !shared.length
+  text($('#table .note'), shared.length
+    ? 'Entries and memory are those of now, with backups and near copies. The other columns count the last 15 minutes.'
+    : s.headline ? 'No cache has entries, or has had a call in the last 15 minutes.' : olderNode.text)
+}
+
+function showRows(section, caches) {
+  const cacheHeads = [...section.querySelectorAll('th[data-of]')]
+  const cacheColumns = cacheHeads.map(th => th.dataset.of)
+  list(section.querySelector('tbody'), caches, c => c.name, c => {
     const cells = cacheHeads.map(th => {
       const e = make('td', { className: 'num' })
       e.dataset.label = th.textContent // for small screens, where the head of the table is hidden
@@ -44,19 +57,15 @@ function showTable(s) {
     const warning = name.appendChild(make('div', { className: 'soft' }))
     const showCells = c => cacheColumns.forEach((column, i) => {
       const format = cacheFormats[column] ?? number
-      const isKnown = typeof c[column] === 'number'
+      const isKnown = (c[column] ?? null) !== null
       text(cells[i], isKnown ? format(c[column]) : '–')
       cells[i].classList.toggle('zero', !isKnown || c[column] === 0 && column !== 'hit_ratio')
       const isTrouble = column === 'evictions' ? c.protected === true : !plainColumns.includes(column)
       cells[i].classList.toggle('trouble', c[column] > 0 && isTrouble)
     })
     return [make('tr', {}, name, ...cells), c => {
-      text(warning, c.warning ?? (c.local ? 'local' : ''))
+      text(warning, c.warning ?? '')
       showCells(c)
     }]
   })
-  $('#table .scroll').hidden = !caches.length
-  text($('#table .note'), caches.length
-    ? 'Entries and memory are those of now, with backups and near copies. The other columns count the last 15 minutes.'
-    : s.headline ? 'No cache has entries, or has had a call in the last 15 minutes.' : olderNode.text)
 }

@@ -53,7 +53,7 @@ function showHot(s) {
   })
   $('#hot table').hidden = !hot.length
   const hint = hot.some(k => k.key.endsWith('…')) ? 'Keys are masked. To see the keys of a cache in full, name it in -show-keys (Options.ShowKeysOf).' : ''
-  prose($('#hot .note'), hot.length ? hint : 'No key is read often. Keys are counted while this page is open.')
+  prose($('#hot .note'), hot.length ? hint : 'No key of a shared cache is read often. Keys are counted while this page is open.')
 }
 
 function showEvents(s) {

@@ -39,11 +39,10 @@ function showRing(s) {
     svg.append(e)
   }
   for (const l of labels) {
-    const [x, y] = spot(l.at, 116)
-    const wide = x * (1 + Math.min(l.name.length, 12) / 60)
-    write(wide, y - 5, 'label', l.name.length > 12 ? l.name.slice(0, 11) + '…' : l.name)
-    write(wide, y + 7, 'small', percent(Math.round(l.share * 1000) / 1000))
+    const [x, y] = spot(l.at, 112)
+    write(x * 1.08, y, 'small', percent(Math.round(l.share * 1000) / 1000))
   }
+  list($('#owners'), labels, l => l.name, l => [nodeName(l.name)]) // clockwise; a pod's name has no room beside its arc
   write(0, -6, 'large', number(Math.min(backedUp, s.slots)))
   write(0, 14, 'small', `of ${number(s.slots)} slots`)
   write(0, 25, 'small', 'are backed up')

@@ -1,0 +1,94 @@
+package dashboard
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/words"
+)
+
+// leastByteSize is the least local.Options.Size that is shown as bytes. With a smaller one, a Weigher may count rows.
+const leastByteSize = 1 << 20
+
+// fullness says how full a local cache is on one replica.
+type fullness struct {
+	Entries int   `json:"entries"`
+	Weight  int64 `json:"weight"` // 0 without a Weigher
+	Size    int64 `json:"size"`   // 0: unknown
+}
+
+func (f fullness) share() float64 {
+	if f.Size == 0 {
+		return -1
+	}
+	return float64(max(f.Weight, int64(f.Entries))) / float64(f.Size)
+}
+
+func (f fullness) String() string {
+	entries := words.Number(f.Entries)
+	switch {
+	case f.Size == 0:
+		return "-"
+	case f.Entries == 0: // so the unit of Size is not known
+		return entries
+	case f.Weight == 0:
+		return entries + " of " + words.Number(int(f.Size))
+	case f.Size < leastByteSize:
+		return fmt.Sprintf("%s (weight %s of %s)", entries, words.Number(int(f.Weight)), words.Number(int(f.Size)))
+	}
+	return fmt.Sprintf("%s (%s of %s)", entries, size(f.Weight), size(f.Size))
+}
+
+// caches returns the rows of the local caches, or those of the shared ones.
+func (s *state) caches(local bool) []cacheState {
+	return slices.DeleteFunc(slices.Clone(s.Table), func(c cacheState) bool { return c.Local != local })
+}
+
+// localRows returns the table of local caches for a terminal.
+func localRows(list []cacheState) [][]string {
+	all := [][]string{{"local cache", "entries", "hit ratio", "loads", "load time", "changes", "evictions", "drops", "failed", "not stored"}}
+	for _, c := range list {
+		cells := []string{c.Name, c.Fill, percent(c.HitRatio), words.Number(int(c.Loads)), milliseconds(c.LoadMillis)}
+		for _, n := range []uint64{c.Changes, c.Evictions, c.Drops, c.Failed, c.NotStored} {
+			cells = append(cells, words.Number(int(n)))
+		}
+		all = append(all, cells)
+	}
+	return all
+}
+
+// judgeLocal adds what there is to say of local caches, and keeps the promises of backups to the shared ones.
+func (s *state) judgeLocal(here []*member) {
+	if len(s.caches(true)) == 0 {
+		return
+	}
+	s.LocalNote = "The entries show the fullest replica against its Size. The other columns add up all replicas for the last 15 minutes. " +
+		"A node's entries and memory leave out its local caches."
+	dropped, least := "", kept
+	for _, m := range here {
+		age := time.UnixMilli(m.Now).Sub(m.Local.LastDrop)
+		if age < least {
+			least = age
+			dropped = fmt.Sprintf(" Local caches last dropped their values on %s, %s, for the reason %q. docs/metrics.md explains it.",
+				words.Printable(m.name), words.Ago(age), m.Local.LastDropReason)
+		}
+	}
+	s.LocalNote += dropped
+	s.Safety.Title = strings.Replace(s.Safety.Title, "Every entry", "Every shared entry", 1)
+	s.Zones.Text = strings.Replace(s.Zones.Text, "No entry", "No shared entry", 1)
+	if len(s.caches(false)) == 0 && s.Safety.Text != unknownBackups {
+		s.Safety = verdict{Level: "good", Title: "Local caches need no backups", Text: "Each replica loads its own values, so a crash only costs loads."}
+	}
+}
+
+// evictionsIn returns the caches of a list that have evicted, and how many entries.
+func evictionsIn(list []cacheState) (names []string, sum uint64) {
+	for _, c := range list {
+		if c.Evictions > 0 {
+			names, sum = append(names, c.Name), sum+c.Evictions
+		}
+	}
+	return names, sum
+}

@@ -1,0 +1,170 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/local"
+	"github.com/peercache/peercache/tests/tools/browser"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// readLocal opens a local cache, and reads the keys from 0 to count-1 twice each.
+func readLocal(t testing.TB, n *cluster.Node, name string, o local.Options[int, int], count int) *local.Cache[int, int] {
+	t.Helper()
+	o.Load = func(_ context.Context, key int) (int, error) {
+		time.Sleep(2 * time.Millisecond)
+		return key, nil
+	}
+	c, err := local.New(n, name, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 2 * count {
+		if _, err := c.Get(t.Context(), i/2); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return c
+}
+
+func weighing(each int64, size int) local.Options[int, int] {
+	return local.Options[int, int]{Size: size, Weigher: func(int) int64 { return each }}
+}
+
+func wantStatus(t testing.TB, d http.Handler, present, absent []string) {
+	t.Helper()
+	time.Sleep(2 * step)
+	status := text(t, browse(d, http.MethodGet, "/status", ""))
+	for _, pattern := range present {
+		if !regexp.MustCompile(pattern).MatchString(status) {
+			t.Errorf("the status lacks %q", pattern)
+		}
+	}
+	for _, words := range absent {
+		if strings.Contains(status, words) {
+			t.Errorf("the status says %q", words)
+		}
+	}
+	if t.Failed() {
+		t.Log(status)
+	}
+}
+
+func TestStatusOfLocalCaches(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes, all := start(t, 2, Options{})
+		harness.WaitBackedUp(t, 1, nodes...)
+		users := readLocal(t, nodes[0], "users", local.Options[int, int]{Size: 100}, 1100)
+		readLocal(t, nodes[1], "users", local.Options[int, int]{Size: 100}, 10)
+		readLocal(t, nodes[1], "pages", weighing(1<<20, 0), 20)
+		readLocal(t, nodes[1], "lists", weighing(5, 1000), 20)
+		if err := users.Delete(t.Context(), -1); err != nil {
+			t.Fatal(err)
+		}
+		wantStatus(t, all[1], []string{
+			`local cache +entries +hit ratio +loads +load time +changes +evictions +drops +failed`,
+			`users +100 of 100 +\d+\.\d% +1,\d+ +2.00 ms +1 +1,\d+ +0 +0`,
+			`pages +20 \(20 MiB of 64 MiB\) +50.0%`,
+			`lists +20 \(weight 100 of 1,000\)`,
+			`Size is reached in users: 1,\d+ evictions made room`,
+			`Local caches need no backups`,
+		}, []string{"Memory is full", "misses of evicted keys", "has a backup", "tags forgotten", "dropped their values"})
+
+		harness.FillCache(t, harness.OpenBytes(t, nodes[0], "sessions"), 10)
+		wantStatus(t, all[1], []string{`Every shared entry has a backup`, `\nsessions +20 `, `\nusers +100 of 100`}, []string{"need no backups"})
+	})
+}
+
+func TestStatusSaysWhyLocalValuesWereDropped(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		page := New(nodes[0].Node, Options{})
+		readLocal(s.T, nodes[0].Node, "users", local.Options[int, int]{}, 1)
+		if err := readLocal(s.T, nodes[1].Node, "users", local.Options[int, int]{}, 1).Delete(s.T.Context(), 0); err != nil {
+			s.T.Fatal(err)
+		}
+		s.Crash(false, nodes[1])
+		s.Agreed()
+		sentence := `Local caches last dropped their values on ` + nodes[0].Name() + `, \d+ s ago, for the reason "crash"`
+		wantStatus(s.T, page, []string{`users +1 of 10,000 .* ms +0 +0 +1 +0`, sentence}, nil)
+		time.Sleep(kept)
+		wantStatus(s.T, page, nil, []string{"dropped their values"})
+	})
+}
+
+// cutOff lists the texts that reach out of their section, or out of the ring's picture.
+const cutOff = `[...document.querySelectorAll('#ring text, .node, tbody td, tbody th')].filter(e => {
+	const box = e.getBoundingClientRect(), room = e.closest('svg, section').getBoundingClientRect()
+	return box.width > 0 && (box.left < room.left - 1 || box.right > room.right + 1)
+}).map(e => e.textContent)`
+
+func TestPageWithLocalCachesAndLongNames(t *testing.T) {
+	slow.Long(t)
+	slow.Programs(t)
+	var names []string
+	nodes := clustertest.Start(t, 3, func(c *cluster.Config) {
+		c.Name = fmt.Sprintf("storefront-checkout-api-7d9f8b6c54-x7k2%d", len(names))
+		names = append(names, c.Name)
+	})
+	var page http.Handler
+	for _, n := range nodes {
+		page = New(n, Options{})
+		readLocal(t, n, "users", local.Options[int, int]{Size: 100}, 150)
+		readLocal(t, n, "rendered-pages", weighing(1<<20, 0), 20)
+	}
+	server := httptest.NewServer(page)
+	defer server.Close()
+	b := browser.Start(t)
+	b.Open(server.URL + "/")
+	look := func(picture string) {
+		for _, width := range []int{1280, 800, 360} {
+			b.Look(width, false)
+			var cut []string
+			if b.Eval(cutOff, &cut); len(cut) > 0 {
+				t.Errorf("on a screen of %d pixels, these are cut off: %q", width, cut)
+			}
+			b.Screenshot(filepath.Join(cmp.Or(*screenshots, t.TempDir()), fmt.Sprintf("%s-%d.png", picture, width)))
+		}
+	}
+
+	b.Await(time.Minute, `document.body.innerText.includes('rendered-pages')`)
+	look("local")
+	var shown string
+	b.Eval(`document.querySelector('#ring').textContent`, &shown)
+	for _, name := range names {
+		if !strings.Contains(shown, name) {
+			t.Errorf("the ring lacks %s: %q", name, shown)
+		}
+	}
+	b.Eval(`document.body.innerText`, &shown)
+	if !strings.Contains(shown, "100 of 100") || strings.Contains(shown, "evicted keys") || strings.Contains(shown, "No key is read often") {
+		t.Fatalf("the page says %s", shown)
+	}
+
+	sessions := harness.OpenBytes(t, nodes[0], "sessions")
+	key := harness.FillCache(t, sessions, 1)[0]
+	harness.Eventually(t, "a hot key", func() (isShown bool) {
+		for range 1000 {
+			_, _ = sessions.Get(t.Context(), key)
+		}
+		b.Eval(`!!document.querySelector('#hot .node')`, &isShown)
+		return isShown
+	})
+	look("both")
+	if problems, _ := b.Seen(); len(problems) > 0 {
+		t.Errorf("the browser complains: %q", problems)
+	}
+}
