@@ -1,6 +1,11 @@
 package members
 
-import "github.com/peercache/peercache/internal/protocol"
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
 
 // mayReturn lists the missing members that this node has not seen to end. It is called with mu held.
 func (m *Members) mayReturn() (list []protocol.Member) {
@@ -12,9 +17,22 @@ func (m *Members) mayReturn() (list []protocol.Member) {
 	return list
 }
 
-// CountMayReturn returns how many dropped members may still be serving, behind a partition.
-func (m *Members) CountMayReturn() int {
+// CountLostTogether returns the most members that were dropped at about one time, and may still be serving behind a partition.
+// Crashes at different times do not add up, although each member stays missing for a day.
+func (m *Members) CountLostTogether() (most int) {
+	together := 2 * m.View().Times.Failover
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.mayReturn())
+	var ends []time.Duration // of their absences, which all last as long
+	for _, missing := range m.roster.Missing.List(m.cfg.Clock.Uptime()) {
+		if !m.roster.Members.AnswersNoMore(missing.ID) {
+			ends = append(ends, missing.Until)
+		}
+	}
+	slices.Sort(ends)
+	for first, end := range ends {
+		after, _ := slices.BinarySearch(ends, end+together)
+		most = max(most, after-first)
+	}
+	return most
 }

@@ -59,7 +59,7 @@ func (all *Caches) warnIfCutOff() {
 	if all.viewOfLastCommit.Swap(v) == v {
 		return
 	}
-	if silent := all.cfg.Members.CountMayReturn(); silent >= max(len(v.Holders), 1) {
+	if silent := all.cfg.Members.CountLostTogether(); silent >= max(len(v.Holders), 1) {
 		all.cfg.Log.Warn("cluster: Change commits while this replica may be cut off: the silent members keep their old values, "+
 			"also after it is replaced. Use a quorum or the outbox", "silent", silent, "members", len(v.Holders))
 	}

@@ -1,0 +1,146 @@
+package coherence
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// alarms is a cluster whose nodes have a local cache and one log.
+type alarms struct {
+	*harness.Simulation
+	log   harness.NodeLog
+	db    source
+	nodes []*harness.SimNode
+	rows  map[*harness.SimNode]*localCache
+}
+
+func withAlarms(t *testing.T, seed uint64, nodes int, story func(*alarms)) {
+	slow.Test(t)
+	harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+		x := &alarms{Simulation: s, rows: make(map[*harness.SimNode]*localCache)}
+		s.Quiet, s.Change = true, harness.LogTo(&x.log)
+		for i := range nodes {
+			x.nodes = append(x.nodes, x.start(fmt.Sprint("old", i)))
+		}
+		s.BackedUp(1)
+		story(x)
+	})
+}
+
+func (x *alarms) start(name string) *harness.SimNode {
+	n := x.Join(name)
+	x.rows[n] = openLocal(x.T, n.Node, "rows", localOptions{Load: x.db.load, ChangeTimeout: changeTimeout})
+	return n
+}
+
+// warningsAfterCommits commits on each node, and counts the warnings of a partition.
+func (x *alarms) warningsAfterCommits(nodes []*harness.SimNode) int {
+	for _, n := range nodes {
+		if err := n.Change(context.Background(), emptyCommit, x.rows[n].ForKeys("a")); err != nil {
+			x.Errorf("Change on %s: %v", n.Name(), err)
+		}
+	}
+	return x.log.Count("may be cut off")
+}
+
+func TestSimReplacedReplicasAreNoPartition(t *testing.T) {
+	for _, withHost := range []bool{false, true} {
+		withAlarms(t, 1, 3, func(x *alarms) {
+			for i := range 6 {
+				x.Crash(withHost, x.nodes[i%3])
+				x.Agreed()
+				x.nodes[i%3] = x.start(fmt.Sprint("new", i))
+				x.BackedUp(1)
+				time.Sleep(5 * time.Second)
+				if got := x.warningsAfterCommits(x.nodes); got > 0 {
+					x.T.Fatalf("after %d crashes, with the host: %v, there are %d warnings", i+1, withHost, got)
+				}
+			}
+			x.Isolate(x.nodes[0])
+			x.Apart(x.nodes[:1], x.nodes[1:])
+			if got := x.warningsAfterCommits(x.nodes); got != 1 {
+				x.Errorf("after a partition there are %d warnings, want 1", got)
+			}
+		})
+	}
+}
+
+func TestSimEachReplicaWithoutAMajorityWarns(t *testing.T) {
+	for _, c := range []struct{ nodes, apart, warnings int }{{5, 2, 2}, {4, 2, 4}, {12, 6, 12}} {
+		withAlarms(t, 1, c.nodes, func(x *alarms) {
+			one, other := x.nodes[:c.apart], x.nodes[c.apart:]
+			x.Net.Split(harness.HostsOf(one), harness.HostsOf(other), sim.BlackHole)
+			x.Apart(one, other)
+			if got := x.warningsAfterCommits(x.nodes); got != c.warnings {
+				x.Errorf("with %d of %d nodes apart there are %d warnings, want %d", c.apart, c.nodes, got, c.warnings)
+			}
+		})
+	}
+}
+
+// leaveWhileBusy lets nodes leave, each a pause after the one before. All nodes read and change rows until they leave.
+func (x *alarms) leaveWhileBusy(leavers []*harness.SimNode, pause time.Duration) {
+	var requests, exits sync.WaitGroup
+	ctx, stopAll := context.WithCancel(context.Background())
+	drain := make(map[*harness.SimNode]func())
+	for _, n := range x.nodes {
+		serving, stop := context.WithCancel(ctx)
+		rows, drained := x.rows[n], make(chan struct{})
+		drain[n] = func() {
+			stop()
+			<-drained
+		}
+		requests.Go(func() {
+			defer close(drained)
+			commit := func(context.Context) error {
+				time.Sleep(30 * time.Millisecond)
+				return nil
+			}
+			for serving.Err() == nil {
+				_ = n.Change(context.Background(), commit, rows.ForKeys("a"))
+				_ = rows.Delete(context.Background(), "b")
+				_, _ = rows.Get(context.Background(), "c")
+			}
+		})
+	}
+	time.Sleep(100 * time.Millisecond)
+	for _, n := range leavers {
+		exits.Go(func() {
+			drain[n]()
+			x.Leave(n)
+		})
+		time.Sleep(pause)
+	}
+	exits.Wait()
+	stopAll()
+	requests.Wait()
+}
+
+func (x *alarms) wantNoWarningOfLocalCaches(when string) {
+	if x.log.Count("WARN", "local caches") > 0 {
+		x.Errorf("%s, the log warns of local caches:\n%s", when, x.log.String())
+	}
+}
+
+func TestSimCleanExitsDoNotWarn(t *testing.T) {
+	withAlarms(t, 1, 3, func(x *alarms) {
+		for i := range 12 {
+			x.leaveWhileBusy(x.nodes[i%3:i%3+1], 0)
+			x.nodes[i%3] = x.start(fmt.Sprint("new", i))
+		}
+		x.wantNoWarningOfLocalCaches("in a deploy")
+	})
+	for seed, pause := range []time.Duration{0, time.Millisecond, 10 * time.Millisecond, 50 * time.Millisecond} {
+		withAlarms(t, uint64(seed+1), 3, func(x *alarms) {
+			x.leaveWhileBusy(x.nodes, pause)
+			x.wantNoWarningOfLocalCaches(fmt.Sprintf("when all stop %v apart", pause))
+		})
+	}
+}
