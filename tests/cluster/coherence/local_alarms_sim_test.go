@@ -2,11 +2,13 @@ package coherence
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -29,7 +31,9 @@ func withAlarms(t *testing.T, seed uint64, nodes int, story func(*alarms)) {
 		for i := range nodes {
 			x.nodes = append(x.nodes, x.start(fmt.Sprint("old", i)))
 		}
-		s.BackedUp(1)
+		if nodes > 0 {
+			s.BackedUp(1)
+		}
 		story(x)
 	})
 }
@@ -142,5 +146,34 @@ func TestSimCleanExitsDoNotWarn(t *testing.T) {
 			x.leaveWhileBusy(x.nodes, pause)
 			x.wantNoWarningOfLocalCaches(fmt.Sprintf("when all stop %v apart", pause))
 		})
+	}
+}
+
+// After a commit with an unknown outcome, every node has a running change to hand over.
+func TestSimStopWithARunningChangeDoesNotWarn(t *testing.T) {
+	for _, fence := range []int{0, 2} {
+		for _, pause := range []time.Duration{0, 10 * time.Millisecond, time.Second} {
+			withAlarms(t, 1, 0, func(x *alarms) {
+				x.Change = func(c *cluster.Config) {
+					harness.LogTo(&x.log)(c)
+					c.Fence = fence
+				}
+				x.nodes = x.Cluster(3)
+				x.BackedUp(1)
+				rows := openLocal(x.T, x.nodes[0].Node, "rows", localOptions{Load: x.db.load, ChangeTimeout: time.Minute})
+				_ = x.nodes[0].Change(context.Background(), func(context.Context) error { return errors.New("connection lost") }, rows.ForKeys("a"))
+				var exits sync.WaitGroup
+				for _, n := range x.nodes {
+					exits.Go(func() {
+						x.Drop(n)
+						_ = n.Leave(context.Background()) // below the fence, the last one has nobody to hand its slots to
+						x.Cleanup(n)
+					})
+					time.Sleep(pause)
+				}
+				exits.Wait()
+				x.wantNoWarningOfLocalCaches(fmt.Sprintf("with a fence of %d, when all stop %v apart", fence, pause))
+			})
+		}
 	}
 }
