@@ -368,6 +368,19 @@ var stories = map[string]func(*world){
 		w.expectCurrentAfterWait(e, d)
 		w.expect("clears", w.clears(), 0)
 	},
+	"a spare replica waits beside held records": func(w *world) {
+		w.three()
+		spare := w.join()
+		w.Settled()
+		w.follow(w.alone("outsider"))
+		w.db.locked(func() { w.db.add("rows", kindAll, "") })
+		for range 3 {
+			time.Sleep(2 * spareEvery)
+			w.expectCurrentAfterWait(spare)
+			w.expect("records", w.db.backlog(), 1)
+			w.expect("its clears", spare.follower.Stats().Clears, 1)
+		}
+	},
 	"counting is costly": func(w *world) {
 		a := w.join()
 		a.db.hooks.Store("unfollowed", func() { time.Sleep(200 * time.Millisecond) })

@@ -61,7 +61,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	f.loop.isSpare = !f.loop.stats.Working && countHealthy(followers[:rank]) >= maxReady
 	if f.loop.isSpare && !reads { // what it has last seen would stay for ever
 		f.loop.stats.OldestRecord, f.loop.stats.Outside, f.loop.stats.Unfollowed = 0, 0, 0
-		f.loop.applied, f.loop.unapplied = nil, nil
+		f.loop.unapplied = nil
 	}
 	if reads {
 		f.loop.stats.Outside, f.loop.unapplied = 0, nil
