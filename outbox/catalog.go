@@ -43,6 +43,7 @@ const catalogSQL = `
 		'fits', ` + fitsSQL + `,
 		'types', ` + typesSQL + `,
 		'namesKeys', (SELECT strpos(prosrc, '` + exactText + `') > 0 FROM pg_proc WHERE oid = to_regprocedure(rules.function)),
+		'isOld', (SELECT strpos(prosrc, 'OVERRIDING SYSTEM VALUE') = 0 FROM pg_proc WHERE oid = to_regprocedure(rules.function)),
 		'columns', columns, 'traces', traces,
 		'labels', (
 			WITH RECURSIVE types (id) AS (
@@ -108,6 +109,7 @@ type ruleState struct {
 	Fits      []string // see fitsSQL
 	Types     []columnType
 	NamesKeys bool // the function records keys or tags, and not always the whole cache
+	IsOld     bool // the function takes its IDs from a sequence, as up to v0.8.0
 	Tables    map[string]tableState
 }
 
@@ -209,6 +211,9 @@ func (i *inspection) judge(rule Rule, s ruleState) {
 		}
 	}
 	root := s.Tables[s.Root].Name
+	if s.IsOld || s.Uptime == "" {
+		warn(root, oldMigration)
+	}
 	switch {
 	case s.NamesKeys && (slices.Contains(s.Fits, "loose") || slices.Contains(s.Fits, "unfit")):
 		fail(root, "a row has no single text in the rule's column, as with citext: run Config.SQL")

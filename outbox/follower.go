@@ -162,9 +162,6 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 	if err != nil || found.missing != nil {
 		return nil, cmp.Or(err, found.missing)
 	}
-	if found.uptime == "" {
-		log.Warn("outbox: run Config.SQL again: an older migration notices no crash of the server, and its triggers change lastval()")
-	}
 	if err := database.register(ctx, expireAfter); err != nil {
 		return nil, err
 	}

@@ -89,6 +89,8 @@ func testUpgrade(t *testing.T, version, program string) {
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA peercache_outbox TO app`)
 	app := db.Address + " user=app" // it gets no rights for a later table
 
+	db.expectStart(rowsOnly, "<nil>", "[{products old_migration}]")
+
 	t.Log("both followers work with the released tables and triggers")
 	old := startProgram(t, program, app, nil)
 	present := startReplica(t, app, nil, old)
@@ -134,11 +136,16 @@ func testUpgrade(t *testing.T, version, program string) {
 	must(t, present.leave())
 	db.changeInAllWays(startProgram(t, program, app, nil))
 
+	t.Log("a follower warns when the released migration has run after the new one")
+	db.expectStart(rowsOnly, "<nil>", "[]")
+	db.migrateWith(program, shopConfig)
+	db.expectStart(rowsOnly, "<nil>", "[{products old_migration}]")
+
 	if version == "v0.7.0" {
 		t.Log("a released rule for citext starts, and is reported until the new migration")
 		db.run(`CREATE EXTENSION citext; CREATE TABLE orders (id citext)`)
 		db.migrateWith(program, ordersConfig)
-		db.expectStart(ordersConfig, "citext", "[]")
+		db.expectStart(ordersConfig, "citext", "[{orders old_migration}]")
 		db.migrate(ordersConfig)
 		db.expectStart(ordersConfig, "<nil>", "[{orders no_keys}]")
 	}
