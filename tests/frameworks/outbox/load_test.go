@@ -223,8 +223,11 @@ func TestManyReplicasDoLittle(t *testing.T) {
 	for word, limit := range limits {
 		rate := float64(count(word)-before[word]) / time.Since(begun).Seconds()
 		t.Logf("%.1f statements a second have %q", rate, word)
-		if count(word) == 0 || rate > limit {
-			t.Errorf("want some, and at most %v", limit)
+		if rate > limit {
+			t.Errorf("want at most %v", limit)
 		}
+	}
+	for word := range limits { // on a busy machine, a follower may rest for longer than the period
+		await(t, "a statement after the start has "+word, func() bool { return count(word) > before[word] })
 	}
 }

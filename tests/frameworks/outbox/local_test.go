@@ -125,6 +125,7 @@ func testKindsOfKeys(db *database) {
 	flags, _ := openLocal(db, node, "flags", true, local.Options[bool, string]{})
 	pairs, _ := openLocal(db, node, "pairs", pair{}, local.Options[pair, string]{})
 	texts, _ := openLocal(db, node, "texts", "", local.Options[string, string]{})
+	codes, _ := openLocal(db, node, "codes", uuid.Nil, local.Options[uuid.UUID, string]{})
 	for _, c := range []struct {
 		cache              outbox.Cache
 		columns, kind, typ string // a failure names the last two
@@ -144,6 +145,7 @@ func testKindsOfKeys(db *database) {
 		{sizes, "note", "", ""},
 		{flags, "paid", "", ""},
 		{texts, "size", "", ""},
+		{codes, "id", "", ""}, // the manual says that a marshaler is not checked
 	} {
 		config := outbox.Config{Rules: []outbox.Rule{
 			{Table: "orders", KeyColumns: c.columns, Cache: c.cache.Name()},
@@ -214,8 +216,8 @@ func testWideRemoval(db *database) {
 		if got := follower.Stats().Clears - clears; got != want {
 			db.t.Errorf("%d rows count as %d clears, want %d", rows, got, want)
 		}
-		if _, after := read(); after-loads < want {
-			db.t.Errorf("%d rows have not cleared the cache", rows)
+		if _, after := read(); after != loads+want {
+			db.t.Errorf("%d rows cause %d loads of another row, want %d", rows, after-loads, want)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package outbox_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,8 +74,8 @@ func TestWritersSeeNoDifference(t *testing.T) {
 			db.run(`DROP SCHEMA IF EXISTS peercache_outbox, odd, public CASCADE; CREATE SCHEMA public;` + writerTables)
 			transcripts[i] = db.transcript(install, session)
 		}
-		if db.records() == "" {
-			t.Error("the triggers have recorded nothing")
+		if !slices.Contains(strings.Fields(db.records()), "rows/key/1") {
+			t.Error("the triggers have not recorded the written key")
 		}
 		for i, want := range transcripts[0] {
 			if got := transcripts[1][i]; got != want {
