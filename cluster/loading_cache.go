@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/typedcache"
@@ -16,7 +17,7 @@ import (
 //   - LoadContext: a loader sees none of its caller's context values, such as a transaction.
 //   - Codec: [AllFields]. A []byte or a string is stored as it is. [Add] does not work in such a cache.
 //   - TTL: an hour. With TTLOf or Fresh there is no default.
-//   - NegativeTTL: a minute, or TTL if that is shorter. So name the key of an inserted row in its Change too.
+//   - NegativeTTL: a minute, or TTL or Fresh if that is shorter. So name the key of an inserted row in its Change too.
 //   - ChangeTimeout: 5 s, which allows [Node.Change].
 //
 // A negative duration turns its option off, except LoadTimeout, which cannot be off.
@@ -28,12 +29,15 @@ import (
 //
 // Moving a running cache here from NewCache takes two deploys, which docs/reference.md describes.
 func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
+	if n == nil {
+		return nil, errors.New("cluster: NewLoadingCache needs a node")
+	}
 	if o.Load == nil && o.LoadMany == nil {
 		return nil, errors.New("cluster: NewLoadingCache needs Options.Load or LoadMany")
 	}
 	o.setLoadingDefaults()
 	if err := typedcache.CheckType[V](o.Codec); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w. Options.Codec can replace AllFields", err)
 	}
 	if load := o.Load; load != nil {
 		o.Load = func(ctx context.Context, key string) (V, error) { return noRowsAsMiss(load(ctx, key)) }
@@ -56,10 +60,13 @@ func (o *Options[V]) setLoadingDefaults() {
 	if o.TTLOf == nil && o.Fresh <= 0 {
 		o.TTL = cmp.Or(o.TTL, time.Hour)
 	}
-	if o.TTL > 0 && o.TTL < time.Minute {
-		o.NegativeTTL = cmp.Or(o.NegativeTTL, o.TTL)
+	shortest := time.Minute
+	for _, d := range []time.Duration{o.TTL, o.Fresh} {
+		if d > 0 {
+			shortest = min(shortest, d)
+		}
 	}
-	o.NegativeTTL = cmp.Or(o.NegativeTTL, time.Minute)
+	o.NegativeTTL = cmp.Or(o.NegativeTTL, shortest)
 	o.ChangeTimeout = cmp.Or(o.ChangeTimeout, 5*time.Second)
 	for _, d := range []*time.Duration{&o.TTL, &o.NegativeTTL, &o.ChangeTimeout, &o.Fresh, &o.SourceLag, &o.KeepDeleted, &o.WriteTimeout} {
 		*d = max(*d, 0)

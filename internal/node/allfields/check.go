@@ -1,6 +1,7 @@
 package allfields
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -20,7 +21,9 @@ func (c *Coder) Check(t reflect.Type, outer ...reflect.Type) error {
 	switch t.Kind() {
 	case reflect.Func, reflect.Chan:
 		return fmt.Errorf("is a %v, which has no encoding. Cache data instead%s", t, orLocal)
-	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+	case reflect.Map:
+		return cmp.Or(c.Check(t.Key(), outer...), c.Check(t.Elem(), outer...))
+	case reflect.Pointer, reflect.Slice, reflect.Array:
 		return c.Check(t.Elem(), outer...)
 	case reflect.Struct:
 		return c.checkStruct(t, outer)

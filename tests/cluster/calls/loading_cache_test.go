@@ -61,6 +61,7 @@ func TestLoadingCacheKeepsValuesAndMissesFor(t *testing.T) {
 		"own NegativeTTL": {options{TTL: 10 * time.Second, NegativeTTL: 20 * time.Second}, 10 * time.Second, 20 * time.Second},
 		"TTLOf":           {options{TTLOf: twoHours}, 2 * time.Hour, time.Minute},
 		"Fresh":           {options{Fresh: time.Hour}, forever, time.Minute},
+		"short Fresh":     {options{TTL: 30 * time.Second, Fresh: 10 * time.Second}, 30 * time.Second, 10 * time.Second},
 		"Fresh is off":    {options{Fresh: -1}, time.Hour, time.Minute},
 		"TTL is off":      {options{TTL: -1}, forever, time.Minute},
 		"misses are off":  {options{NegativeTTL: -1}, time.Hour, 0},
@@ -195,7 +196,7 @@ func wantKept[V any](t *harness.Bubble, n *cluster.Node, v V, codec cluster.Code
 func TestLoadingCacheRefusesWhatCannotWork(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		n := harness.StartNodes(t, 1, nil)[0]
-		wantRefused(t, nil, cluster.Options[int]{Load: returns(1)}, "needs a node")
+		wantRefused(t, nil, cluster.Options[int]{Load: returns(1)}, "NewLoadingCache needs a node")
 		wantRefused(t, n, cluster.Options[int]{}, "needs Options.Load or LoadMany")
 		wantRefused(t, n, cluster.Options[int]{Load: returns(1), LoadTimeout: -1}, "LoadTimeout")
 		wantRefused(t, n, cluster.Options[int]{Load: returns(1), NeverEvict: true}, "cannot have a loader")
@@ -207,6 +208,8 @@ func TestLoadingCacheRefusesWhatCannotWork(t *testing.T) {
 		wantTypeRefused[hiddenCents](t, n, "Export its fields, or give it MarshalBinary and UnmarshalBinary, or use package local")
 		wantTypeRefused[[]*hiddenCents](t, n, "no exported field")
 		wantTypeRefused[map[string]hiddenCents](t, n, "no exported field")
+		wantTypeRefused[map[hiddenCents]string](t, n, "no exported field")
+		wantTypeRefused[hiddenCents](t, n, "Options.Codec")
 		wantTypeRefused[struct{ Price hiddenCents }](t, n, "field Price is")
 		wantTypeRefused[*signal](t, n, "field Phase is a complex128")
 		wantTypeRefused[func()](t, n, "no encoding")

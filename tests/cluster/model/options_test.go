@@ -150,7 +150,7 @@ func (c constructor) options(d drawn) (given, meant options) {
 	if given.TTL == 0 && given.TTLOf == nil && given.Fresh == 0 {
 		meant.TTL = local.DefaultTTL
 	}
-	meant.NegativeTTL = cmp.Or(given.NegativeTTL, min(local.DefaultNegativeTTL, cmp.Or(given.TTL, local.DefaultTTL)))
+	meant.NegativeTTL = cmp.Or(given.NegativeTTL, min(local.DefaultNegativeTTL, cmp.Or(given.TTL, local.DefaultTTL), cmp.Or(given.Fresh, local.DefaultTTL)))
 	meant.ChangeTimeout = cmp.Or(given.ChangeTimeout, local.DefaultChangeTimeout)
 	return given, meant
 }
