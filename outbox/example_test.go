@@ -30,7 +30,7 @@ func ExampleFollow() {
 			log.Print(err)
 		}
 	}()
-	prices, err := cluster.NewCache(node, "prices", cluster.Options[int]{
+	prices, err := cluster.NewLoadingCache(node, "prices", cluster.Options[int]{
 		Load: func(ctx context.Context, id string) (price int, err error) {
 			err = db.QueryRowContext(ctx, "SELECT price FROM products WHERE id = $1", id).Scan(&price)
 			return price, err
