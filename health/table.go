@@ -159,7 +159,7 @@ var table = []rule{
 	{
 		name: outboxIncomplete, level: Amber,
 		title: "The outbox cannot fully follow {subjects}",
-		means: "A partition has no triggers, or triggers cannot name keys.",
+		means: "A partition has no triggers, or triggers are outdated or cannot name keys.",
 		next:  "Run the outbox's migration. If a column was renamed, migrate the new rule, deploy it, and run DropSQL with the old one.",
 	},
 	{

@@ -169,7 +169,8 @@ func (m *marshaledCents) UnmarshalBinary(b []byte) error {
 type centsCodec struct{}
 
 func (centsCodec) Append(dst []byte, v hiddenCents) ([]byte, error) { return append(dst, v.cents), nil }
-func (centsCodec) Decode(b []byte) (hiddenCents, error)             { return hiddenCents{b[0]}, nil }
+
+func (centsCodec) Decode(b []byte) (hiddenCents, error) { return hiddenCents{b[0]}, nil }
 
 func wantRefused[V any](t *harness.Bubble, n *cluster.Node, o cluster.Options[V], want string) {
 	t.Helper()
