@@ -21,7 +21,7 @@ bench-redis: build ## the comparisons with Redis, 5 rounds; replaces their table
 bench-full: build ## a catalogue that does not fit, 5 rounds; replaces its table in results/ and README.md
 	$(BIN)/bench -bench catalogue-full -update $(ARGS)
 
-bench-replay: build ## the trace files TRACES on full caches, 5 rounds; replaces its tables in results/ and both READMEs
+bench-replay: build ## the trace files TRACES on full caches, 5 rounds; replaces its table in results/ and README.md
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench replay -traces "$(or $(TRACES),$(error set TRACES to files, with commas between))" -update $(ARGS)
 
 bench-hang: build ## what a paused replica costs the others, 5 rounds; replaces the table of hang in results/

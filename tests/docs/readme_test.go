@@ -21,26 +21,6 @@ import (
 	"github.com/peercache/peercache/tests/tools/system"
 )
 
-// The README's program runs as it stands there. A second run of it joins the first and
-// finds what that one has written.
-func TestReadmeProgram(t *testing.T) {
-	slow.Programs(t)
-	binary := buildProgram(t, "../../README.md")
-	first := startProgram(t, binary)
-	first.expect(t, " cluster: not found", "<nil>", "Now run in another terminal: go run . ")
-	address := first.last[strings.LastIndex(first.last, " ")+1:]
-	second := startProgram(t, binary, address)
-	second.expect(t, "Ada <nil>", "<nil>")
-	for _, p := range []*program{first, second} {
-		if _, err := io.WriteString(p.input, "\n"); err != nil {
-			t.Error(err)
-		}
-		if err := p.cmd.Wait(); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
 // The manifest of the operations page sets the variables that the service of the sessions page reads, and no others.
 func TestOperationsManifest(t *testing.T) {
 	_, rest, _ := strings.Cut(readText(t, "../../docs/sessions.md"), "```go\n")

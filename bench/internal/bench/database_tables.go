@@ -30,73 +30,43 @@ var (
 	queriesPerRequest = shown{"Queries a request", perRequestFigure}
 )
 
-// storefrontTable has a column for each kind of cache, and ratios for some of ours.
-type storefrontTable struct {
-	report.Table
-	ours []string
-}
-
 var storefrontBases = []string{storefront.NoCache, storefront.Redis}
 
-func newStorefrontTable(ours ...string) *storefrontTable {
-	t := &storefrontTable{ours: ours}
-	t.Head = append([]string{""}, storefrontKinds...)
-	for _, kind := range ours {
-		for _, base := range storefrontBases {
-			t.Head = append(t.Head, kind+" ÷ "+base)
+// databaseSummary has a column for each kind of cache, and ratios for the local one.
+// Its latencies are those of the long tail, where a cache gains least.
+func databaseSummary(all results) *report.Table {
+	t := &report.Table{Head: append([]string{""}, storefrontKinds...)}
+	for _, base := range storefrontBases {
+		t.Head = append(t.Head, storefront.Local+" ÷ "+base)
+	}
+	addLine := func(w workload, figure string) {
+		rows := all.of(w.bench)
+		line := []any{w.label}
+		for _, kind := range storefrontKinds {
+			line = append(line, cell(rows.row(kind, w.kase), figure))
 		}
+		for _, base := range storefrontBases {
+			line = append(line, quotient(rows.row(storefront.Local, w.kase), rows.row(base, w.kase), figure))
+		}
+		t.Add(line...)
+	}
+	addWorkloads := func(f shown) {
+		addTitle(t, f.head)
+		for _, w := range storefrontWorkloads {
+			addLine(w, f.figure)
+		}
+	}
+
+	addWorkloads(requestCPU)
+	addLine(workload{"database", emptyRequests.name, "Empty requests, 3 replicas"}, cpuFigure)
+	addLine(workload{"database12", emptyRequests.name, "The same, 12 replicas"}, cpuFigure)
+	addWorkloads(databaseCPU)
+	addWorkloads(queriesPerRequest)
+	addTitle(t, "The long tail on 3 replicas")
+	for _, f := range []shown{{"A list, p50 µs", listFigure}, {"A list, p95 µs", slowListFigure}, {"A write, p50 µs", writeFigure}} {
+		addLine(workload{"database", longTail.name, f.head}, f.figure)
 	}
 	return t
-}
-
-func (t *storefrontTable) addTitle(title string) {
-	line := make([]string, len(t.Head))
-	line[0] = "**" + title + "**"
-	t.Rows = append(t.Rows, line)
-}
-
-func (t *storefrontTable) addLine(all results, w workload, figure string) {
-	all = all.of(w.bench)
-	line := []string{w.label}
-	for _, kind := range storefrontKinds {
-		line = append(line, cell(all.row(kind, w.kase), figure))
-	}
-	for _, kind := range t.ours {
-		for _, base := range storefrontBases {
-			line = append(line, quotient(all.row(kind, w.kase), all.row(base, w.kase), figure))
-		}
-	}
-	t.Rows = append(t.Rows, line)
-}
-
-func (t *storefrontTable) addWorkloads(all results, f shown) {
-	t.addTitle(f.head)
-	for _, w := range storefrontWorkloads {
-		t.addLine(all, w, f.figure)
-	}
-}
-
-func databaseSummary(all results) *report.Table {
-	t := newStorefrontTable(storefront.Local, storefront.Shared)
-	t.addWorkloads(all, requestCPU)
-	t.addLine(all, workload{"database", emptyRequests.name, "Empty requests, 3 replicas"}, cpuFigure)
-	t.addLine(all, workload{"database12", emptyRequests.name, "The same, 12 replicas"}, cpuFigure)
-	t.addWorkloads(all, databaseCPU)
-	t.addWorkloads(all, queriesPerRequest)
-	return &t.Table
-}
-
-// databaseHeadline has all CPU times, and the other figures of the long tail, where a cache gains least.
-func databaseHeadline(all results) *report.Table {
-	t := newStorefrontTable(storefront.Local)
-	t.addWorkloads(all, requestCPU)
-	t.addTitle("The long tail on 3 replicas")
-	for _, f := range []shown{
-		queriesPerRequest, {"A list, p50 µs", listFigure}, {"A list, p95 µs", slowListFigure}, {"A write, p50 µs", writeFigure},
-	} {
-		t.addLine(all, workload{"database", longTail.name, f.head}, f.figure)
-	}
-	return &t.Table
 }
 
 func changesSummary(all results) *report.Table {

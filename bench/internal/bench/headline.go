@@ -5,6 +5,7 @@ import (
 
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
+	"github.com/peercache/peercache/bench/internal/storefront"
 )
 
 // workload is a line of a table that compares CPU times.
@@ -24,18 +25,6 @@ var workloads = []workload{
 
 var visitedSites = []workload{{"views", oneBackup, "3 replicas"}, {"views12", oneBackup, "12 replicas"}}
 
-var headlineCatalogues = []workload{
-	{"catalogue", oneBackup, "A catalogue, 3 replicas"},
-	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
-}
-
-var headlineSessions = []workload{
-	{"sessions", oneBackup, "Sessions, 3 replicas"},
-	{"sessions12", oneBackup, "Sessions, 12 replicas"},
-	{"sticky12", localTokens, "The same, sticky and with local tokens"},
-	{"sticky12", afterDeploy, "The same after a rolling deploy"},
-}
-
 func benchesOf(list []workload) (names []string) {
 	for _, w := range list {
 		names = append(names, w.bench)
@@ -52,45 +41,50 @@ func (all results) contenders(kase string) (ours, redis, caching report.Row) {
 	return all.row(product.Peercache, kase), redis, all.row(cachingRedis.name, cachingRedis.kase)
 }
 
+var headlineBenches = []string{"sessions", "sessions12", "delay", "catalogue", "database", "database12"}
+
 // Headline returns the project's README with the table of these rows.
 func Headline(readme string, rows []report.Row) (string, error) {
-	benches := slices.Concat(benchesOf(headlineCatalogues), benchesOf(headlineSessions), benchesOf(visitedSites), []string{"delay", "redis"})
-	readme, err := summary{"speed", benches, headlineTable}.rewrite(readme, rows)
-	if err != nil {
-		return "", err
-	}
-	readme, err = summary{"database", storefrontBenches, databaseHeadline}.rewrite(readme, rows)
-	if err != nil {
-		return "", err
-	}
-	return summary{"replay", []string{"replay"}, replayHeadline}.rewrite(readme, rows)
+	return summary{"headline", headlineBenches, headlineTable}.rewrite(readme, rows)
 }
 
+// headlineTable has the clearest wins and losses. It leaves the ranges and the ratios to the page of the benchmarks.
 func headlineTable(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "peercache", "Redis", "Redis with client-side caching", "peercache ÷ Redis"}}
-	addCase := func(label, bench, kase, figure string) {
-		ours, redis, caching := all.of(bench).contenders(kase)
-		t.Add(label, cell(ours, figure), cell(redis, figure), cell(caching, figure), quotient(ours, redis, figure))
+	t := &report.Table{Head: []string{"", "peercache", "Redis", "Redis with client-side caching", "no cache"}}
+	addCalls := func(label, bench, figure string) {
+		ours, redis, caching := all.of(bench).contenders(oneBackup)
+		t.Add(label, briefCell(ours, figure), briefCell(redis, figure), briefCell(caching, figure), "")
 	}
-	add := func(label, bench, figure string) { addCase(label, bench, oneBackup, figure) }
-	t.Add("**Warm, with a loader, CPU µs a call**", "", "", "", "")
-	for _, w := range headlineCatalogues {
-		addCase(w.label, w.bench, w.kase, cpuFigure)
+	addRequests := func(label, bench, kase, ours string) {
+		line := []any{label}
+		for _, kind := range []string{ours, storefront.Redis, storefront.RedisCaching, storefront.NoCache} {
+			line = append(line, briefCell(all.of(bench).row(kind, kase), cpuFigure))
+		}
+		t.Add(line...)
 	}
-	t.Add("**As a store, CPU µs a call**", "", "", "", "")
-	for _, w := range headlineSessions {
-		addCase(w.label, w.bench, w.kase, cpuFigure)
-	}
-	ours, redis := all.servers("SET", oneBackup)
-	t.Add("A Redis client's `SET`, 3 nodes", cell(ours, cpuFigure), cell(redis, cpuFigure), "", quotient(ours, redis, cpuFigure))
-	t.Add("**CPU µs a page, at 1,000 a second**", "", "", "", "")
-	for _, w := range visitedSites {
-		addCase("Through scs, "+w.label, w.bench, w.kase, cpuFigure)
-	}
-	t.Add("**Sessions on 3 replicas**", "", "", "", "")
-	add("A typical read, in µs", "delay", "read_p50_us")
-	add("A typical write, in µs", "delay", "write_p50_us")
-	add("Stale reads in a million", "sessions", "stale_per_million_reads")
-	add("Memory of all processes, in MB", "sessions", "rss_mb")
+
+	addTitle(t, "Sessions, three replicas")
+	addCalls("Stale reads in a million", "sessions", "stale_per_million_reads")
+	addCalls("A typical read, µs", "delay", "read_p50_us")
+	addCalls("A typical write, µs", "delay", "write_p50_us")
+	addCalls("Memory of all processes, MB", "sessions", "rss_mb")
+
+	addTitle(t, "CPU µs a call, at full load")
+	addCalls("A warm catalogue, three replicas", "catalogue", cpuFigure)
+	addCalls("Sessions, twelve replicas", "sessions12", cpuFigure)
+
+	addTitle(t, "CPU µs a request, with PostgreSQL")
+	addRequests("Local cache, few keys, three replicas", "database", smallCatalogue.name, storefront.Local)
+	addRequests("Local cache, many keys, twelve replicas", "database12", longTail.name, storefront.Local)
+	addRequests("Shared cache, expensive query, twelve replicas", "database12", expensiveQuery.name, storefront.Shared)
 	return t
+}
+
+// briefCell is a cell without the range of its rounds.
+func briefCell(r report.Row, figure string) string {
+	v, measured := r.Figures[figure]
+	if !measured {
+		return ""
+	}
+	return count(v) + unusualRounds(r.Samples[figure])
 }

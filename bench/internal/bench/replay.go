@@ -85,13 +85,3 @@ func replaySummary(all results) *report.Table {
 	}
 	return t
 }
-
-// replayHeadline shows the first case. It is a table of its own, so that a run without traces leaves it alone.
-func replayHeadline(all results) *report.Table {
-	t := &report.Table{Head: []string{"queries in 1,000 reads", "peercache", "Redis, `allkeys-lfu`", "groupcache-go"}}
-	if len(all) > 0 {
-		queries := func(name string) string { return cell(all.row(name, all[0].Case), queriesFigure) }
-		t.Add(all[0].Case, queries(product.Peercache), queries(product.RedisLFU), queries(product.GroupcacheGo))
-	}
-	return t
-}

@@ -149,10 +149,22 @@ func cell(r report.Row, figure string) string {
 	if lowest, highest := count(slices.Min(rounds)), count(slices.Max(rounds)); lowest != highest {
 		text += fmt.Sprintf(" (%s–%s)", lowest, highest)
 	}
-	if len(rounds) != PublishedRounds {
-		text += fmt.Sprint(", n=", len(rounds))
+	return text + unusualRounds(rounds)
+}
+
+// unusualRounds marks a median that has another number of rounds than the READMEs say.
+func unusualRounds(rounds []float64) string {
+	if len(rounds) == 0 || len(rounds) == PublishedRounds {
+		return ""
 	}
-	return text
+	return fmt.Sprint(", n=", len(rounds))
+}
+
+// addTitle begins a group of lines.
+func addTitle(t *report.Table, title string) {
+	line := make([]string, len(t.Head))
+	line[0] = "**" + title + "**"
+	t.Rows = append(t.Rows, line)
 }
 
 // quotient divides two medians, so it agrees with the cells that show them.

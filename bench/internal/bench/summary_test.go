@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"encoding/json"
 	"os"
 	"regexp"
 	"slices"
@@ -46,25 +47,51 @@ func wantIn(t *testing.T, page, text string) {
 	}
 }
 
-func TestBothPagesDivideTheMediansThatTheyShow(t *testing.T) {
+func TestBothPagesShowTheSameMedians(t *testing.T) {
 	benchmarks, project := pagesWith(t,
 		recorded("sessions12", product.Peercache, oneBackup, cpuFigure, 1, 2, 3, 4, 50),
 		recorded("sessions12", plainRedis.name, "", cpuFigure, 20, 12, 4))
-	const times = "Sessions, 12 replicas | 3 (1–50) | 12 (4–20), n=3 |"
-	wantIn(t, benchmarks, times+" | | 0.25 |")
-	wantIn(t, project, times+" | 0.25 |")
+	wantIn(t, benchmarks, "Sessions, 12 replicas | 3 (1–50) | 12 (4–20), n=3 | | | 0.25 |")
+	wantIn(t, project, "Sessions, twelve replicas | 3 | 12, n=3 |")
 }
 
-func TestHeadlineBeginsWithTheDatabase(t *testing.T) {
+func TestBothPagesShowTheDatabase(t *testing.T) {
 	benchmarks, project := pagesWith(t,
 		recorded("database", storefront.NoCache, smallCatalogue.name, cpuFigure, 400),
 		recorded("database", storefront.Redis, smallCatalogue.name, cpuFigure, 500),
 		recorded("database", storefront.Local, smallCatalogue.name, cpuFigure, 200),
 		recorded("database", storefront.Shared, smallCatalogue.name, cpuFigure, 600))
-	const times = "| A small catalogue, 3 replicas | 400, n=1 | 500, n=1 | | 200, n=1 | 600, n=1 | 0.50 | 0.40 |"
-	wantIn(t, benchmarks, times+" 1.50 | 1.20 |")
-	beforeSessions, _, _ := strings.Cut(project, "<!-- speed -->")
-	wantIn(t, beforeSessions, times)
+	wantIn(t, benchmarks, "| A small catalogue, 3 replicas | 400, n=1 | 500, n=1 | | 200, n=1 | 600, n=1 | 0.50 | 0.40 |")
+	wantIn(t, project, "few keys, three replicas | 200, n=1 | 500, n=1 | | 400, n=1 |")
+}
+
+func TestHeadlineIsShortAndHasThePublishedFigures(t *testing.T) {
+	published, err := os.ReadFile("../../results/latest.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rows []report.Row
+	if err := json.Unmarshal(published, &rows); err != nil {
+		t.Fatal(err)
+	}
+	_, committed := pagesWith(t)
+	benchmarks, generated := pagesWith(t, rows...)
+	if committed != generated {
+		t.Errorf("the README's table is not that of latest.json, which gives\n%s", generated)
+	}
+
+	var figures []string
+	for _, line := range headlineTable(rows).Rows {
+		figures = append(figures, line[1:]...)
+	}
+	figures = slices.DeleteFunc(figures, func(text string) bool { return text == "" })
+	if len(figures) == 0 || len(figures) > 30 {
+		t.Errorf("the table has %d figures, want 1 to 30", len(figures))
+	}
+	for _, figure := range figures {
+		median, _, _ := strings.Cut(figure, ", n=")
+		wantIn(t, benchmarks, "| "+median)
+	}
 }
 
 func TestBenchmarksShowChangesAndHits(t *testing.T) {
@@ -78,22 +105,18 @@ func TestBenchmarksShowChangesAndHits(t *testing.T) {
 	wantIn(t, benchmarks, "2 at a time | 90, n=1 | 60, n=1 | | 1.50 |")
 }
 
-func TestBothPagesShowThePageViewsAtAFixedRate(t *testing.T) {
-	benchmarks, project := pagesWith(t,
+func TestBenchmarksShowThePageViewsAtAFixedRate(t *testing.T) {
+	benchmarks, _ := pagesWith(t,
 		recorded("views12", product.Peercache, oneBackup, cpuFigure, 600),
 		recorded("views12", product.RedisStore, "", cpuFigure, 400))
-	const times = "12 replicas | 600, n=1 | 400, n=1 |"
-	wantIn(t, benchmarks, times+" 1.50 |")
-	wantIn(t, project, times+" | 1.50 |")
+	wantIn(t, benchmarks, "12 replicas | 600, n=1 | 400, n=1 | 1.50 |")
 }
 
-func TestBothPagesShowTheReplay(t *testing.T) {
-	benchmarks, project := pagesWith(t,
+func TestBenchmarksShowTheReplay(t *testing.T) {
+	benchmarks, _ := pagesWith(t,
 		recorded("replay", product.Peercache, "shop, 8 kB", queriesFigure, 110),
 		recorded("replay", product.RedisLFU, "shop, 8 kB", queriesFigure, 100))
-	const queries = "shop, 8 kB | 110, n=1 | 100, n=1 |"
-	wantIn(t, benchmarks, queries+" | | 1.10 |")
-	wantIn(t, project, queries)
+	wantIn(t, benchmarks, "shop, 8 kB | 110, n=1 | 100, n=1 | | | 1.10 |")
 }
 
 func TestBenchmarksShowWhatAFullCacheCosts(t *testing.T) {
