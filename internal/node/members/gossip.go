@@ -44,17 +44,9 @@ func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 	m.cfg.Tasks.Go(m.watchdog.watch)
 	m.cfg.Tasks.Go(m.detector.heartbeat)
 	m.cfg.Tasks.Go(m.backupLeases.renewLease)
-	m.cfg.Tasks.Go(m.timeTicks)
+	m.cfg.Tasks.Go(m.watchdog.timeTicks)
 	m.cfg.Tasks.Go(func(ctx context.Context) { m.reach.Watch(ctx, m.cfg.Tasks.Beat) })
 	return g, nil
-}
-
-// timeTicks makes Tick tell the roster the time, on the node's beat. It ends with the node.
-func (m *Members) timeTicks(ctx context.Context) {
-	for range m.cfg.Tasks.Beat.Ticks(ctx, roster.TickEvery) {
-		m.tickedYet.Store(false)
-		m.cfg.Alarm.By(0)
-	}
 }
 
 // Discovery is what a member that joins or leaves may do with gossip.Gossip, after StartGossip.

@@ -38,7 +38,7 @@ func (wd *watchdog) watch(ctx context.Context) {
 	own := timing.OwnOf(wd.m.cfg.Failover)
 	last := wd.m.cfg.Clock.Uptime()
 	pinged := -timing.Max
-	for range wd.m.cfg.Tasks.Beat.Ticks(ctx, own.Beat) {
+	for range wd.m.cfg.Tasks.Ticks(ctx, own.Beat) {
 		wd.m.cfg.Stall()
 		now := wd.m.cfg.Clock.Uptime()
 		if stopped := now - last; stopped > own.Awake {
@@ -133,5 +133,13 @@ func (wd *watchdog) catchUp(ctx context.Context, stop uint64) {
 func (m *Members) dropNear() {
 	for slot := range cache.Slots {
 		m.cfg.Store.DropSlot(slot, cache.NearOnly)
+	}
+}
+
+// timeTicks makes Members.Tick tell the roster the time, on the node's beat. It ends with the node.
+func (wd *watchdog) timeTicks(ctx context.Context) {
+	for range wd.m.cfg.Tasks.Ticks(ctx, roster.TickEvery) {
+		wd.m.tickedYet.Store(false)
+		wd.m.cfg.Alarm.By(0)
 	}
 }

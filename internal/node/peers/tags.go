@@ -61,7 +61,7 @@ func (p *Peer) startTags(ctx context.Context, c *wire.Conn) (t *tagSender, stop 
 // know, such as the watermark of a node with less memory.
 func (t *tagSender) run(ctx context.Context) {
 	defer close(t.ended)
-	tick := t.peer.peers.cfg.Tasks.Beat.NewTicker(tagsEvery)
+	tick := t.peer.peers.cfg.Tasks.NewTicker(tagsEvery)
 	defer tick.Stop()
 	for result := make(chan bool, 1); ; {
 		ok := t.sendDrop(ctx) && t.sendEnds(ctx) && t.send(ctx)

@@ -39,6 +39,14 @@ func New() *Group {
 	return &Group{Beat: timing.NewBeat(timing.OwnOf(0).Beat, time.Now), ctx: ctx, cancel: cancel}
 }
 
+// Ticks yields the ticks of a period on the Beat, until ctx ends.
+func (g *Group) Ticks(ctx context.Context, period time.Duration) iter.Seq[time.Time] {
+	return g.Beat.Ticks(ctx, period)
+}
+
+// NewTicker returns a ticker on the Beat. The caller must stop it.
+func (g *Group) NewTicker(period time.Duration) *timing.Ticker { return g.Beat.NewTicker(period) }
+
 // Context ends with Stop.
 func (g *Group) Context() context.Context { return g.ctx }
 
