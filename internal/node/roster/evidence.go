@@ -174,7 +174,7 @@ func (e evidence) namedByOthers() []protocol.Member {
 // not know what its predecessor has done, so it is no witness. A leaving member is none for writes that it does not hold.
 func (e evidence) hasWitnessInEachQuorum() bool {
 	witnesses := e.members.countOthers(func(o *other) bool {
-		ranAllAlong := e.memberBefore(o.ID) != nil && !e.isHeir || e.hasAlibi(o)
+		ranAllAlong := (e.memberBefore(o.ID) != nil || o.early) && !e.isHeir || e.hasAlibi(o)
 		return o.isAdmitted() && ranAllAlong && (o.State == Active || !e.wentOn)
 	})
 	if !e.isHeir {

@@ -129,6 +129,7 @@ type drops struct {
 	byUs    uint64 // how often this node has dropped the member
 	byThem  uint64 // how often the member has dropped this node, according to its last terms
 	handled uint64 // how many of the member's drops this node has answered by taking its slots anew
+	early   bool   // it has refused connections before an absence began, so its process is older than any later one
 }
 
 // fate says what is known about the process of a member that is gone. It only grows.

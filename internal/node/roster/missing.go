@@ -31,8 +31,7 @@ const (
 	// RememberAfter is how much longer deletions are remembered after that, until all
 	// members have merged their entries.
 	RememberAfter = time.Minute
-	// seekFor is how long a node seeks before it tells the others: most have found all
-	// members earlier.
+	// seekFor is how long a node seeks before it tells the others: most have found all members earlier.
 	seekFor = 10 * time.Second
 	// MaxMissing bounds the list that members tell each other.
 	MaxMissing = 1024
@@ -75,8 +74,7 @@ func (m *Missing) update(now time.Duration) {
 	m.keepsDeletions = now < m.forgetAt
 }
 
-// Adopt takes in the members that another node misses, except those that this node
-// knows more about.
+// Adopt takes in the members that another node misses, except those that this node knows more about.
 func (m *Missing) Adopt(now time.Duration, list []Absence) {
 	maps.DeleteFunc(m.reported, func(_ protocol.Member, a Absence) bool { return now >= a.Until })
 	for _, a := range list {

@@ -20,6 +20,17 @@ var cutOffRules = map[string]func(*Roster) bool{
 		r.Members.others['c'].State = Leaving
 		return countsActive && !r.Pause.evidence().hasWitnessInEachQuorum()
 	},
+	"first-to-refuse-is-no-witness": func(r *Roster) bool {
+		r.setFence(3)
+		b := r.Members.others['b'].Record
+		for _, id := range []protocol.Member{'b', 'd', 'e'} {
+			r.Refused(t0+beat, id)
+			r.Effects(false)
+		}
+		r.Heard(resumedAt, FromDial, b)
+		r.Met(resumedAt, b, Terms{Served: true, Drops: 1}, true, false)
+		return r.Pause.evidence().memberBefore('b') == nil && r.Pause.evidence().hasWitnessInEachQuorum()
+	},
 	"firewall-is-a-crash": func(r *Roster) bool {
 		r.setFence(3)
 		refusing := []protocol.Member{'c', 'd', 'e'}
