@@ -159,10 +159,10 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 func (m *Members) warn(e *roster.Effects) {
 	log := m.cfg.Log
 	if e.Table != nil && e.Table.Anew {
-		log.Debug("cluster: taking all slots anew: members have served them apart, or one has dropped its entries")
+		log.Debug("cluster: taking all slots anew: members have served them apart, or one has dropped its entries", "rule", e.Rule)
 	}
 	if e.Forget {
-		log.Warn("cluster: the entries from before the pause or partition of this process are dropped: other members may have overwritten them, and a merge could not tell")
+		log.Warn("cluster: the entries from before the pause or partition of this process are dropped: other members may have overwritten them, and a merge could not tell", "rule", e.Rule)
 	}
 	if e.Full {
 		log.Warn("cluster: there are too many members: one is ignored", "limit", gossip.MaxMembers)

@@ -1,9 +1,12 @@
 package failures
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,13 +21,18 @@ type majority struct {
 	*harness.Simulation
 	nodes     []*harness.SimNode // each at its place, also after a restart
 	loggedOut map[string]bool    // false: the logout has failed, and may still take effect
+	log       harness.NodeLog    // empty if the nodes log to the terminal
 }
 
 const majoritySessions = 400
 
 func newMajority(s *harness.Simulation, size, fence, backups int) *majority {
-	s.Change = func(c *cluster.Config) { c.Fence, c.Backups = fence, backups }
-	m := &majority{Simulation: s, nodes: s.Cluster(size), loggedOut: make(map[string]bool)}
+	m := &majority{Simulation: s, loggedOut: make(map[string]bool)}
+	s.Change = func(c *cluster.Config) {
+		c.Fence, c.Backups = fence, backups
+		c.Logger = cmp.Or(c.Logger, m.log.Logger())
+	}
+	m.nodes = s.Cluster(size)
 	time.Sleep(2 * cluster.FenceFor)
 	for i := range majoritySessions {
 		if err := m.nodes[0].C.Set(context.Background(), fmt.Sprint(i), []byte("user")); err != nil {
@@ -275,6 +283,8 @@ func (story *quorumStory) run(s *harness.Simulation, how sim.Cut) {
 		s.Errorf("%d sessions are lost", lost)
 	case story.mayLose == 100 && last.Stats().DroppedInDoubt == 0:
 		s.Errorf("no dropped entry is counted")
+	case story.mayLose == 100 && os.Getenv("PEERCACHE_TEST_LOG") == "" && !strings.Contains(m.log.String(), "rule=writes-lost"):
+		s.Errorf("the log does not name the rule that has dropped the entries:\n%s", &m.log)
 	}
 	s.Net.Heal()
 }
