@@ -20,8 +20,9 @@ import (
 // confirmed, the node tells them that they may forget. It skips this if it gave up on a member or
 // one is missing.
 //
-// A member that this node has dropped may still be in the table of another, as when only some links are broken. It then
-// serves on. So an answer that names such a member does not count, and its sender is asked until it has dropped it too.
+// A clear gives up members that are not in this node's table. Such a member may still be in the table of another, as when
+// only some links are broken, and serve on. So all are asked again, and an answer that names it does not count. Once the
+// caller has an error, it does count, or failed clears would pile up for as long as the links are broken.
 //
 // If Shared.Fenced is set, a member that was removed without a goodbye may still serve for
 // a while. So an answer counts only if its sender has this node's table. When the table
@@ -43,6 +44,7 @@ type clearing struct {
 	prior    uint64   // highest count that a member had before
 	asked    []Member // all that were asked and are not gone
 	gone     []Member // are no longer asked
+	mayRun   []Member // those of gone that have not ended
 	first    []Member // have not answered yet
 	wait     []Member // have not confirmed gen
 	begun    time.Duration
@@ -110,7 +112,7 @@ func (c *Clears) ask(x *clearing, members []Member) {
 
 func (c *Clears) send(x *clearing, to []Member, out *Out) {
 	known := sumOf(x.asked) + sumOf(x.gone) + sumOf([]Member{c.shared.Self})
-	if len(c.mayRun(x.gone)) > 0 {
+	if len(x.mayRun) > 0 {
 		known = 0 // so every answer lists its sender's members
 	}
 	for _, m := range to {
@@ -166,9 +168,6 @@ func (c *Clears) onCleared(from Member, m *Message, now time.Duration, out *Out)
 	if m.Wait > 0 {
 		x.after = max(x.after, now+m.Wait)
 	}
-	for _, named := range c.mayRun(m.Members) {
-		x.drop(named)
-	}
 	known := len(x.asked)
 	c.ask(x, m.Members)
 	gen := x.gen.Merge(m.Generation)
@@ -201,16 +200,23 @@ func (x *clearing) uninformed(from Member, behind bool, named []Member, raised b
 
 // confirms reports whether an answer confirms the clear.
 func (c *Clears) confirms(m *Message, x *clearing) bool {
-	predatesDrop := len(m.Members) == 0 && len(c.mayRun(x.gone)) > 0 // see send
-	if predatesDrop || len(c.mayRun(m.Members)) > 0 {
+	if x.call != 0 && slices.ContainsFunc(x.mayRun, m.mayName) {
 		return false
 	}
 	return m.Generation == x.gen && (!c.shared.Fenced || c.table != nil && m.Digest == c.table.digestForClears())
 }
 
-// mayRun returns those of the members that this node has dropped, and whose processes may still run.
-func (c *Clears) mayRun(members []Member) []Member {
-	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return c.table == nil || !slices.Contains(c.table.MayReturn, m) })
+// mayName reports whether the sender of a Cleared may have a member that was given up. An answer without a list is from
+// before that, see send.
+func (m *Message) mayName(gone Member) bool {
+	return len(m.Members) == 0 || slices.Contains(m.Members, gone)
+}
+
+// askAgain has all members confirm once more.
+func (c *Clears) askAgain(x *clearing, now time.Duration, out *Out) {
+	x.wait = append(x.wait[:0], x.asked...)
+	x.resend.start(now, c.shared.Resend)
+	c.send(x, x.wait, out)
 }
 
 func (c *Clears) finish(x *clearing, out *Out) {
@@ -233,7 +239,7 @@ func (c *Clears) finish(x *clearing, out *Out) {
 // Switch gives the clears a new table. A clear does not wait for members that are no longer in it,
 // but for the end of their backup leases.
 //
-// If Shared.Fenced is set, or a removed member may still run, all members confirm again. They may still name that member.
+// If Shared.Fenced is set, or a member that was given up may still run, all members confirm again. They may still name that member.
 func (c *Clears) Switch(t *Table, now time.Duration, out *Out) {
 	old := c.table
 	c.table = t
@@ -254,16 +260,16 @@ func (c *Clears) Switch(t *Table, now time.Duration, out *Out) {
 			case slices.Contains(t.Reach, m):
 			case c.shared.Fenced:
 				x.asked, x.first, x.gaveUp = without(x.asked, m), without(x.first, m), true
+			case slices.Contains(t.MayReturn, m) || !slices.Contains(old.Members, m): // a joiner is never missing
+				x.giveUp(m)
 			default:
 				x.drop(m)
 			}
 		}
 		c.askReturned(x, old, out)
-		if c.shared.Fenced || len(c.mayRun(old.Reach)) > 0 {
+		if c.shared.Fenced || len(x.mayRun) > 0 {
 			c.ask(x, t.Reach)
-			x.wait = append(x.wait[:0], x.asked...)
-			x.resend.start(now, c.shared.Resend)
-			c.send(x, x.wait, out)
+			c.askAgain(x, now, out)
 		}
 		c.finish(x, out)
 	}
@@ -273,7 +279,7 @@ func (c *Clears) Switch(t *Table, now time.Duration, out *Out) {
 func (c *Clears) askReturned(x *clearing, old *Table, out *Out) {
 	for _, m := range c.table.Reach {
 		if slices.Contains(x.gone, m) && !slices.Contains(old.Reach, m) {
-			x.gone = without(x.gone, m)
+			x.gone, x.mayRun = without(x.gone, m), without(x.mayRun, m)
 			c.ask(x, []Member{m})
 			c.send(x, []Member{m}, out)
 		}
@@ -289,13 +295,10 @@ func (c *Clears) barred() time.Duration {
 func (c *Clears) Gone(m Member, out *Out) {
 	for _, x := range c.open {
 		x.drop(m)
+		x.mayRun = without(x.mayRun, m)
 		c.finish(x, out)
 	}
 }
-
-// unknownFor is how long a clear waits for a member that another one named and that does
-// not appear in this node's table.
-const unknownFor = 15 * time.Second
 
 // drop stops asking a member.
 func (x *clearing) drop(m Member) {
@@ -308,11 +311,28 @@ func (x *clearing) drop(m Member) {
 	}
 }
 
+// giveUp is drop for a member that may still run, unless Gone has said otherwise.
+func (x *clearing) giveUp(m Member) {
+	if !slices.Contains(x.gone, m) {
+		x.mayRun = append(x.mayRun, m)
+	}
+	x.drop(m)
+}
+
+// dropStrangers gives up the members that only others have and that have not confirmed. It reports whether there were any.
+func (x *clearing) dropStrangers(t *Table) bool {
+	strangers := slices.DeleteFunc(slices.Clone(x.wait), func(m Member) bool { return t != nil && slices.Contains(t.Reach, m) })
+	for _, m := range strangers {
+		x.giveUp(m)
+	}
+	return len(strangers) > 0
+}
+
 // Tick answers callers whose deadline is over, and asks again.
 func (c *Clears) Tick(now time.Duration, out *Out) {
 	for _, x := range c.open {
 		if now >= x.deadline && x.call != 0 {
-			a := Answer{Call: x.call, Status: Partial, Unconfirmed: slices.Concat(x.wait, c.mayRun(x.gone))}
+			a := Answer{Call: x.call, Status: Partial, Unconfirmed: slices.Concat(x.wait, x.mayRun)}
 			if len(x.wait) == 0 {
 				a.Unconfirmed = c.shared.reading(c.former, now)
 			}
@@ -322,10 +342,8 @@ func (c *Clears) Tick(now time.Duration, out *Out) {
 		if now >= x.after {
 			x.after = 0
 		}
-		for _, m := range slices.Clone(x.wait) {
-			if now >= x.begun+unknownFor && (c.table == nil || !slices.Contains(c.table.Reach, m)) {
-				x.drop(m)
-			}
+		if now >= x.begun+c.shared.Resend && x.dropStrangers(c.table) {
+			c.askAgain(x, now, out)
 		}
 		if x.resend.due(now, c.shared.Resend) {
 			c.send(x, x.wait, out)

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -195,24 +196,89 @@ func TestTooManyClears(t *testing.T) {
 	wantStatus(t, &out, map[Call]Status{2: Overloaded})
 }
 
-// A clear waits for a member that only another one knows, but not for ever.
-func TestClearGivesUpUnknownMembers(t *testing.T) {
-	n := serving(t, nil)
+// chain returns A and B. Only B has C.
+func chain() []*node {
+	nodes := clearers(2)
+	nodes[1].clears.Switch(clearers(3)[0].clears.table, now, &Out{})
+	return nodes
+}
+
+// passWithoutC is like pass, but the messages from A to C are lost.
+func passWithoutC(nodes []*node, out *Out, at time.Duration) map[Call]Status {
+	ended := make(map[Call]Status)
+	for !out.Empty() {
+		var answers Out
+		for _, e := range out.Messages {
+			if e.To == member(nodeB) {
+				nodes[nodeB].clears.Handle(member(nodeA), &e.Message, at, &answers)
+			}
+		}
+		for _, a := range out.Answers {
+			ended[a.Call] = a.Status
+		}
+		out.Reset()
+		for _, e := range answers.Messages {
+			nodes[nodeA].clears.Handle(member(nodeB), &e.Message, at, out)
+		}
+	}
+	return ended
+}
+
+// A has never had C, or has dropped it while it was joining, or long ago.
+func TestClearWaitsWhileAStrangerIsNamed(t *testing.T) {
+	for _, scope := range []Scope{{Cache: ref.Cache}, {Tag: 7}} {
+		nodes := chain()
+		a := &nodes[nodeA].clears
+		a.shared.Resend = time.Second
+		var out Out
+		a.Start(1, scope, never, now, &out)
+		for at := now; at < now+time.Minute; at += time.Second {
+			a.Tick(at, &out)
+			if ended := passWithoutC(nodes, &out, at); len(ended) > 0 {
+				t.Fatalf("%+v: the clear has ended with %v while B has C", scope, ended)
+			}
+		}
+		nodes[nodeB].clears.Switch(a.table, now+time.Minute, &Out{})
+		a.Tick(now+2*time.Minute, &out)
+		if ended := passWithoutC(nodes, &out, now+2*time.Minute); ended[1] != Written {
+			t.Errorf("%+v: the clear has ended with %v after B has dropped C", scope, ended)
+		}
+	}
+}
+
+func TestClearWaitsForAJoinerThatIsDroppedMeanwhile(t *testing.T) {
+	nodes := chain()
+	a := &nodes[nodeA].clears
+	withoutC, withJoiner := a.table, *a.table
+	withJoiner.Reach = membersOf(inABC)
 	var out Out
-	n.clears.Start(5, Scope{Cache: 1}, now+1, now, &out)
-	for _, e := range sent(&out, Clear) {
-		n.clears.Handle(e.To, &Message{
-			Kind: Cleared, Nonce: e.Message.Nonce, Scope: e.Message.Scope, Generation: e.Message.Generation, Members: []Member{4242},
-		}, now, &out)
+	a.Switch(&withJoiner, now, &out)
+	a.Start(1, Scope{Cache: ref.Cache}, never, now, &out)
+	passWithoutC(nodes, &out, now)
+	a.Switch(withoutC, now, &out)
+	if ended := passWithoutC(nodes, &out, now); len(ended) > 0 {
+		t.Errorf("the clear has ended with %v while B has C", ended)
 	}
-	out.Reset()
-	n.clears.Tick(now+unknownFor-1, &out)
-	if len(out.Answers) != 1 || out.Answers[0].Status != Partial || n.clears.Open() != 1 {
-		t.Fatalf("answers %+v, %d clears are open", out.Answers, n.clears.Open())
-	}
-	n.clears.Tick(now+unknownFor, &out)
-	if n.clears.Open() != 0 {
-		t.Error("the clear is still open")
+}
+
+func TestFailedClearsDoNotPileUp(t *testing.T) {
+	nodes := chain()
+	a := &nodes[nodeA].clears
+	a.shared.Resend, a.shared.MaxQueued = time.Second, 1
+	at := now
+	for call := Call(1); call <= 3; call++ {
+		var out Out
+		before := nodes[nodeB].gen.now
+		a.Start(call, Scope{Cache: ref.Cache}, at+3*time.Second, at, &out)
+		ended := passWithoutC(nodes, &out, at)
+		for range 5 {
+			at += time.Second
+			a.Tick(at, &out)
+			maps.Copy(ended, passWithoutC(nodes, &out, at))
+		}
+		if ended[call] != Partial || nodes[nodeB].gen.now == before || a.Open() != 0 {
+			t.Fatalf("clear %d has ended with %v, B has the generation %+v, and %d are open", call, ended, nodes[nodeB].gen.now, a.Open())
+		}
 	}
 }
 
@@ -232,7 +298,6 @@ func TestClearAsksAMemberThatIsBack(t *testing.T) {
 
 // A drops C, which B still has. That may be before the clear, after B's answer, or while that answer is on its way.
 func TestClearWaitsUntilAllHaveDroppedAMember(t *testing.T) {
-	first := func(int) int { return 0 }
 	for _, when := range []string{"before", "after the answer", "during the answer"} {
 		nodes := clearers(3)
 		a, b := &nodes[0].clears, &nodes[1].clears
@@ -252,7 +317,7 @@ func TestClearWaitsUntilAllHaveDroppedAMember(t *testing.T) {
 		if when == "after the answer" {
 			a.Switch(&withoutC, now, &out)
 		}
-		if ended := pass(nodes, &out, nodeA, first); len(ended) > 0 {
+		if ended := passWithoutC(nodes, &out, now); len(ended) > 0 {
 			t.Fatalf("%s: the clear has ended with %v while B has C", when, ended)
 		}
 		a.Tick(now+later, &out)
@@ -261,7 +326,7 @@ func TestClearWaitsUntilAllHaveDroppedAMember(t *testing.T) {
 		}
 		b.Switch(&withoutC, now, &Out{})
 		a.Tick(never-time.Hour, &out)
-		if pass(nodes, &out, nodeA, first); a.Open() != 0 {
+		if passWithoutC(nodes, &out, now); a.Open() != 0 {
 			t.Errorf("%s: the clear is still open after B has dropped C", when)
 		}
 	}

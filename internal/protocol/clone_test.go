@@ -77,6 +77,7 @@ func cloneClears(x *Clears, sh *Shared) Clears {
 		o = copyOf(o)
 		o.asked = slices.Clone(o.asked)
 		o.gone = slices.Clone(o.gone)
+		o.mayRun = slices.Clone(o.mayRun)
 		o.first = slices.Clone(o.first)
 		o.wait = slices.Clone(o.wait)
 		c.open[number] = o
@@ -123,7 +124,7 @@ var known = map[string]string{
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open former",
-	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp tag",
+	"clearing":      "call number scope gen prior asked gone mayRun first wait begun deadline resend after gaveUp tag",
 	"Message":       "Kind Urgent Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Freed Ancestors Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait Left",
 	"repeat":        "at wait",
 	"syncing":       "phase nonce waiting urgent resend",

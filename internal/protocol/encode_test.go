@@ -411,6 +411,7 @@ func (e *encoder) clears(c *Clears) {
 		e.num(x.prior)
 		e.set(x.asked)
 		e.set(x.gone)
+		e.set(x.mayRun)
 		e.set(x.first)
 		e.set(x.wait)
 		e.bit(x.after > now)

@@ -18,6 +18,8 @@ import (
 // versions says so, and is asked again.
 const firstSlack = 100 * time.Millisecond
 
+const maxSlack = 15 * time.Second
+
 // tagging is the part of a clearing that only tags need.
 type tagging struct {
 	limit      uint64
@@ -27,7 +29,7 @@ type tagging struct {
 
 // extend moves the limit beyond a version. The slack doubles each time, since the network may be slow.
 func (c *Clears) extend(x *clearing, version uint64) {
-	x.tag.slack = min(max(2*x.tag.slack, firstSlack), unknownFor)
+	x.tag.slack = min(max(2*x.tag.slack, firstSlack), maxSlack)
 	x.tag.limit = c.shared.Clock.Later(version, x.tag.slack)
 }
 

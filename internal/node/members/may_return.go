@@ -36,3 +36,10 @@ func (m *Members) CountLostTogether() (most int) {
 	}
 	return most
 }
+
+// HasEnded reports whether a member's process is known to have ended.
+func (m *Members) HasEnded(id protocol.Member) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.roster.Members.AnswersNoMore(id)
+}

@@ -168,10 +168,8 @@ func (x *batch) release() {
 
 // onClear takes a member's message about a clear.
 func (s *Server) onClear(from protocol.Member, c *wire.Conn, m *protocol.Message) {
-	// The sender may not have heard yet that a member is gone. One that may still run stays, because the sender may reach it.
-	m.Members = slices.DeleteFunc(m.Members, func(id protocol.Member) bool {
-		return s.cfg.Members.Gone(id) && !slices.Contains(s.cfg.Members.View().Table.MayReturn, id)
-	})
+	// The sender may not have heard yet that a member has ended. Any other stays, because the sender may reach it.
+	m.Members = slices.DeleteFunc(m.Members, s.cfg.Members.HasEnded)
 	s.cfg.Slots.HandleClear(from, m, func(o *slots.Outcome) { s.act(o, c, nil) })
 }
 
