@@ -126,7 +126,8 @@ func (m *Members) GossipListsMember() bool {
 		d := codec.NewDecoder(g.Meta)
 		rec := roster.DecodeRecord(&d)
 		usable := d.Err() == nil && compat.SameMajor(rec.Speaks, codec.Protocol) && GossipID(&rec) == g.ID
-		return usable && rec.InTable() && !m.Gone(rec.ID) && m.Believes(&rec)
+		isGone := func(r *roster.Roster) bool { return r.Gone(rec.ID) }
+		return usable && rec.InTable() && !Query(m, isGone) && m.Believes(&rec)
 	})
 }
 

@@ -196,11 +196,6 @@ func (m *Members) Adopt(o roster.Outline, candidates []roster.Record) {
 	m.Update(func(r *roster.Roster, now time.Duration) { r.Adopt(now, o, candidates) })
 }
 
-// Gone reports whether a member is known to be gone.
-func (m *Members) Gone(id protocol.Member) bool {
-	return Query(m, func(r *roster.Roster) bool { return r.Gone(id) })
-}
-
 // NameOf returns a member's name, also if the member is gone.
 func (m *Members) NameOf(id protocol.Member) string {
 	if name := Query(m, func(r *roster.Roster) string { return r.Name(id) }); name != "" {
