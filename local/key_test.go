@@ -158,6 +158,7 @@ func TestKeyShapes(t *testing.T) {
 		tenant
 		Id string
 	}
+	_ = nested{tenant: tenant{tenant_ID: 1}} // otherwise only reflection uses these fields
 	type flat struct {
 		ID       string
 		TenantID int
