@@ -46,9 +46,14 @@ func restartBesideCutOff(t *testing.T, seed uint64, expectsErrors bool) (found [
 		s.filled(all...)
 		majority, last := all[:2], all[2]
 		s.cutOff(sim.BlackHole, majority, last)
+		// If one drops the last node during its Leave, the other may follow it before it has dropped that node too. Their
+		// files then name different tables, and count as no quorum. docs/restart.md has that limit.
+		harness.Eventually(s.T, "both have dropped the last node", func() bool {
+			return majority[0].node().Stats().Members == 2 && majority[1].node().Stats().Members == 2
+		})
 		deleted := 0
 		for range 1 + r.IntN(2) {
-			if seed%3 != 0 { // otherwise they stop before they have dropped the last node
+			if seed%3 != 0 { // otherwise they stop as soon as they have dropped it
 				time.Sleep(harness.Between(r, 5*time.Second, 30*time.Second))
 				deleted += 10
 				s.remove(majority[0], deleted)
