@@ -26,6 +26,7 @@ func clientStaysWithItsMember(x *localStory) {
 		n := x.Join(fmt.Sprint("new", i))
 		x.Leave(old)
 		x.change(n, x.open(n)[0], "a", nothing, nothing)
+		time.Sleep(time.Second) // the change has ended everywhere
 		x.queriesFor("a", rows[0], rows[0])
 	}
 	time.Sleep(time.Second)

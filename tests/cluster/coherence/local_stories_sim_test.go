@@ -400,6 +400,9 @@ func othersAreReplacedDuringAPartition(x *localStory) {
 func (x *localStory) replaceOthers(goAway, comeBack func()) {
 	rows := x.open(x.nodes[0], x.nodes[3])
 	goAway()
+	if x.random == nil { // the announcement must not wait in its connection
+		time.Sleep(3 * time.Second)
+	}
 	x.sometime()
 	x.change(x.nodes[0], rows[0], "a", nothing, nothing)
 	x.sometime()
