@@ -55,7 +55,8 @@ case $command in
 "make dist"* | "make deb" | "make test-dist") long; need goreleaser ;;
 "make micro") long; need benchstat ;;
 "make bench-replay "*) long; skip "the traces are only examples" ;;
-"go run ./change" | "go test -short ./...") long ;;
+"go run ./change" | "go test -short ./..." | "go test ./tests/cluster/loads") long ;;
+"make beside "*) long; skip "it needs a tag, which a clone may lack" ;;
 *" -traces "*) long; command=${command% -traces *} ;;
 *" -bench . ./outbox") long; cd "$top/tests/frameworks" ;;
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
@@ -80,6 +81,7 @@ case $command in
 	command="$command && go build"
 	;;
 "go mod init "*) cd "$TMPDIR" ;;
+"go mod edit "*) cd "$TMPDIR"; go mod init example.com/app ;;
 "go install "*) export GOBIN="$TMPDIR" ;;
 demo-node*)
 	go build -o "$TMPDIR" ./cmd/demo-node
