@@ -81,7 +81,7 @@ case $command in
 	command="$command && go build"
 	;;
 "go mod init "*) cd "$TMPDIR" ;;
-"go mod edit "*) cd "$TMPDIR"; go mod init example.com/app ;;
+"go mod edit "*) mkdir "$TMPDIR/app"; cd "$TMPDIR/app"; go mod init example.com/app ;;
 "go install "*) export GOBIN="$TMPDIR" ;;
 demo-node*)
 	go build -o "$TMPDIR" ./cmd/demo-node
