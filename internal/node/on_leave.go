@@ -37,6 +37,15 @@ func (n *Node) runOnLeave(ctx context.Context) {
 	}()
 	select {
 	case <-done:
+		n.finishCancelledRemovals(ctx)
 	case <-ctx.Done():
 	}
+}
+
+// finishCancelledRemovals gives the time of one call to the removals that a function of OnLeave has cut short.
+func (n *Node) finishCancelledRemovals(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.RequestTimeout)
+	defer cancel()
+	n.remover.AwaitRemovals(ctx)
+	n.Journal.AwaitFinished(ctx)
 }

@@ -242,3 +242,27 @@ func TestOnlyCachesWithLoadersGoOnRemoving(t *testing.T) {
 		}
 	})
 }
+
+// The outbox's follower is stopped by a function of OnLeave, which cancels its calls.
+func TestSimLeaveFinishesRemovalsThatOnLeaveHasCancelled(t *testing.T) {
+	for _, size := range []int{1, 3} {
+		for name, remove := range removers() {
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				var prices priceList
+				var caches []*cluster.Cache[string]
+				nodes, keys := s.Cluster(size), numberedKeys(20)
+				for _, n := range nodes {
+					caches = append(caches, must(cluster.NewCache(n.Node, name, prices.options())))
+				}
+				expectAll(s.T, s.T.Context(), caches[0], keys, "old")
+				prices.changed.Store(true)
+				s.MoveAway(nodes[0], 20*time.Millisecond)
+				nodes[0].OnLeave(func(context.Context) { _ = remove(endedContext(), caches[0], keys) })
+				s.Leave(nodes[0])
+				for _, c := range caches[1:] {
+					expectAll(s.T, s.T.Context(), c, keys, "new")
+				}
+			})
+		}
+	}
+}
