@@ -307,6 +307,9 @@ func (r *runner) due1(n *node, st step) {
 				x.deadline = now
 			}
 		}
+	case givesUp:
+		n.clears.tickLate(&r.out)
+		return
 	case turnsUnsure:
 		s.backup.pending.loseHope()
 	case resend:

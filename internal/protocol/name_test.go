@@ -93,6 +93,8 @@ func (r *runner) name(w *world, st step) string {
 		return x + ": knows that " + y + " has lost its quorum"
 	case turnsUnsure:
 		return x + ": has waited long for the owner's word"
+	case givesUp:
+		return x + ": gives up the members that only others have"
 	case copyAhead:
 		return x + ": copies ahead from " + y
 	}

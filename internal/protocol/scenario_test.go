@@ -84,6 +84,7 @@ type churn struct {
 type partition struct {
 	secondSide         memberSet
 	networkCut         bool      // no message passes between the sides for a while
+	brokenLink         memberSet // nor between these two members, which both reach the others (chain_search_test.go)
 	meetAgain          memberSet // members that meet strangers with their last table, and so take their slots again
 	paused             memberSet // those of them that drop their copies then, because their process was paused
 	wakeAt             uint8     // the place in tableOrder at which they do that instead; 0: the last
@@ -145,6 +146,8 @@ type tableSpec struct {
 	leaving memberSet
 	joining memberSet // revocations and clears reach them
 	digest  uint64
+
+	mayReturn memberSet // dropped members that may still run
 }
 
 // need is what must happen before a member goes on to its next table.
@@ -213,7 +216,7 @@ func (sc *scenario) prepare() {
 		sc.built = append(sc.built, &Table{
 			Digest: digest, Members: membersOf(t.members), Active: membersOf(t.members &^ t.leaving),
 			Reach: membersOf(t.members | t.joining), Older: membersOf(t.members & sc.config.older), MaxNear: nearFor,
-			Place: func(int) []Member { return place },
+			MayReturn: membersOf(t.mayReturn), Place: func(int) []Member { return place },
 		})
 	}
 	if sc.calls.readers == 0 {
@@ -267,7 +270,7 @@ func (r *runner) begin() *world {
 	w := &world{core: core{
 		gets: sc.calls.reads, evict: sc.faults.evictions, floors: sc.faults.otherEvictions, expire: sc.faults.expiries, retry: sc.calls.retries,
 		deadlines: sc.faults.deadlines, lose: sc.faults.lostMessages, dup: sc.faults.doubledMessages, turns: sc.faults.silentLoaders,
-		lostOne: sc.apart.secondSide != 0, renewals: sc.config.leaseRenewals, unsure: sc.faults.earlyUnsure,
+		lostOne: sc.apart.secondSide|sc.apart.brokenLink != 0, renewals: sc.config.leaseRenewals, unsure: sc.faults.earlyUnsure,
 	}}
 	for x := range w.nodes {
 		w.nodes[x] = nobody

@@ -28,6 +28,7 @@ var groups = []struct {
 	{"backups and crashes", backupCrashCases},
 	{"changes heard of in different orders", changeCases},
 	{"splits, false suspicion", splitCases},
+	{"a broken link", chainCases},
 	{"floors of freed copies", freedCases},
 	{"returns from a pause", returnCases},
 	{"silent members that resume", resumeCases},

@@ -24,6 +24,7 @@ import (
 //	apply_test.go      what an event does
 //	client_test.go     the callers, and how the node serves them
 //	split_test.go      splits and the fence
+//	chain_search_test.go  clears while two members do not reach each other
 //	resume_search_test.go  silent members, and their copies
 //	return_search_test.go  what the return of a paused member must not remove
 //	tags_test.go       the tag, and its invalidation

@@ -72,7 +72,12 @@ func (w *world) done(set, id uint8) {
 
 // reaches reports whether a message from x arrives at y.
 func (r *runner) reaches(w *world, x, y uint8) bool {
-	return w.nodes[y].alive && (!w.cut || w.healed || r.sc.apart.secondSide>>x&1 == r.sc.apart.secondSide>>y&1)
+	return w.nodes[y].alive && (!w.cut || w.healed || !r.sc.apart.separates(x, y))
+}
+
+// separates reports whether the cut keeps x's messages from y.
+func (p *partition) separates(x, y uint8) bool {
+	return p.secondSide>>x&1 != p.secondSide>>y&1 || p.brokenLink == 1<<x|1<<y
 }
 
 // sever ends all messages and calls between the sides.

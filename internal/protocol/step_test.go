@@ -58,6 +58,7 @@ const (
 	plainLeaseEnds
 	needsRoom
 	cancelsExtension
+	givesUp // x's clears stop asking the members that only others have
 )
 
 // next lists the steps that are possible in a world. The list is valid until the next call.
@@ -262,6 +263,9 @@ func (r *runner) due(w *world, x uint8) {
 	}
 	if r.repeats(w, x) {
 		r.add(resend, x, 0, nil)
+	}
+	if r.sc.apart.brokenLink != 0 && w.nodes[x].clears.awaitsStranger() {
+		r.add(givesUp, x, 0, nil)
 	}
 	if w.unsure > 0 && s.Pending() {
 		r.add(turnsUnsure, x, 0, nil)
