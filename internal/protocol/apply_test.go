@@ -141,6 +141,9 @@ func (r *runner) makeChange(w *world, st step) {
 		} else {
 			w.crashed = true
 		}
+		if r.sc.members.restoresCopy {
+			r.startNextRun(w, x)
+		}
 		r.kill(w, x)
 	case restart:
 		w.restarted = true

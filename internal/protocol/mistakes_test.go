@@ -227,6 +227,7 @@ var shows = []struct{ mistake, scenario, violation string }{
 	{"touch-keeps-version", "touch of a lent value, crash of the owner, backup", touchLost},
 	{"touch-asks-clock", "touch + delete, split of two, backup", staleHit},
 	{"refresh-follows-set", "touch + set + refresh, backup", staleHit},
+	{"saves-no-ancestors", "saved, the owner is cut off", lost},
 	{"fetches-replaced", "the giver drops its copy before the fetch, its backup has the value", lost},
 	{"miss-outlives-tags", "miss + tag", staleMiss},
 	{"late-waiter-gets-miss", "miss + tag", staleMiss},

@@ -53,6 +53,9 @@ func (r *runner) name(w *world, st step) string {
 	case leave:
 		return x + ": leaves"
 	case crash:
+		if r.sc.members.restoresCopy {
+			return x + ": saves its copy and stops, and " + letters(r.sc.members.startAfterCrash) + " restores it"
+		}
 		return x + ": crashes"
 	case restart:
 		return x + ": starts"

@@ -75,6 +75,7 @@ type churn struct {
 	crash           memberSet         // one member
 	crashIsHeard    bool              // the others may hear that its process has ended
 	startAfterCrash memberSet         // one member
+	restoresCopy    bool              // the crash is a stop in order, and that member is the next run (saved_search_test.go)
 	otherCrash      memberSet         // one more member
 	onceBackedUp    bool              // the other crash comes last, when the slot has all its backups
 	otherCrashIf    func(*world) bool // what else must hold for it; optional

@@ -31,6 +31,7 @@ var groups = []struct {
 	{"a broken link", chainCases},
 	{"floors of freed copies", freedCases},
 	{"returns from a pause", returnCases},
+	{"saved copies", savedCases},
 	{"silent members that resume", resumeCases},
 	{"the fence", fenceCases},
 	{"reads at backups", readerCases},

@@ -27,6 +27,7 @@ import (
 //	chain_search_test.go  clears while two members do not reach each other
 //	resume_search_test.go  silent members, and their copies
 //	return_search_test.go  what the return of a paused member must not remove
+//	saved_search_test.go  copies that are saved, and restored by the next run
 //	tags_test.go       the tag, and its invalidation
 //	miss_search_test.go  loaders that find nothing, and remembered misses
 //	adds_test.go       Adds, and what a sum must have

@@ -214,7 +214,7 @@ func (r *runner) nextCalls(w *world, x uint8) {
 // mayCrash reports whether x may crash now.
 func (r *runner) mayCrash(w *world, x uint8) bool {
 	if r.sc.members.crash == 1<<x && !w.crashed {
-		return true
+		return !r.sc.members.restoresCopy || r.sc.table(w, x).members == 1<<x // only the last member saves its copy
 	}
 	afterFirst := w.crashed || r.sc.members.crash == 0
 	if r.sc.members.otherCrashIf != nil && !r.sc.members.otherCrashIf(w) {
