@@ -12,9 +12,10 @@ func TestRoundsAreFewWithoutNews(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net, _, all := simulate(t, 2)
 		time.Sleep(5 * time.Second)
-		watched := time.NewTicker(calmRoundEvery)
+		watched := time.NewTicker(roundEvery)
 		defer watched.Stop()
 		all[0].rounds.Swap(watched).Stop()
+		signal(all[0].transport.news) // as for any new ticker
 		all[1].rounds.Swap(nil).Stop()
 		const seconds = 60
 		rounds, before := 0, net.packetsSent()
