@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -51,15 +52,20 @@ func (d *dashboard) sample(ctx context.Context) {
 
 // watch writes and reads a key until too many of its writes have an unknown outcome.
 func (d *dashboard) watch(ctx context.Context, key string) {
+	ticker := node.Of(d.node).Parts().Tasks.NewTicker(probeEvery)
+	defer ticker.Stop()
 	var r register
 	for !r.full() && ctx.Err() == nil {
 		r.end(d.write(ctx, key, r.begin()))
 		var all sync.WaitGroup
-		for _, node := range d.readers() {
-			all.Go(func() { d.read(ctx, &r, node, key) }) // ends after probeFor
+		for _, reader := range d.readers() {
+			all.Go(func() { d.read(ctx, &r, reader, key) }) // ends after probeFor
 		}
 		all.Wait()
-		tasks.Sleep(ctx, probeEvery)
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
 	}
 }
 

@@ -111,12 +111,19 @@ func (a *agreement) ask() {
 
 func (a *agreement) run(ctx context.Context) {
 	defer a.withdraw()
-	for pause := layout.Renew; ; {
+	ticker := node.Of(a.node).Parts().Tasks.NewTicker(layout.Renew)
+	defer ticker.Stop()
+	for {
+		var poll <-chan time.Time // nil if the next tick is soon enough
+		if len(a.reading.Load().disputes) > 0 {
+			poll = time.After(disputedPoll)
+		}
 		var askers []chan struct{}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-ticker.C:
+		case <-poll:
 		case first := <-a.asks:
 			askers = append(askers, first)
 		}
@@ -128,13 +135,9 @@ func (a *agreement) run(ctx context.Context) {
 				more = false
 			}
 		}
-		began := time.Now()
-		a.round(ctx, began)
+		a.round(ctx, time.Now())
 		for _, done := range askers {
 			close(done)
-		}
-		if pause = layout.Renew - time.Since(began); len(a.reading.Load().disputes) > 0 {
-			pause = disputedPoll
 		}
 	}
 }
