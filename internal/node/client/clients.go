@@ -18,7 +18,8 @@ import (
 )
 
 // This is the member's side of a client. All that a member keeps of a client is its connection. On it the
-// client always has one request for the table open. The member answers when its table changes, or after holdFor.
+// client always has one request for the table open. The member answers when its table changes, or on its last beat
+// within holdFor.
 //
 // The request has the two marks of the last answer, the client's time of day, and its reserves. The answer has
 // flags, the table's digest, the new marks and the member's clock. The outline and the generations
@@ -116,10 +117,12 @@ func (cl *Clients) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) 
 		done(cl.tableFor(had), nil)
 		return
 	}
-	cl.cfg.Tasks.Go(func(ctx context.Context) { // ends after holdFor
+	cl.cfg.Tasks.Go(func(ctx context.Context) { // ends within holdFor
+		hold := cl.cfg.Tasks.NewTicker(holdFor)
+		defer hold.Stop()
 		select {
 		case <-v.Replaced:
-		case <-time.After(holdFor):
+		case <-hold.C:
 		case <-c.Done():
 			return
 		case <-ctx.Done():
