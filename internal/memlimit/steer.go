@@ -6,6 +6,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/internal/timing"
 )
 
 const (
@@ -32,7 +34,8 @@ func Steer(budget int64) {
 	c := newCollector(budget, OfContainer())
 	c.afterCollection()
 	go func() { // ends with the process
-		for range time.Tick(rereadEvery) {
+		// There is no node yet. A beat of its own has the same moments, because both follow the wall clock.
+		for range timing.NewBeat(rereadEvery, time.Now).NewTicker(rereadEvery).C {
 			c.setContainer(OfContainer())
 		}
 	}()
