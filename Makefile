@@ -44,8 +44,8 @@ test-long: test ## make test, and the long tests below
 
 test-nightly: test-next-go ## what takes too long for each change; docs/internals/evidence.md lists it
 	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
-	$(MAKE) -j2 sim-seeds sim-mistakes sim-race FIXED_SEEDS=100 RACE_SEEDS=4
-	$(MAKE) real-mistakes race RACE_SKIP=
+	$(MAKE) -j2 sim-long search-long sim-seeds sim-mistakes sim-race FIXED_SEEDS=100 RACE_SEEDS=4
+	$(MAKE) real-mistakes race upgrade RACE_SKIP=
 	$(MAKE) -C bench vet
 	$(MAKE) vet-systems
 	cd tests/frameworks/others && $(TEST) -tags nomsgpack,nightly -count=1 .
@@ -79,8 +79,8 @@ upgrade: ## processes of each of RELEASED change to this version: one by one and
 
 # PEERCACHE_TESTS is the switch, see tests/tools/slow. With fewer collections, compiling and simulating
 # take a sixth less time. With "-cpu 1" a simulation takes a fifth less, so two parts run at a time.
-race sim-seeds sim-mistakes real-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
-sim-long clusters-long sim-race long sim: export PEERCACHE_TESTS = long
+race race-core sim-seeds sim-mistakes real-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
+sim-once sim-long search-long clusters-long sim-race long sim: export PEERCACHE_TESTS = long
 test test-long test-nightly test-next-go: export GOGC = 400
 TEST = $(GO) test -vet=off -timeout 1h
 
@@ -90,12 +90,16 @@ LONG = $(filter-out $(wildcard $(NODE:=/*.go)) ./tests/cluster/%,$(call files,sl
 MUTATING = $(filter-out ./internal/protocol/%,$(call files,^//go:build mistakes))
 tests = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9]*\).*/\1/p' $(1) | paste -sd'|' -))$$'
 
-virtual-time: sim-long sim-seeds search-short ## the parts that a busy machine only slows down
-real-time: long race clusters-long ## the parts with real timeouts, which need the processors
-alone: virtual-time race clusters-long sim-mistakes real-mistakes sim-race vet
+virtual-time: sim-once sim-seeds search-short ## the parts that a busy machine only slows down
+real-time: long race-core clusters-long ## the parts with real timeouts, which need the processors
+alone: sim-long sim-seeds search-short race clusters-long sim-mistakes real-mistakes sim-race vet
 
-sim-long: ## the long simulations of whole clusters
-	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim(Stops)?$$' $(CLUSTERS)
+SIMULATE = $(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim(Stops)?$$' $(CLUSTERS)
+sim-once: ## the long simulations of whole clusters, with one seed each
+	$(SIMULATE) -seeds 1 $(ARGS)
+
+sim-long: ## the same with all their seeds, and two larger ones
+	$(SIMULATE)
 	$(TEST) -cpu 1 -run '^TestSimMerge$$' ./internal/usersessions
 	$(TEST) -cpu 1 -run '^TestSimReadsGoOnDuringAHandoff$$' ./tests/cluster/failures -handoff.large
 
@@ -125,6 +129,11 @@ race: ## the race detector, on all but the simulations
 	$(RACE) $(FEWSLOTS) -skip '$(RACE_SKIP)' $$($(NOT_CLUSTERS) | grep -vE '/(cache|datadir|pubsub|$(SEQUENTIAL))$$')
 	$(RACE) $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
+race-core: ## the race detector, on the store, the wire, local caches, and the calls of whole clusters
+	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' ./cache
+	$(RACE) $(FEWSLOTS) -skip '$(RACE_SKIP)' ./internal/wire ./local
+	$(RACE) $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' ./tests/cluster/calls ./tests/cluster/coherence -for 1s
+
 RACE_SEEDS ?= 1
 sim-race: ## the race detector, on the simulations with the most calls
 	$(RACE) $(FEWSLOTS) -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' ./internal/node ./tests/cluster/coherence ./tests/cluster/failures -seeds $(RACE_SEEDS)
@@ -132,6 +141,9 @@ sim-race: ## the race detector, on the simulations with the most calls
 search-short: ## the model checker, for 30,000 states of each case
 	$(TEST) -run 'TestSearch$$|TestReductionsChangeNothing|TestFenceIsNeeded' ./internal/protocol -search.max 30000
 	$(MISTAKES) test -vet=off -timeout 1h -run $(call tests,internal/protocol/*mistakes_test.go) ./internal/protocol
+
+search-long: ## the smaller model checkers, at full size
+	$(TEST) -run '^TestSearch$$' ./internal/node/roster ./internal/node/restart ./pubsub/internal/rules
 
 vet: ## go vet, also on the example shop
 	$(GO) vet ./...
@@ -145,7 +157,7 @@ shop: vet
 
 # -v: these tests say what they skip, and why.
 long: ## the other long tests, a package at a time: real processes, browsers, network namespaces
-	GOGC=100 $(TEST) -count=1 -v -p 1 -run $(call tests,$(LONG)) $(sort $(dir $(LONG)))
+	GOGC=100 $(TEST) -count=1 -v -p 1 -run $(call tests,$(LONG)) -skip '^TestSearch$$' $(sort $(dir $(LONG)))
 	cd examples/shop && $(TEST) -count=1 -v
 
 ## Run as long as you like
@@ -165,7 +177,7 @@ SEARCH_TIMEOUT ?= 12h
 search: ## the model checker, to the end or for SEARCH_MAX states of each case (0: no limit)
 	$(GO) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestSearch ./internal/protocol -search.full -search.max $(SEARCH_MAX)
 	$(MISTAKES) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestRulesNeeded ./internal/protocol -search.full
-	PEERCACHE_TESTS=long $(GO) test -count=1 -v -run TestSearch ./internal/node/roster ./internal/node/restart
+	$(MAKE) search-long
 
 COHERENCE_FOR ?= 60s
 coherence: ## checked random calls on nodes that come and go, for COHERENCE_FOR

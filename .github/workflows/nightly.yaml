@@ -12,11 +12,11 @@ permissions:
 jobs:
   nightly:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 300
     container: golang:1-bookworm
     steps:
       - uses: actions/checkout@v4
-        with: { persist-credentials: false }
+        with: { fetch-depth: 0, persist-credentials: false } # the upgrades need the released commits
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: make test-nightly
 
