@@ -33,6 +33,7 @@ type loopState struct {
 
 	epoch                      uint64 // when the last round began
 	renewed, inspected, warned time.Time
+	confirmed                  time.Time // the last renewal whose round has confirmed the registration
 	nextCount                  time.Time // of the unfollowed records
 }
 

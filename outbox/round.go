@@ -17,8 +17,10 @@ var (
 // The package comment explains the order of its steps.
 func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	if renew {
-		if err := f.store.register(ctx, expireAfter); err != nil {
-			return err
+		if time.Since(f.loop.confirmed) >= 2*renewEvery { // otherwise the confirmation renews it, with one update for both
+			if err := f.store.register(ctx, expireAfter); err != nil {
+				return err
+			}
 		}
 		f.loop.renewed = time.Now()
 	}
@@ -74,7 +76,11 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	if f.loop.unapplied != nil || !renew || f.loop.isSpare || len(f.loop.postponed) > 0 {
 		return f.loop.unapplied
 	}
-	return f.store.confirm(ctx, self.ID)
+	if err := f.store.confirm(ctx, self.ID); err != nil {
+		return err
+	}
+	f.loop.confirmed = f.loop.renewed
+	return nil
 }
 
 // readRecords returns the records of the follower's caches, by cache. It compacts a part of a backlog that does not

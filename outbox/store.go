@@ -41,6 +41,7 @@ type store interface {
 	inspect(ctx context.Context) (inspection, error)
 	// register makes or renews the follower's registration.
 	register(ctx context.Context, lifetime time.Duration) error
+	// confirm also renews the registration for expireAfter.
 	confirm(ctx context.Context, registration int64) error
 	// registrations returns those that share a cache with the follower, the oldest first.
 	registrations(ctx context.Context) ([]registration, error)
@@ -84,8 +85,8 @@ func (p *postgres) register(ctx context.Context, lifetime time.Duration) error {
 
 func (p *postgres) confirm(ctx context.Context, registration int64) error {
 	return p.write(ctx, "confirming the registration", `
-		UPDATE {schema}.followers SET confirmed = now() WHERE follower = $1 AND id = $2`,
-		p.follower, registration)
+		UPDATE {schema}.followers SET confirmed = now(), expires = now() + make_interval(secs => $3) WHERE follower = $1 AND id = $2`,
+		p.follower, registration, expireAfter.Seconds())
 }
 
 func (p *postgres) registrations(ctx context.Context) ([]registration, error) {

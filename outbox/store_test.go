@@ -130,7 +130,7 @@ func (c *connection) confirm(ctx context.Context, id int64) error {
 	return c.statement(ctx, "confirm", func() {
 		for _, r := range c.followers {
 			if r.ID == id {
-				r.Confirmed, r.confirmed = true, time.Now()
+				r.Confirmed, r.confirmed, r.expires = true, time.Now(), time.Now().Add(expireAfter)
 			}
 		}
 	})
