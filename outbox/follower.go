@@ -37,7 +37,7 @@ const (
 	recordCost   = 20 * time.Microsecond // what a read may take for each new record
 	restFactor   = 25                    // so the follower at work takes 4 % of a core, and the others together as much
 	maxRest      = 10 * time.Second
-	countFactor  = 300 // the rest after counting the unfollowed records, in times of its duration
+	countFactor  = 1000 // the rest after counting the unfollowed records, in times of its duration
 	maxCountRest = 5 * time.Minute
 	maxReady     = 3 // healthy followers; the younger ones are spare
 

@@ -383,7 +383,7 @@ var stories = map[string]func(*world){
 	},
 	"counting is costly": func(w *world) {
 		a := w.join()
-		a.db.hooks.Store("unfollowed", func() { time.Sleep(200 * time.Millisecond) })
+		a.db.hooks.Store("unfollowed", func() { time.Sleep(time.Minute / countFactor) })
 		time.Sleep(inspectEvery + time.Second)
 		var counted atomic.Bool
 		a.db.hooks.Store("unfollowed", func() { counted.Store(true) })
