@@ -34,8 +34,8 @@
 //     backlog, the follower clears the cache, which covers all that was committed before.
 //   - Inspecting. A change has no record if a trigger was disabled, or ALTER TABLE has made it. But that leaves a trace in
 //     the catalog. One statement notes the catalog's new version and adds a record for the whole cache, up to 10 s late.
-//     A promoted standby or a crashed server may lack changes that the caches have seen. So each round checks the
-//     server's timeline, and a random ID in an unlogged table.
+//     A promoted standby or a crashed server may lack changes that the caches have seen. So each read of the registrations
+//     checks the server's timeline, and a random ID in an unlogged table.
 //     Triggers that may miss writes make Wait fail. A write that names a partition without triggers is only warned of.
 //   - Nesting. A local cache may load from another cache. The records of a commit become visible together. So the follower
 //     removes from the shared caches, and then from all local ones at once. Only then is a local cache's record applied.

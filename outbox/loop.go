@@ -22,6 +22,9 @@ type loopState struct {
 	// Beside an old snapshot, each update of a registration makes all later reads slower.
 	isSpare bool
 
+	// isIdle says that the last round has read no records and succeeded, and that no member has come or gone since.
+	isIdle bool
+
 	// postponed has the caches whose Clear waits until this node meets another.
 	postponed map[string]Cache
 	// postponing is the ID of the registration that stays unconfirmed only because of those caches, or 0.
@@ -109,12 +112,14 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 	if awaited == nil && !renew && !polls && epoch == f.loop.epoch {
 		return nil
 	}
+	f.loop.isIdle = f.loop.isIdle && epoch == f.loop.epoch
 	f.loop.epoch = epoch
 	f.loop.oddKey = nil
 	err := f.inspect(ctx) // first, because it may add a record
 	err = errors.Join(err, f.runRound(ctx, renew, awaited != nil))
 	if err != nil {
 		f.loop.isSpare = false // so it renews its registration soon
+		f.loop.isIdle = false
 	}
 	if ctx.Err() == nil {
 		f.report(errors.Join(err, f.loop.found.unsound, f.loop.oddKey))

@@ -33,6 +33,9 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 			return err
 		}
 	}
+	if f.loop.isIdle && len(records) == 0 && !renew && !awaited {
+		return nil // there is nothing to delete, so the registrations can wait for the next renewal
+	}
 	followers, err := f.store.registrations(ctx)
 	if err != nil {
 		return err
@@ -56,6 +59,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 			return err
 		}
 	}
+	f.loop.isIdle = reads && len(records) == 0
 	f.loop.pace.followers = len(followers)
 	f.loop.restored = false
 	f.peers.forgetChanges(f.loop.epoch)

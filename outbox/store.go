@@ -49,7 +49,7 @@ type store interface {
 	evict(ctx context.Context, registration int64) error
 	// records returns up to maxBacklog+1 records for each of the follower's caches.
 	// The overhead is the server's time beyond that for sending new records, as for skipping dead rows.
-	// It includes the last read of the registrations, because each round has one.
+	// It includes the last read of the registrations, because a round that finds records has one too.
 	records(ctx context.Context) (list []record, overhead time.Duration, err error)
 	// deleteRecords does nothing if the cache has a registration beside the reached ones.
 	deleteRecords(ctx context.Context, cache string, records, reached []int64) error
