@@ -198,36 +198,43 @@ func (d *database) followWith(count int) {
 	}
 }
 
-// Beside an old snapshot, a scan takes time for each row that was updated or deleted since. So this counts the updates
-// and the scans, which a busy machine only makes fewer. BenchmarkOldSnapshot measures their time.
+// Beside an old snapshot, a scan reads each row that was updated or deleted since. So the server's work is the product of
+// the updates and the scans, which a busy machine only makes fewer. BenchmarkOldSnapshot measures its time.
 func TestManyReplicasDoLittle(t *testing.T) {
-	const period = 11 * time.Second // has an inspection of each follower
+	const period = 10 * time.Second // has an inspection of each follower, and two renewals of a spare one
+	const counting = `json_object_agg\(cache`
 	db := startDatabase(t)
+	db.run(`ALTER ROLE test SET jit = off`) // it would make each poll so slow that the follower rests
 	own, plans := db.explained("peercache_outbox")
 	own.followWith(24)
-	count := func(word string) int {
-		return len(slices.DeleteFunc(plans(), func(plan string) bool { return !strings.Contains(plan, word) }))
+	snapshot := db.begin(`SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT FROM products`)
+	defer snapshot.Rollback()
+	count := func(plans []string, pattern string) int {
+		matches := regexp.MustCompile(pattern).MatchString
+		return len(slices.DeleteFunc(slices.Clone(plans), func(plan string) bool { return !matches(plan) }))
 	}
 	limits := map[string]float64{ // for a second
-		"SET TRANSACTION":              15,
-		"Seq Scan on followers":        22,
-		"followed, LATERAL":            14,
-		"json_object_agg(cache, count": 1,
+		`(Insert|Update) on followers`: 8.5,
+		`Seq Scan on followers`:        10,
+		`followed, LATERAL`:            13,
+		counting:                       1,
+		`pg_inherits`:                  3,
 	}
-	before := make(map[string]int)
-	begun := time.Now()
-	for word := range limits {
-		before[word] = count(word)
-	}
+	before, begun := len(plans()), time.Now()
 	time.Sleep(period)
-	for word, limit := range limits {
-		rate := float64(count(word)-before[word]) / time.Since(begun).Seconds()
-		t.Logf("%.1f statements a second have %q", rate, word)
+	measured, seconds := plans()[before:], time.Since(begun).Seconds()
+	for pattern, limit := range limits {
+		rate := float64(count(measured, pattern)) / seconds
+		t.Logf("%.1f statements a second match %q", rate, pattern)
 		if rate > limit {
 			t.Errorf("want at most %v", limit)
 		}
-	}
-	for word := range limits { // on a busy machine, a follower may rest for longer than the period
-		await(t, "a statement after the start has "+word, func() bool { return count(word) > before[word] })
+		sample := measured
+		if pattern == counting { // on a busy machine, its rest is longer than the period
+			sample = plans()
+		}
+		if count(sample, pattern) == 0 {
+			t.Error("want some")
+		}
 	}
 }
