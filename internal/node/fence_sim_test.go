@@ -15,6 +15,27 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
+func TestSimFenceEndsReadsBeforeOthersWrite(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), cutOffNodeServesNoOldValue)
+}
+
+// A node that hears nobody keeps its table until Patience is over. So only its authority stops its reads.
+func cutOffNodeServesNoOldValue(s *harness.Simulation) {
+	nodes, ctx := newFenced(s, 3).All(), s.T.Context()
+	owner, writer := nodes[0], nodes[1]
+	key := s.OwnedBy(owner, "c", 1)[0]
+	if err := owner.C.Set(ctx, key, []byte("old")); err != nil {
+		s.T.Fatal(err)
+	}
+	s.Isolate(owner)
+	harness.Eventually(s.T, "the others write", func() bool { return writer.C.Set(ctx, key, []byte("new")) == nil })
+	if value, err := owner.C.Get(ctx, key); err == nil {
+		s.Errorf("%s still serves the %s value", owner.Name(), value)
+	}
+	s.Net.Heal()
+	s.Agreed()
+}
+
 // After a cut, the larger side soon serves everything. The smaller one serves nothing: each Get
 // is a miss at once, and each write fails with ErrUnavailable.
 func TestSimFenceSides(t *testing.T) {

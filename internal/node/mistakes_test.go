@@ -58,7 +58,6 @@ var mistakeSeeds = []struct {
 	{"over-budget", []uint64{10, 31}, "over its budget"},
 	{"loses-replica", []uint64{24, 12}, losesWrite},
 	{"wakes-blindly", []uint64{302}, readsOldValue},
-	{"ignores-fence", []uint64{378}, readsOldValue},
 	{"ignores-condition", []uint64{5}, readsOldValue},
 	{"hits-tagged", []uint64{3}, readsOldValue},
 	{"accepts-late-set", []uint64{5}, "whose Set had to be refused"},
@@ -89,9 +88,7 @@ func TestSimFindsFaults(t *testing.T) {
 				for _, seed := range seeds {
 					s := runWithFaults(t, seed, func(s *faultSim) {
 						s.ExpectsErrors = true
-						if m.mistake != "ignores-fence" {
-							s.plan.fence = 0 // it hides many other mistakes
-						}
+						s.plan.fence = 0                                                 // it hides many mistakes
 						if m.mistake == "drops-failures" || m.mistake == "late-events" { // gossip drops members only beside an older one
 							s.plan.old, s.plan.oldMinor, s.plan.secret = true, 3, false
 						}
@@ -133,6 +130,7 @@ func TestSimNeedsRulesOfTheNode(t *testing.T) {
 		{"node/claims-unread", claimsWinOrLose, "claims neither win nor lose"},
 		{"node/read-decides-sent-claim", sentClaimStaysInDoubt, "the claim returns .* condition has failed"},
 		{"node/writes-to-overdue-owner", writesWaitForAnOverdueOwner, "connection ended before the reply"},
+		{"node/ignores-fence", cutOffNodeServesNoOldValue, "still serves the old value"},
 		{"edit/miss-stays-at-owner", missHoldsAtTheBackup, `is "old"`},
 	} {
 		mistakes.Make(c.mistake)

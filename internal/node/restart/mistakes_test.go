@@ -47,7 +47,7 @@ var shownBy = map[string]struct{ search, violation string }{
 // elsewhere are the mistakes in parts that the search only models: time, the folder, the file, the store, the roster and the slots.
 var elsewhere = []string{
 	"counts-no-run", "saves-no-ends", "ends-tombstones", "forgets-expired", "leaves-by-itself", "supersedes-dropped",
-	"expects-trusted-briefly", "drops-only-with-folder", "empty-start-raises-floors",
+	"expects-trusted-briefly", "drops-only-with-folder", "empty-start-raises-floors", "restores-no-ancestors",
 }
 
 func TestRulesNeededForRestarts(t *testing.T) {

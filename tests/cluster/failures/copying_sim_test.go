@@ -103,11 +103,16 @@ func (h hangWithData) run(s *harness.Simulation) {
 	if cache.Slots < 4096 {
 		forOneSlot *= 2
 	}
+	forRead := forOneSlot
+	heirsHaveCopies := h.zones[0] == ""
+	if heirsHaveCopies {
+		forRead = time.Second
+	}
 	expect("reads", h.reads, 0, timing.Default, read)
 	expect("writes", writes, 0, timing.Default+min(forOneSlot, time.Duration(h.backups)*time.Second), write) // more backups share a link
-	expect("reads", h.reads, 3*time.Second, forOneSlot, func(i int) error { return read(3*h.reads + i) })
+	expect("reads", h.reads, 3*time.Second, forRead, func(i int) error { return read(3*h.reads + i) })
 	expect("writes", writes, 3*time.Second, forOneSlot, write)
-	if h.zones[0] == "" { // every new owner has a copy
+	if heirsHaveCopies {
 		expect("listings", 1, 4*time.Second, time.Second, func(int) error {
 			_, err := harness.KeysWithTag(s.T.Context(), caches[0], "a user")
 			return err
