@@ -90,6 +90,9 @@ const (
 func sizingAdvice(list []cacheState) string {
 	var most cacheState
 	for _, c := range list {
+		if c.Local { // it has its own Size
+			continue
+		}
 		if c.MissesEvicted > most.MissesEvicted && float64(c.MissesEvicted) >= leastSavedShare*float64(c.Hits+c.Misses) {
 			most = c
 		}

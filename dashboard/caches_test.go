@@ -87,6 +87,7 @@ func TestSizingAdviceNamesTheCacheThatGainsMost(t *testing.T) {
 		"quiet":   {Counts: counts{missed: 99, missedEvicted: 99}},
 		"good":    {Counts: counts{found: 1_000_000, missed: 9000, missedEvicted: 9000}},
 		"clients": {Counts: counts{missedEvicted: 5000}},
+		"moved":   {Counts: counts{missed: 5000, missedEvicted: 5000}, Local: true}, // a deploy has made it local
 	}}
 	if got := sizingAdvice(r.table()); got != "" {
 		t.Errorf("it says %q", got)
