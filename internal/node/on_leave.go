@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"sync"
+	"time"
 )
 
 // OnLeave is documented at cluster.Node.OnLeave.
@@ -43,8 +44,10 @@ func (n *Node) runOnLeave(ctx context.Context) {
 }
 
 // finishCancelledRemovals gives the time of one call to the removals that a function of OnLeave has cut short.
+// It leaves half of the time of ctx to the handover.
 func (n *Node) finishCancelledRemovals(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.RequestTimeout)
+	end, _ := ctx.Deadline()
+	ctx, cancel := context.WithTimeout(ctx, min(n.cfg.RequestTimeout, time.Until(end)/2))
 	defer cancel()
 	n.remover.AwaitRemovals(ctx)
 	n.Journal.AwaitFinished(ctx)

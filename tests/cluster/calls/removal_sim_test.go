@@ -200,8 +200,12 @@ func TestSimRemovalsAreBounded(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(s.T.Context(), 2*time.Second)
 		defer cancel()
+		begun := time.Now()
 		if err := client.Leave(ctx); !strings.Contains(fmt.Sprint(err), fmt.Sprint(room, " failed removals")) {
 			s.Errorf("Leave returns %v", err)
+		}
+		if took := time.Since(begun); took >= 1500*time.Millisecond { // the last quarter is for closing
+			s.Errorf("the removals have left no time for the handover: Leave took %v", took)
 		}
 	})
 }
