@@ -97,8 +97,9 @@ alone: sim-long sim-seeds search-short race clusters-long sim-mistakes real-mist
 SIMULATE = $(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim(Stops)?$$' $(CLUSTERS)
 sim-once: ## the long simulations of whole clusters, with one seed each
 	$(SIMULATE) -seeds 1 $(ARGS)
+	$(TEST) -cpu 1 -run '^TestSimMerge$$' ./internal/usersessions
 
-sim-long: ## the same with all their seeds, and two larger ones
+sim-long: ## the same with all their seeds, and a larger handoff
 	$(SIMULATE)
 	$(TEST) -cpu 1 -run '^TestSimMerge$$' ./internal/usersessions
 	$(TEST) -cpu 1 -run '^TestSimReadsGoOnDuringAHandoff$$' ./tests/cluster/failures -handoff.large
@@ -143,7 +144,7 @@ search-short: ## the model checker, for 30,000 states of each case
 	$(MISTAKES) test -vet=off -timeout 1h -run $(call tests,internal/protocol/*mistakes_test.go) ./internal/protocol
 
 search-long: ## the smaller model checkers, at full size
-	$(TEST) -run '^TestSearch$$' ./internal/node/roster ./internal/node/restart ./pubsub/internal/rules
+	$(TEST) -count=1 -v -run '^TestSearch$$' ./internal/node/roster ./internal/node/restart ./pubsub/internal/rules
 
 vet: ## go vet, also on the example shop
 	$(GO) vet ./...

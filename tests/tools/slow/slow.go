@@ -2,7 +2,7 @@
 //
 //	not set  every layer in a short form                go test ./...
 //	slow     also those that call Test                  make test-nightly
-//	long     also those that call Long, at full size    make test-long
+//	long     also those that call Long, at full size    make test-long, make test-nightly
 //
 // With -short, go test also skips those that call NotShort or Programs.
 package slow
