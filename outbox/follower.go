@@ -35,7 +35,7 @@ const (
 
 	freeOverhead = 4 * time.Millisecond  // of a read; after more, the follower rests
 	recordCost   = 20 * time.Microsecond // what a read may take for each new record
-	restFactor   = 25                    // so the follower at work takes 4 % of a core, and the others together as much
+	restFactor   = 40                    // so the follower at work takes 2.5 % of a core, and the others together as much
 	maxRest      = 10 * time.Second
 	countFactor  = 1000 // the rest after counting the unfollowed records, in times of its duration
 	maxCountRest = 5 * time.Minute
