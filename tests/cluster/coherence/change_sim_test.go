@@ -18,6 +18,7 @@ import (
 
 // source is a database. A row is the number of its changes plus one, and is absent if that is a multiple of 4.
 type source struct {
+	byKey   sync.Map             // see queriesOf
 	delay   func() time.Duration // before and after a query reads; nil: none
 	lag     time.Duration        // of the standby, which loaders read unless ChangedLately holds
 	onQuery func(keys []string)  // may be nil
@@ -55,8 +56,16 @@ func (db *source) change(keys ...string) {
 	}
 }
 
+func (db *source) queriesOf(key string) *atomic.Int64 {
+	count, _ := db.byKey.LoadOrStore(key, new(atomic.Int64))
+	return count.(*atomic.Int64)
+}
+
 func (db *source) loadMany(ctx context.Context, keys []string) (map[string]int, error) {
 	db.queries.Add(1)
+	for _, key := range keys {
+		db.queriesOf(key).Add(1)
+	}
 	if db.onQuery != nil {
 		db.onQuery(keys)
 	}

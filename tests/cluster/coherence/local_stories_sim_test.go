@@ -132,17 +132,18 @@ func (x *localStory) open(nodes ...*harness.SimNode) (caches []*localCache) {
 	return caches
 }
 
-// queriesFor reads a key through each cache, checks the results, and counts the queries.
+// queriesFor reads a key through each cache, checks the results, and counts the queries of that key. Other
+// keys may have readers in the background.
 func (x *localStory) queriesFor(key string, caches ...*localCache) int64 {
 	x.T.Helper()
-	queries := x.db.queries.Load()
+	queries := x.db.queriesOf(key).Load()
 	for i, c := range caches {
 		before := x.db.row(key)
 		if got, err := orAbsent(c.Get(x.ctx, key)); err != nil || x.db.isBehind(key, before, got) {
 			x.Errorf("the source has %d for %s, and cache %d returns %d, %v", before, key, i, got, err)
 		}
 	}
-	return x.db.queries.Load() - queries
+	return x.db.queriesOf(key).Load() - queries
 }
 
 func (x *localStory) isCached(key string, caches ...*localCache) bool {
