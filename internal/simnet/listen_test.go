@@ -53,3 +53,19 @@ func TestDial(t *testing.T) {
 		}
 	})
 }
+
+// A node's real sockets do the same, so its Close does not wait for a silent address.
+func TestShutdownEndsADial(t *testing.T) {
+	simulated(t, Link{Latency: lat}, func(t *testing.T, _ *Network, _, b *Process) {
+		transport, err := b.Transport(addrB)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, func() { _ = transport.Shutdown() })
+		begin := time.Now()
+		_, err = transport.DialTimeout("10.0.0.9:80", time.Minute)
+		if took := time.Since(begin); err == nil || took != time.Second {
+			t.Errorf("%v after %v", err, took)
+		}
+	})
+}

@@ -19,7 +19,11 @@ const (
 
 // Transport sends and receives packets on a port, and accepts streams on the same port. It
 // implements memberlist.Transport.
-type Transport struct{ *Listener }
+type Transport struct {
+	*Listener
+	dials    context.Context // ends at Shutdown
+	endDials context.CancelFunc
+}
 
 var _ memberlist.Transport = (*Transport)(nil)
 
@@ -32,7 +36,8 @@ func (p *Process) Transport(addr string) (*Transport, error) {
 		return nil, err
 	}
 	l.packets, l.streams = make(chan *memberlist.Packet, maxPackets), make(chan net.Conn, maxBacklogged)
-	return &Transport{l}, nil
+	dials, endDials := context.WithCancel(context.Background())
+	return &Transport{l, dials, endDials}, nil
 }
 
 // ForMemberlist is Transport with the result type that a node's settings want.
@@ -123,13 +128,14 @@ func (t *Transport) StreamCh() <-chan net.Conn { return t.streams }
 
 // DialTimeout implements memberlist.Transport.
 func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(t.dials, timeout)
 	defer cancel()
 	return t.proc.Dial(ctx, "tcp", addr)
 }
 
 // Shutdown implements memberlist.Transport. It may be called more than once.
 func (t *Transport) Shutdown() error {
+	t.endDials()
 	_ = t.Close() // fails the second time
 	return nil
 }
