@@ -224,6 +224,7 @@ func (e *encoder) key(k *key) {
 	for _, w := range k.queue {
 		e.write(w)
 	}
+	e.bit(e.tags && len(k.tags) > 0)
 	e.num(uint64(len(k.loads)))
 	for _, l := range k.loads {
 		e.num(l.turn)
@@ -234,6 +235,8 @@ func (e *encoder) key(k *key) {
 		e.num(l.version)
 		e.num(l.generation)
 		e.bit(l.dirty)
+		e.bit(l.overtakes)
+		e.bit(e.tags && len(l.expects) > 0)
 		e.num(uint64(l.loader))
 		e.num(uint64(len(l.waiters)))
 		for i := range l.waiters {

@@ -13,6 +13,7 @@ type key struct {
 	write  *write   // in flight
 	queue  []*write // the next ones, in order of arrival
 	loads  []*load  // in flight; the last one takes further readers
+	tags   []uint64 // of the last load's result
 }
 
 // keys are a slot's keys with leases, writes or loads. There are thousands of slots, so most have

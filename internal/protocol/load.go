@@ -20,7 +20,9 @@ type load struct {
 	turn       uint64
 	version    uint64 // 0 until a reader has the turn
 	generation uint64
-	dirty      bool          // the key was written after that
+	dirty      bool          // the key was written after that, or a tag in expects was invalidated
+	expects    []uint64      // the tags of an earlier result; no reader joins after their invalidation
+	overtakes  bool          // it began while an earlier load still ran
 	loader     Member        // 0 until a reader has the turn
 	until      time.Duration // the turn ends then, unless the loader says that it still loads
 	waiters    []Get
@@ -84,6 +86,7 @@ func (s *server) load(g Get, now time.Duration, out *Out) {
 	k := s.keys.add(g.Ref)
 	if n := len(k.loads); n > 0 {
 		l := k.loads[n-1]
+		s.checkTags(k, l)
 		current := l.over == 0 && !l.dirty && (l.version == 0 || l.generation == s.shared.Generations.Of(g.Ref.Cache).Count)
 		switch {
 		case current && !g.Wait:
@@ -106,9 +109,16 @@ func (s *server) load(g Get, now time.Duration, out *Out) {
 	}
 	s.nonces++
 	g.late = false
-	k.loads = append(k.loads, &load{turn: s.nonces, waiters: []Get{g}})
+	k.loads = append(k.loads, &load{turn: s.nonces, expects: k.tags, overtakes: len(k.loads) > 0, waiters: []Get{g}})
 	s.lookAt(g.Deadline)
 	s.writer.enqueue(&write{call: WriteCall{Ref: g.Ref, Deadline: noEnd}, revokeNonce: s.nonces, kind: loadStart}, now, out)
+}
+
+// checkTags makes a load dirty if one of the tags that it expects was invalidated.
+func (s *server) checkTags(k *key, l *load) {
+	if l.version != 0 && s.shared.Memory.InvalidatedIn(k.ref.Cache, l.expects, l.version) {
+		l.dirty = true
+	}
 }
 
 // refresh gives g the turn to replace a value, unless another reader has it.
@@ -155,7 +165,8 @@ func (s *server) startLoad(w *write, k *key, now time.Duration, out *Out) {
 // Loaded ends a reader's turn. The result is stored only if this node has served the slot all the
 // time and the key was not written. The readers that wait get it anyway. But if one of its tags was
 // invalidated, readers that joined the running load start a new one. They may have arrived
-// after the invalidation. The result of a refresh is a write that depends on the old value.
+// after the invalidation, unless the load has expected these tags. Without that exception, a slow load whose
+// tag keeps changing would serve only one node at a time. The result of a refresh is a write that depends on the old value.
 func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 	refused := Answer{Call: r.Call, Status: Changed}
 	k := s.keys.get(r.Ref)
@@ -179,8 +190,13 @@ func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 	}
 	none, _ := s.shared.Memory.Peek(r.Ref, cache.Owned)
 	invalidated := s.shared.Memory.InvalidatedIn(r.Ref.Cache, r.Tags, l.version) || r.Missing && s.outdatesMiss(r.Ref, r.Tags, l.version)
+	expected := len(r.Tags) > 0 && slices.Equal(r.Tags, l.expects)
+	if len(r.Tags) > 0 {
+		k = s.keys.add(r.Ref) // the write may have ended, and the key with it
+		k.tags = r.Tags
+	}
 	for _, g := range l.waiters {
-		if invalidated && g.late {
+		if invalidated && g.late && !expected {
 			s.load(g, now, out)
 			continue
 		}
@@ -227,15 +243,20 @@ func (s *server) onStillLoading(from Member, m *Message, now time.Duration) {
 
 // tickLoads answers readers that have waited long enough, and ends the turns of silent
 // loaders.
+//
+// A reader that asks again joins the newest load. If the key changes faster than it is loaded, it
+// would never see one end. So it is told to load for itself.
 func (s *server) tickLoads(k *key, now time.Duration, out *Out) {
 	for _, l := range slices.Clone(k.loads) {
+		s.checkTags(k, l)
 		l.waiters = slices.DeleteFunc(l.waiters, func(g Get) bool {
 			if now < g.Deadline {
 				s.lookAt(g.Deadline)
 				return false
 			}
 			a := s.loading(&g, l)
-			if l.loader == 0 { // a lease holder or a backup does not answer
+			heldUp := l.loader == 0 // a lease holder or a backup does not answer
+			if heldUp || l.overtakes && l.dirty {
 				a.Status = Unavailable
 			}
 			out.answer(a)

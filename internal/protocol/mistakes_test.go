@@ -120,6 +120,7 @@ var shows = []struct{ mistake, scenario, violation string }{
 	{"tag-from-sender", "tag, the owner's clock is ahead", staleHit},
 	{"depends-across-tag", "set-if on a miss + tag, backup", revived},
 	{"late-reader-joins-load", "tag, two readers of a load", staleHit},
+	{"reader-joins-outdated-load", "tag twice, readers of two loads", staleHit},
 	{"load-without-tags", "load + tag, stable", staleHit},
 	{"keeps-no-tags", "tag, kept", revived},
 	{"add-from-arrival", "three adds, backup", addsTie},

@@ -181,6 +181,12 @@ func tagCases() []scenario {
 			config: settings{noNearCopies: true},
 		},
 		{
+			name:   "tag twice, readers of two loads",
+			tables: []tableSpec{abA}, tableOrder: two,
+			calls:  workload{writes: ops{doLoad, doInvalidate, doLoad, doInvalidate}, writers: inB, reads: 3, loads: true},
+			config: settings{noNearCopies: true},
+		},
+		{
 			name:   "tag, kept",
 			tables: []tableSpec{abA}, tableOrder: two,
 			calls:  workload{writes: ops{doInvalidate, doSet}, writers: inB, reads: 1},

@@ -235,7 +235,7 @@ func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, er
 // loadAlone loads without a turn, for those readers of this node that came before the query.
 func (ls *Loads) loadAlone(ctx context.Context, o calls.Op, by *caller) (asked, error) {
 	by.detach(ctx)
-	if by.Marks != nil && !o.HasLongKey() { // it shares a private query
+	if (by.Marks != nil || o.Want.Wait) && !o.HasLongKey() { // it shares a private query, and holds up no other waiter
 		t := newTurn(o)
 		by.start(t)
 		return asked{turn: t}, nil

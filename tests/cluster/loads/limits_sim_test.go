@@ -41,8 +41,8 @@ func TestSimSlowKeyChangesOften(t *testing.T) {
 				cached := calm.Add(4 * slowQuery)
 				end := cached.Add(slowQuery)
 				patience := 4 * slowQuery
-				if removes == "tag" && k != localKind { // the replicas take turns to load, and each result serves only one of them
-					patience = time.Until(cached)
+				if removes == "tag" && k != localKind { // it takes a result to show the key's tags
+					patience += slowQuery
 				}
 				var c cache
 				for _, n := range nodes {
@@ -108,9 +108,16 @@ func readDuringStalls(db *source, k kind) {
 		}
 		return fmt.Sprint("0/", rand.N(1+rand.N(1000)))
 	}
+	read := func(c cache, key string) {
+		patience := 4 * slowQuery
+		if key == slowKey && k != localKind { // each change may move a waiting reader to another replica's newer query
+			patience += time.Until(end)
+		}
+		db.read(c, key, patience, healthy)
+	}
 	for _, n := range nodes {
 		c := db.open(n.Node, k, count, depths)
-		db.repeat(100, end, func(int) { db.read(c, anyKey(), 4*slowQuery, healthy) })
+		db.repeat(100, end, func(int) { read(c, anyKey()) })
 		db.repeat(10, end, func(int) { db.change(anyKey(), c.Delete) })
 		db.repeat(5, end, func(int) { db.change(anyKey(), c.InvalidateTags) })
 		db.repeat(5, end, func(int) { _, _ = c.GetMany(context.Background(), []string{anyKey(), anyKey(), anyKey()}) })
