@@ -54,7 +54,7 @@ func (r *Reader) ReadCopy(ref cache.Ref, await func(now time.Duration) protocol.
 	}
 	leaseEnd, now := r.cfg.Leases.Held(), r.cfg.Clock.Uptime()
 	r.cfg.Slots.Look(num, func(slot *protocol.Slot) { a, held = slot.ReadCopy(ref, now) })
-	if held && await != nil {
+	if held && await != nil && r.cfg.Authority.MayAnswerAt(now) {
 		a = await(now)
 	}
 	now = r.cfg.Clock.Uptime()
