@@ -119,6 +119,7 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 		c.NearTTL, c.Memory, c.Backups, c.Fence = s.plan.near, s.plan.memory, s.plan.backups, s.plan.fence
 		c.Failover = s.plan.failover
 		c.Patience = s.plan.patience
+		c.Logger = s.watchDrops(c.Logger)
 		if s.plan.zones > 0 {
 			c.Zone = fmt.Sprint(int(p.name[len(p.name)-1]) % s.plan.zones)
 		}

@@ -31,6 +31,7 @@ import (
 //	sim_sessions_test.go  that of the session stores
 //	sim_watch_test.go     watches keys through all faults
 //	sim_splits_test.go    finds out when the nodes disagree about the members
+//	sim_drops_test.go     notes the entries that a rejecting firewall costs
 //	sim_checks_test.go    checks the first four promises (P1 to P4) of docs/guarantees.md
 
 // faultSim is a run of TestSim.
