@@ -14,7 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/disk"
 	"github.com/peercache/peercache/internal/growth"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/symptoms"
 	"github.com/peercache/peercache/internal/words"
 )
@@ -185,11 +184,14 @@ func (m *Monitor) facts(now time.Time, states map[string]string) *facts {
 
 // watchFolder has a goroutine of its own, because a disk may hang.
 func (m *Monitor) watchFolder(ctx context.Context) {
-	for ctx.Err() == nil {
+	check := func() {
 		if !m.parts.Restarts.Saving() { // otherwise the file itself takes the room
 			m.checkFolder(ctx)
 		}
-		tasks.Sleep(ctx, folderEvery)
+	}
+	check()
+	for range m.parts.Tasks.Beat.Ticks(ctx, folderEvery) {
+		check()
 	}
 }
 
