@@ -46,7 +46,7 @@ func cloneSlot(c, s *Slot, sh *Shared) {
 }
 
 func cloneKey(k *key) *key {
-	c := &key{ref: k.ref, leases: slices.Clone(k.leases), write: cloneWrite(k.write), tags: k.tags}
+	c := &key{ref: k.ref, leases: slices.Clone(k.leases), write: cloneWrite(k.write), tags: k.tags, outrun: k.outrun}
 	for _, w := range k.queue {
 		c.queue = append(c.queue, cloneWrite(w))
 	}

@@ -225,6 +225,7 @@ func (e *encoder) key(k *key) {
 		e.write(w)
 	}
 	e.bit(e.tags && len(k.tags) > 0)
+	e.bit(k.outrun)
 	e.num(uint64(len(k.loads)))
 	for _, l := range k.loads {
 		e.num(l.turn)
@@ -235,7 +236,6 @@ func (e *encoder) key(k *key) {
 		e.num(l.version)
 		e.num(l.generation)
 		e.bit(l.dirty)
-		e.bit(l.overtakes)
 		e.bit(e.tags && len(l.expects) > 0)
 		e.num(uint64(l.loader))
 		e.num(uint64(len(l.waiters)))

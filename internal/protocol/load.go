@@ -22,7 +22,6 @@ type load struct {
 	generation uint64
 	dirty      bool          // the key was written after that, or a tag in expects was invalidated
 	expects    []uint64      // the tags of an earlier result; no reader joins after their invalidation
-	overtakes  bool          // it began while an earlier load still ran
 	loader     Member        // 0 until a reader has the turn
 	until      time.Duration // the turn ends then, unless the loader says that it still loads
 	waiters    []Get
@@ -86,8 +85,7 @@ func (s *server) load(g Get, now time.Duration, out *Out) {
 	k := s.keys.add(g.Ref)
 	if n := len(k.loads); n > 0 {
 		l := k.loads[n-1]
-		s.checkTags(k, l)
-		current := l.over == 0 && !l.dirty && (l.version == 0 || l.generation == s.shared.Generations.Of(g.Ref.Cache).Count)
+		current := l.over == 0 && !s.checkOutdated(k, l)
 		switch {
 		case current && !g.Wait:
 			out.answer(s.loading(&g, l))
@@ -109,16 +107,17 @@ func (s *server) load(g Get, now time.Duration, out *Out) {
 	}
 	s.nonces++
 	g.late = false
-	k.loads = append(k.loads, &load{turn: s.nonces, expects: k.tags, overtakes: len(k.loads) > 0, waiters: []Get{g}})
+	k.loads = append(k.loads, &load{turn: s.nonces, expects: k.tags, waiters: []Get{g}})
 	s.lookAt(g.Deadline)
 	s.writer.enqueue(&write{call: WriteCall{Ref: g.Ref, Deadline: noEnd}, revokeNonce: s.nonces, kind: loadStart}, now, out)
 }
 
-// checkTags makes a load dirty if one of the tags that it expects was invalidated.
-func (s *server) checkTags(k *key, l *load) {
+// checkOutdated reports whether a load may take no further reader. The invalidation of a tag that it expects makes it dirty.
+func (s *server) checkOutdated(k *key, l *load) bool {
 	if l.version != 0 && s.shared.Memory.InvalidatedIn(k.ref.Cache, l.expects, l.version) {
 		l.dirty = true
 	}
+	return l.dirty || l.version != 0 && l.generation != s.shared.Generations.Of(k.ref.Cache).Count
 }
 
 // refresh gives g the turn to replace a value, unless another reader has it.
@@ -191,8 +190,8 @@ func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 	none, _ := s.shared.Memory.Peek(r.Ref, cache.Owned)
 	invalidated := s.shared.Memory.InvalidatedIn(r.Ref.Cache, r.Tags, l.version) || r.Missing && s.outdatesMiss(r.Ref, r.Tags, l.version)
 	expected := len(r.Tags) > 0 && slices.Equal(r.Tags, l.expects)
-	if len(r.Tags) > 0 {
-		k = s.keys.add(r.Ref) // the write may have ended, and the key with it
+	k = s.keys.add(r.Ref) // the write may have ended, and the key with it
+	if r.Err == nil {
 		k.tags = r.Tags
 	}
 	for _, g := range l.waiters {
@@ -212,6 +211,9 @@ func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 			a.Loaded = true
 		}
 		out.answer(a)
+	}
+	if r.Err == nil {
+		k.outrun = len(k.loads) > 0
 	}
 	s.keys.tidy(k)
 }
@@ -248,7 +250,6 @@ func (s *server) onStillLoading(from Member, m *Message, now time.Duration) {
 // would never see one end. So it is told to load for itself.
 func (s *server) tickLoads(k *key, now time.Duration, out *Out) {
 	for _, l := range slices.Clone(k.loads) {
-		s.checkTags(k, l)
 		l.waiters = slices.DeleteFunc(l.waiters, func(g Get) bool {
 			if now < g.Deadline {
 				s.lookAt(g.Deadline)
@@ -256,7 +257,7 @@ func (s *server) tickLoads(k *key, now time.Duration, out *Out) {
 			}
 			a := s.loading(&g, l)
 			heldUp := l.loader == 0 // a lease holder or a backup does not answer
-			if heldUp || l.overtakes && l.dirty {
+			if heldUp || k.outrun && s.checkOutdated(k, l) {
 				a.Status = Unavailable
 			}
 			out.answer(a)

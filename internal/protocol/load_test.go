@@ -332,3 +332,28 @@ func TestRefresh(t *testing.T) {
 		})
 	}
 }
+
+// A value that has lost its tag is stored again, although that tag keeps changing.
+func TestLoadForgetsLostTags(t *testing.T) {
+	n := serving(t, nil)
+	var out Out
+	invalidate := func() { n.gen.Raise(doInvalidate.scope(), Generation{}) }
+	n.slot.Get(loadBy(1, 1), now, &out)
+	n.slot.Get(loadBy(2, 2), now, &out)
+	invalidate()
+	n.ends(turn(t, &out), Loaded{Value: values[1], Tags: theTag}, &out)
+	second := turn(t, &out)
+
+	invalidate()
+	n.slot.Get(loadBy(3, 1), now, &out)
+	n.ends(second, Loaded{Value: values[2]}, &out)
+	out = Out{}
+
+	invalidate()
+	n.slot.Get(loadBy(4, 2), now, &out)
+	last := turn(t, &out)
+	invalidate()
+	n.slot.Get(loadBy(5, 0), now, &out)
+	n.ends(last, Loaded{Value: values[3]}, &out)
+	wantStatus(t, &out, map[Call]Status{5: Found, 100: Written})
+}

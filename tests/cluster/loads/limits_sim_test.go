@@ -32,7 +32,7 @@ func TestSimNestedLoadersRecoverFromAStall(t *testing.T) {
 
 // A slow query whose key changes all the time leaves connections for other keys, and is cached once the changes end.
 func TestSimSlowKeyChangesOften(t *testing.T) {
-	for _, removes := range []string{"key", "tag"} {
+	for _, removes := range []string{"key", "tag", "all"} {
 		t.Run(removes, func(t *testing.T) {
 			eachKind(t, 1, func(db *source, k kind) {
 				nodes := db.Cluster(3)
@@ -52,8 +52,11 @@ func TestSimSlowKeyChangesOften(t *testing.T) {
 					c = own
 				}
 				remove := c.Delete
-				if removes == "tag" {
+				switch removes {
+				case "tag":
 					remove = c.InvalidateTags
+				case "all":
+					remove = func(ctx context.Context, _ ...string) error { return c.Clear(ctx) }
 				}
 				db.repeat(20, calm, func(int) { db.change(slowKey, remove) })
 				time.Sleep(time.Until(cached))
@@ -128,4 +131,30 @@ func readDuringStalls(db *source, k kind) {
 		time.Sleep(stall + harness.Between(r, longestPause/10, longestPause))
 	}
 	db.callers.Wait()
+}
+
+// Two changes during a long query cost a query each, and not one on each replica.
+func TestSimTwoChangesDuringAQuery(t *testing.T) {
+	eachKind(t, 1, func(db *source, k kind) {
+		if k == localKind {
+			return
+		}
+		nodes := db.Cluster(5)
+		db.Settled()
+		db.stall(5 * time.Second)
+		var c cache
+		for _, n := range nodes {
+			own := db.open(n.Node, k, 1, 1)
+			db.repeat(10, after(3*time.Second), func(int) { db.read(own, slowKey, 8*time.Second, time.Now()) })
+			c = own
+		}
+		for range 2 {
+			time.Sleep(time.Second)
+			db.change(slowKey, c.Delete)
+		}
+		db.callers.Wait()
+		if queries := db.countSlowQueries(); queries > 3 {
+			db.Errorf("%d queries", queries)
+		}
+	})
 }

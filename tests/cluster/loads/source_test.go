@@ -51,6 +51,7 @@ type cache interface {
 	GetMany(context.Context, []string) (map[string]int, error)
 	Delete(context.Context, ...string) error
 	InvalidateTags(context.Context, ...string) error
+	Clear(context.Context) error
 }
 
 type kind string
