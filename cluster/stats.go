@@ -61,7 +61,7 @@ type CacheStats struct {
 	// or have too many tags. The value of a Set is in FailedWrites too.
 	NotStored uint64 `json:"not_stored"`
 	// LoadsMarked are those of Loads whose result was not stored, because a Change of the key was under way, or
-	// because this could not be ruled out. A shared cache also counts a load that waited for two other queries of its key.
+	// because this could not be ruled out. A shared cache also counts a load that had to queue behind other queries of its key.
 	LoadsMarked uint64 `json:"loads_marked"`
 	// TagsForgotten counts invalidated tags that did not fit into this node's memory. The cache's
 	// older tagged entries are removed with them.

@@ -99,7 +99,7 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.LoadFailures) }),
 	ofCache(counter, "loads_shared_total", "Reads that got the result of a loader that ran for another read.",
 		func(s *cluster.CacheStats) float64 { return float64(s.LoadsShared) }),
-	ofCache(counter, "loads_marked_total", "Loads that were not stored, because a Change of the key was under way, or may have been.",
+	ofCache(counter, "loads_marked_total", "Loads that were not stored, because a Change of the key was under way, or may have been, or because the key had too many queries.",
 		func(s *cluster.CacheStats) float64 { return float64(s.LoadsMarked) }),
 	ofCache(counter, "refreshes_failed_total", "Refreshes whose loader failed or took too long. The old value is still served.",
 		func(s *cluster.CacheStats) float64 { return float64(s.RefreshFailures) }),
