@@ -28,7 +28,7 @@ func Published() []Step {
 		{Name: "database12", Takes: 275 * time.Second, turn: 1500 * time.Millisecond},
 		{Name: "changes", Takes: 65 * time.Second, turn: time.Second},
 		{Name: "changes12", Takes: 75 * time.Second, turn: time.Second},
-		{Name: "idle", Takes: 75 * time.Second, turn: 400 * time.Millisecond},
+		{Name: "idle", Takes: 110 * time.Second, turn: time.Second},
 		{Name: "sessions", Takes: 105 * time.Second},
 		{Name: "sessions12", Takes: 50 * time.Second, turn: medium},
 		{Name: "sticky", Takes: 35 * time.Second, turn: short},
