@@ -14,7 +14,7 @@ type key struct {
 	queue  []*write // the next ones, in order of arrival
 	loads  []*load  // in flight; the last one takes further readers
 	tags   []uint64 // of the last load's result
-	outrun bool     // that load has ended with another one in flight
+	outrun bool     // a loader has returned while a newer one ran; cleared when the last one returns
 }
 
 // keys are a slot's keys with leases, writes or loads. There are thousands of slots, so most have

@@ -183,6 +183,7 @@ func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 		s.writer.Write(c, now, out)
 		return
 	}
+	overtaken := l != k.loads[len(k.loads)-1]
 	k.dropLoad(l)
 	if !s.writer.storeLoaded(k, l, r, now, out) {
 		out.answer(refused)
@@ -212,9 +213,7 @@ func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 		}
 		out.answer(a)
 	}
-	if r.Err == nil {
-		k.outrun = len(k.loads) > 0
-	}
+	k.outrun = overtaken || k.outrun && len(k.loads) > 0
 	s.keys.tidy(k)
 }
 

@@ -357,3 +357,33 @@ func TestLoadForgetsLostTags(t *testing.T) {
 	n.ends(last, Loaded{Value: values[3]}, &out)
 	wantStatus(t, &out, map[Call]Status{5: Found, 100: Written})
 }
+
+// The waiters of an outdated load query for themselves only once a load has been overtaken by a newer one.
+func TestWaitersLeaveOnlyAfterAnOvertakenLoad(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		fails int // the index of the load
+		want  Status
+	}{
+		{"an older load fails", 0, Unavailable},
+		{"the newest gives its turn back", 2, Loading},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			n := serving(t, nil)
+			var out Out
+			change := func() { n.gen.Raise(Scope{Cache: 1}, Generation{}) }
+			waiter := loadBy(3, 0)
+			waiter.Deadline = now + 5
+			n.slot.Get(loadBy(1, 1), now, &out)
+			change()
+			n.slot.Get(loadBy(2, 2), now, &out)
+			n.slot.Get(waiter, now, &out)
+			change()
+			n.slot.Get(loadBy(4, 1), now, &out)
+			n.ends(turns(&out)[tt.fails], Loaded{Err: errors.New("no result")}, &out)
+			out.Reset()
+			n.slot.Tick(waiter.Deadline, &out)
+			wantStatus(t, &out, map[Call]Status{3: tt.want})
+		})
+	}
+}

@@ -2,8 +2,10 @@ package loads
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -70,6 +72,34 @@ func TestSimSlowKeyChangesOften(t *testing.T) {
 	}
 }
 
+// A query that fails slowly reports that to each reader, also while its key changes all the time.
+func TestSimFailingKeyChangesOften(t *testing.T) {
+	eachKind(t, 1, func(db *source, k kind) {
+		nodes := db.Cluster(8)
+		db.Settled()
+		end := after(10 * slowQuery)
+		failSlowly := func(context.Context, string) (int, error) {
+			time.Sleep(slowQuery)
+			return 0, errors.New("statement timeout")
+		}
+		var c cache
+		for _, n := range nodes {
+			own := db.openOne(n.Node, k, "rows", failSlowly)
+			db.repeat(20, end, func(int) {
+				begun := time.Now()
+				_, err := own.Get(context.Background(), slowKey)
+				waited := time.Since(begun)
+				if !strings.Contains(fmt.Sprint(err), "statement timeout") || waited > 4*slowQuery {
+					db.report("after %v, a read has returned %v", waited, err)
+				}
+			})
+			c = own
+		}
+		db.repeat(6, end, func(int) { db.change(slowKey, c.Delete) })
+		db.callers.Wait()
+	})
+}
+
 func TestSimGetManyWithOnlyLoad(t *testing.T) {
 	eachKind(t, 1, func(db *source, k kind) {
 		c := db.open(db.Cluster(1)[0].Node, k, 1, 1)
@@ -111,16 +141,9 @@ func readDuringStalls(db *source, k kind) {
 		}
 		return fmt.Sprint("0/", rand.N(1+rand.N(1000)))
 	}
-	read := func(c cache, key string) {
-		patience := 4 * slowQuery
-		if key == slowKey && k != localKind { // each change may move a waiting reader to another replica's newer query
-			patience += time.Until(end)
-		}
-		db.read(c, key, patience, healthy)
-	}
 	for _, n := range nodes {
 		c := db.open(n.Node, k, count, depths)
-		db.repeat(100, end, func(int) { read(c, anyKey()) })
+		db.repeat(100, end, func(int) { db.read(c, anyKey(), 4*slowQuery, healthy) })
 		db.repeat(10, end, func(int) { db.change(anyKey(), c.Delete) })
 		db.repeat(5, end, func(int) { db.change(anyKey(), c.InvalidateTags) })
 		db.repeat(5, end, func(int) { _, _ = c.GetMany(context.Background(), []string{anyKey(), anyKey(), anyKey()}) })
