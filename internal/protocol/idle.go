@@ -6,20 +6,15 @@ package protocol
 //
 // That holds while members are only lost. Then no copy gains a write, and each of the former holders keeps its own.
 
-// idleCopy is what a node had of a slot when its table fell below the fence.
-type idleCopy struct {
-	valid bool
-	Copy  // its term is zero if the node had none
-}
-
 // noteFence is called before the slot gets table t.
 func (s *history) noteFence(t *Table) {
 	old := s.table
 	switch {
 	case old == nil || !t.BelowFence || old.lacksMemberOf(t) || len(t.Active) < len(t.Members):
-		s.idle = idleCopy{}
+		s.idle = nil
 	case !old.BelowFence && !s.syncer.awaitsDrain():
-		s.idle = idleCopy{true, s.ownCopy()}
+		own := s.ownCopy()
+		s.idle = &own
 	}
 }
 
@@ -27,12 +22,12 @@ func (s *history) ownCopy() Copy { return Copy{s.shared.Self, s.term, s.writes} 
 
 // nameOfDropped returns the name under which this node's copy is dropped.
 func (s *history) nameOfDropped() Copy {
-	if s.idle.valid && s.idle.Term.held() {
-		return s.idle.Copy
+	if s.idle != nil && s.idle.Term.held() {
+		return *s.idle
 	}
 	return s.ownCopy()
 }
 
 // isIdleDuplicate reports whether this node has got its copy below the fence. Such a copy needs to leave no floor, because
 // the member from which it came does that.
-func (s *history) isIdleDuplicate() bool { return s.idle.valid && !s.idle.Term.held() }
+func (s *history) isIdleDuplicate() bool { return s.idle != nil && !s.idle.Term.held() }

@@ -22,7 +22,7 @@ func (s *history) Resume(r Resume, out *Out) {
 		s.unmerged = s.term.held()
 	}
 	if r.Unmerged && !r.Drop { // the merge may bring newer writes
-		s.idle = idleCopy{}
+		s.idle = nil
 	}
 	if !r.Drop || !s.unmerged {
 		return

@@ -186,7 +186,9 @@ type history struct {
 	gaps       uint64 // Memory.Gaps when the copy had none
 	unseenUpTo uint64 // Memory.Forgotten may lack writes up to this version, because only other members had them
 
-	idle idleCopy // see idle.go
+	// idle is what this node had when its table fell below the fence (idle.go), or nil. Its term is zero if that was
+	// nothing. It is never changed. It is a pointer because it is rare, and a node has thousands of slots.
+	idle *Copy
 
 	// merged are all copies that were granted for an unfinished take. They no longer count, and the
 	// taker frees them. Members learn the list from its Sync, and forget it at its Done.
