@@ -27,9 +27,11 @@ type workload struct {
 	quiet   bool                  // calls may fail
 	epoch   atomic.Uint64         // part of the hot keys' names, so that histories stay short
 
-	mu    sync.RWMutex // held for reading by a call, for writing to change nodes
-	nodes []*cluster.Node
-	cache []*cluster.Cache[[]byte]
+	mu       sync.RWMutex // held for reading by a call, for writing to change nodes
+	nodes    []*cluster.Node
+	cache    []*cluster.Cache[[]byte]
+	all      []*cluster.Node // with those that have left
+	refusals []error         // of calls that have found the cluster unavailable
 }
 
 func (w *workload) add(n *cluster.Node) {
@@ -37,6 +39,7 @@ func (w *workload) add(n *cluster.Node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.nodes = append(w.nodes, n)
+	w.all = append(w.all, n)
 	w.cache = append(w.cache, c)
 }
 
@@ -112,8 +115,28 @@ func (w *workload) end(key string, d harness.CallRecord, err error) {
 // failed reports a call that should not have failed. A node that has left
 // refuses.
 func (w *workload) failed(what string, err error) {
-	if err != nil && !errors.Is(err, cluster.ErrClosed) && !w.quiet {
+	switch {
+	case err == nil || errors.Is(err, cluster.ErrClosed) || w.quiet:
+	case errors.Is(err, cluster.ErrUnavailable):
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.refusals = append(w.refusals, fmt.Errorf("%s: %w", what, err))
+	default:
 		w.t.Errorf("%s: %v", what, err)
+	}
+}
+
+// checkRefusals reports them, unless a node has noticed a pause. A paused node must refuse the calls that it has in
+// flight, and on a busy machine the race detector can hold one up for over a second.
+func (w *workload) checkRefusals() {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	report := w.t.Errorf
+	if slices.ContainsFunc(w.all, func(n *cluster.Node) bool { return n.Stats().Pauses > 0 }) {
+		report = w.t.Logf
+	}
+	for _, err := range w.refusals {
+		report("%v", err)
 	}
 }
 
@@ -156,6 +179,7 @@ func (w *workload) run(clients int, lasts time.Duration, least, most int) []stri
 		}
 	})
 	wg.Wait()
+	w.checkRefusals()
 	wrong := slices.Collect(maps.Keys(w.history.Stale(w.t, harness.Always)))
 	for _, r := range w.history.Revivals(harness.Always) {
 		wrong = append(wrong, r.Key)
