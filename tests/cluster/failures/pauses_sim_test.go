@@ -2,8 +2,11 @@ package failures
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -161,6 +164,24 @@ func TestSimWritesWaitOnlyForThePause(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node that wakes cannot confirm the Clear that it had begun, although that has time left.
+func TestSimRefusalNamesThePause(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		n := s.Cluster(3)[0]
+		s.BackedUp(1)
+		c := openPatient(s, n, "cleared")
+		cleared := make(chan error)
+		go func() { cleared <- c.Clear(context.Background()) }()
+		synctest.Wait()
+		n.Freeze()
+		time.AfterFunc(1200*time.Millisecond, n.Thaw)
+		err := <-cleared
+		if !errors.Is(err, cluster.ErrUnavailable) || !strings.Contains(err.Error(), "paused") {
+			s.Errorf("a Clear across a pause returns %v, want an ErrUnavailable that names the pause", err)
+		}
+	})
 }
 
 func TestSimMemberReturnsFromAShortPartition(t *testing.T) {
