@@ -143,8 +143,10 @@ type Options[V any] struct {
 	//
 	// The function runs before the call returns, and ctx has the caller's values. Copy what the loader needs into
 	// context.Background, and leave out what ends with the request. Only the values of the result count.
-	// If the function returns nil, the loader runs within the call, also for a refresh. If the caller gives up,
-	// the loader is canceled. One that ignores that for 100 ms may outlive the call.
+	// The function of a GetOrLoad sees the same values.
+	//
+	// If LoadContext returns nil or panics, the loader sees all of its caller's values, and runs within the call, also
+	// for a refresh. If the caller gives up, the loader is canceled. One that ignores that for 100 ms may outlive the call.
 	LoadContext func(ctx context.Context) context.Context
 	// DetachGetOrLoad says that the functions given to GetOrLoad use nothing that ends with their request.
 	// They then refresh values in the background, as Load does.

@@ -42,36 +42,42 @@ func (by *caller) detach(ctx context.Context) {
 	if by.Marks != nil {
 		by.marksTimeout = ownerTimeoutOf(ctx)
 	}
-	kept, ok := by.keep(ctx)
-	if ok {
-		by.values = kept
+	values, mayOutlive := by.loads.valuesFor(ctx, by.Loader)
+	if mayOutlive {
+		by.values = values
 	} else {
-		by.bind(ctx)
+		by.bind(values)
 	}
 }
 
-// keep returns the context for a loader that may outlive the call, if there is one.
-func (by *caller) keep(ctx context.Context) (context.Context, bool) {
-	if by.HoldsRequest && requestctx.Recycled(ctx) {
-		return nil, false
+// valuesFor returns a context with the values that a loader sees, and whether that may outlive the call.
+// Only the call's goroutine may call it, because LoadContext reads the request.
+func (ls *Loads) valuesFor(ctx context.Context, l *Loader) (values context.Context, mayOutlive bool) {
+	values = ctx
+	if l.NewContext != nil {
+		var made context.Context
+		_ = ls.cfg.Callbacks.Call("LoadContext", func() error { // it logs a panic
+			made = l.NewContext(ctx)
+			return nil
+		})
+		if made == nil {
+			return ctx, false
+		}
+		values = callback.WithDepth(made, callback.Depth(ctx))
 	}
-	if by.NewContext == nil {
-		return requestctx.Keep(ctx)
+	if l.HoldsRequest && requestctx.Recycled(ctx) {
+		return values, false
 	}
-	var made context.Context
-	_ = by.loads.cfg.Callbacks.Call("LoadContext", func() error { // it logs a panic
-		made = by.NewContext(ctx)
-		return nil
-	})
-	if made == nil {
-		return nil, false
+	kept, whole := requestctx.Keep(values)
+	if !whole {
+		return values, false
 	}
-	return requestctx.Keep(callback.WithDepth(made, callback.Depth(ctx)))
+	return kept, true
 }
 
-// bind is detach for loaders that must end with the call.
-func (by *caller) bind(ctx context.Context) {
-	lent, takeBack := requestctx.Lend(ctx)
+// bind is detach for loaders that must end with the call. It takes a result of valuesFor.
+func (by *caller) bind(values context.Context) {
+	lent, takeBack := requestctx.Lend(values)
 	by.takeBack = takeBack
 	by.values, by.cancel = context.WithCancel(lent)
 }

@@ -48,6 +48,67 @@ func TestLoadingCacheHidesTheCallersValues(t *testing.T) {
 	})
 }
 
+// A loader runs within its call if it may use the request's memory. LoadContext must decide what it sees there too.
+func TestNoLoadOrRefreshSeesTheCallersTransaction(t *testing.T) {
+	type transaction struct{}
+	hide := func(ctx context.Context) context.Context { return context.WithValue(ctx, transaction{}, nil) }
+	for name, row := range map[string]struct {
+		request     context.Context
+		loadContext func(context.Context) context.Context
+		tenant      any // that the loader sees
+	}{
+		"a plain request":                 {context.Background(), nil, nil},
+		"a recycled request":              {requestOf("shop"), nil, nil},
+		"a LoadContext with that request": {requestOf("shop"), hide, "shop"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			harness.Virtual(t, func(t *harness.Bubble) {
+				var runs atomic.Int64
+				load := func(ctx context.Context, call string) (int64, error) {
+					tx, tenant := ctx.Value(transaction{}), ctx.Value(tenantKey{})
+					if tx != nil || tenant != row.tenant {
+						t.Errorf("the loader of a %s sees transaction %v and tenant %v, want none and %v", call, tx, tenant, row.tenant)
+					}
+					return runs.Add(1), nil
+				}
+				o := cluster.Options[int64]{Load: load, LoadContext: row.loadContext, Fresh: time.Second}
+				c := mustOpenLoading(t, harness.StartNodes(t, 1, nil)[0], "rows", o)
+				request := context.WithValue(row.request, transaction{}, "open")
+				for _, step := range []string{"miss", "refresh"} {
+					_, errOne := c.Get(request, "Get")
+					_, errMany := c.GetMany(request, []string{"GetMany"})
+					_, errOwn := c.GetOrLoad(request, "k", func(ctx context.Context) (int64, error) { return load(ctx, "GetOrLoad") })
+					time.Sleep(2 * o.Fresh)
+					if n, err := runs.Swap(0), errors.Join(errOne, errMany, errOwn); n != 3 || err != nil {
+						t.Errorf("%s: three calls have run %d loaders: %v", step, n, err)
+					}
+				}
+			})
+		})
+	}
+}
+
+// Its context is clean, but the function itself may use the request.
+func TestGetOrLoadEndsWithARecycledRequest(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		c := mustOpenLoading(t, harness.StartNodes(t, 1, nil)[0], "rows", cluster.Options[string]{Load: returns("row")})
+		request, cancel := context.WithTimeout(requestOf("shop"), time.Second)
+		defer cancel()
+		var ended atomic.Bool
+		_, err := c.GetOrLoad(request, "k", func(ctx context.Context) (string, error) {
+			<-ctx.Done()
+			ended.Store(true)
+			return "of the next request", nil
+		})
+		if !errors.Is(err, context.DeadlineExceeded) || !ended.Load() {
+			t.Errorf("the call returns %v, and its function has ended: %t", err, ended.Load())
+		}
+		if v, err := c.Get(t.Context(), "k"); v != "row" || err != nil {
+			t.Errorf("the next read gets %q, %v", v, err)
+		}
+	})
+}
+
 func TestLoadingCacheKeepsValuesAndMissesFor(t *testing.T) {
 	type options = cluster.Options[int]
 	const forever = 0
