@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -163,11 +164,17 @@ func ExampleCache_GetMany() {
 
 // A loader for one call can use what that call knows: here the reader's language.
 func ExampleCache_GetOrLoad() {
-	pages, end := open("pages", cluster.Options[string]{TTL: time.Minute})
+	render := func(name, language string) (string, error) { return "the " + name + " page in " + language, nil }
+	pages, end := openLoading("pages", cluster.Options[string]{
+		Load: func(_ context.Context, key string) (string, error) { // Get has only the key
+			name, language, _ := strings.Cut(key, "/")
+			return render(name, language)
+		},
+	})
 	defer end()
 	language := "en"
 	page, err := pages.GetOrLoad(context.Background(), "home/"+language, func(context.Context) (string, error) {
-		return "the home page in " + language, nil
+		return render("home", language)
 	})
 	fmt.Println(page, err)
 	// Output: the home page in en <nil>
