@@ -11,7 +11,8 @@ import (
 	"github.com/peercache/peercache/internal/node/retry"
 )
 
-// The pause between two attempts doubles from FirstRetry to LastRetry.
+// The pause between two attempts doubles from FirstRetry to LastRetry. It starts over under a new table,
+// because the new owner often gets that table a moment after the caller.
 const (
 	FirstRetry = 10 * time.Millisecond
 	LastRetry  = 100 * time.Millisecond
@@ -56,6 +57,7 @@ type Outcome struct {
 // Repeat returns nil after a final attempt, even a failed one. Otherwise it returns why it gave up:
 // the error of ctx, ErrClosed or ErrTimeout.
 func (g *Gate) Repeat(ctx context.Context, when Timing, past *retry.Past, attempt func(Timing) Outcome) error {
+	var view *members.View
 	for pause := backoff.New(FirstRetry, LastRetry); ; {
 		last := attempt(when)
 		last.Past = *past
@@ -64,7 +66,11 @@ func (g *Gate) Repeat(ctx context.Context, when Timing, past *retry.Past, attemp
 		if !again {
 			return nil
 		}
-		g.Await(ctx, last.View, min(pause.Next(), when.Deadline-g.cfg.Clock.Uptime()))
+		if last.View != view {
+			view = last.View
+			pause.Reset()
+		}
+		g.Await(ctx, view, min(pause.Next(), when.Deadline-g.cfg.Clock.Uptime()))
 		if err := g.Interrupted(ctx); err != nil {
 			return err
 		}
