@@ -27,8 +27,8 @@ const (
 	NotMine
 	// NotExecuted: nothing was done. The call may be sent again.
 	NotExecuted
-	// Unavailable: the slot did not become active in time, or not all backups have
-	// confirmed. A write may still take effect.
+	// Unavailable: the slot did not become active in time, not all backups have confirmed, or
+	// the node was paused or lacked its quorum. A write may still take effect.
 	Unavailable
 	// Overloaded: too many calls are waiting. Nothing was done.
 	Overloaded

@@ -48,7 +48,7 @@ func (e *Engine) AnswerError(a *protocol.Answer) error {
 	if a.HeldBack {
 		return errHeldBack
 	}
-	return fmt.Errorf("%w: a node was paused, the owner did not become active, or not all backups have acknowledged: %w", failure.ErrUnavailable, failure.ErrTimeout)
+	return fmt.Errorf("%w: a node was paused or heard too few members, the owner did not become active, or not all backups have acknowledged: %w", failure.ErrUnavailable, failure.ErrTimeout)
 }
 
 // unanswered returns the error of a call that no owner answered.

@@ -184,6 +184,28 @@ func TestSimRefusalNamesThePause(t *testing.T) {
 	})
 }
 
+// The node runs on time, but the answers to its pings come too late to count, as on a starved machine.
+func TestSimRefusalNamesTheSlowMembers(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		s.BackedUp(1)
+		n := nodes[0]
+		c := openPatient(s, n, "cleared")
+		late := sim.Link{Latency: 750 * time.Millisecond}
+		for _, other := range nodes[1:] {
+			s.Net.SetLink(n.Host.Name(), other.Host.Name(), late)
+			s.Net.SetLink(other.Host.Name(), n.Host.Name(), late)
+		}
+		err := c.Clear(context.Background())
+		if !errors.Is(err, cluster.ErrUnavailable) || !strings.Contains(err.Error(), "too few members") {
+			s.Errorf("the Clear returns %v, want an ErrUnavailable that names the members", err)
+		}
+		if pauses := n.Stats().Pauses; pauses > 0 {
+			s.Errorf("the node has counted %d pauses", pauses)
+		}
+	})
+}
+
 func TestSimMemberReturnsFromAShortPartition(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), shortPartition)
 }
