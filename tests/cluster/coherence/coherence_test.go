@@ -205,6 +205,14 @@ func newWorkload(t testing.TB, nodes []*cluster.Node, change func(*cluster.Confi
 // everybody, and so long that they outlive a change of owner.
 func shortLeases(c *cluster.Config) { c.NearTTL = 400 * time.Millisecond }
 
+// fitFailover gives the nodes time to hear each other under the race detector. All of them share one thread there, and
+// a ping can wait for longer than its answer counts by default. A node then lacks its quorum, and rightly refuses writes.
+func fitFailover(c *cluster.Config) {
+	if slow.IsRace() {
+		c.Failover = cluster.MaxFailover
+	}
+}
+
 // P1: while nodes join and leave in order, no read finds anything but the
 // newest value or nothing.
 func TestCoherence(t *testing.T) {
@@ -214,6 +222,7 @@ func TestCoherence(t *testing.T) {
 		t.Run(fmt.Sprint(nodes, "/", tt.backups), func(t *testing.T) {
 			change := func(c *cluster.Config) {
 				shortLeases(c)
+				fitFailover(c)
 				harness.Backups(tt.backups)(c)
 			}
 			w := newWorkload(t, harness.StartNodes(t, nodes, change), change)

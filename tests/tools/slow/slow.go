@@ -52,6 +52,9 @@ func Long(t testing.TB) {
 // IsLong reports whether a test should run at its full size.
 func IsLong() bool { return os.Getenv(Switch) == "long" }
 
+// IsRace reports whether the race detector slows this process down.
+func IsRace() bool { return race }
+
 // level returns the switch. A misspelled one fails the test, which would otherwise be skipped unseen.
 func level(t testing.TB) string {
 	t.Helper()
