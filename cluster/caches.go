@@ -33,7 +33,12 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	c, err := typedcache.NewCache(n.node.Typed, name, o.forNode())
+	return openCache(n, name, o.forNode())
+}
+
+// openCache takes options that were checked.
+func openCache[V any](n *Node, name string, o typedcache.Options[V]) (*Cache[V], error) {
+	c, err := typedcache.NewCache(n.node.Typed, name, o)
 	if err != nil {
 		return nil, err
 	}

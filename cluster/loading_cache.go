@@ -42,7 +42,12 @@ func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], erro
 	if load := o.Load; load != nil {
 		o.Load = func(ctx context.Context, key string) (V, error) { return noRowsAsMiss(load(ctx, key)) }
 	}
-	c, err := NewCache(n, name, o)
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	checked := o.forNode()
+	checked.StrictContext = true
+	c, err := openCache(n, name, checked)
 	if err == nil {
 		c.noRowsIsMiss = true
 	}

@@ -145,7 +145,8 @@ type Options[V any] struct {
 	// context.Background, and leave out what ends with the request. Only the values of the result count.
 	// The function of a GetOrLoad sees the same values.
 	//
-	// If LoadContext returns nil or panics, the loader sees all of its caller's values, and runs within the call, also
+	// With NewLoadingCache, a nil result counts as empty, and a panic fails the load.
+	// With NewCache, the loader then sees all of its caller's values, and runs within the call, also
 	// for a refresh. If the caller gives up, the loader is canceled. One that ignores that for 100 ms may outlive the call.
 	LoadContext func(ctx context.Context) context.Context
 	// DetachGetOrLoad says that the functions given to GetOrLoad use nothing that ends with their request.
@@ -207,12 +208,12 @@ func (o *Options[V]) check() error {
 		return fmt.Errorf("cluster: SourceLag is %v: the limit is %v", o.SourceLag, maxChangeTimeout)
 	case o.SourceLag > 0 && o.ChangeTimeout == 0:
 		return errors.New("cluster: SourceLag needs a ChangeTimeout")
+	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil || o.Fresh > 0):
+		return typedcache.ErrNeverEvictLoads
 	case o.NeverEvict && o.ChangeTimeout > 0:
 		return fmt.Errorf("%w, so it cannot have a ChangeTimeout", typedcache.ErrNeverEvictLoads)
 	case !(o.Reserve >= 0 && o.Reserve <= 1):
 		return fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
-	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil || o.Fresh > 0):
-		return typedcache.ErrNeverEvictLoads
 	case o.MaxRefreshes < 0 || o.MaxRefreshes > maxRefreshes:
 		return fmt.Errorf("cluster: MaxRefreshes is %d: want 0 for the default, or up to %d", o.MaxRefreshes, maxRefreshes)
 	case o.BackfillTags && o.Tags == nil && o.KeyTags == nil:

@@ -25,6 +25,7 @@ type caller struct {
 	values   context.Context // for the loaders; nil before detach. It ends only if they are bound.
 	cancel   func()          // nil unless they are bound
 	takeBack func()          // see requestctx.Lend
+	refusal  error           // from valuesFor: each load fails with it, and no loader runs
 
 	marksTimeout time.Duration // how long a turn waits for the marks of its key; 0: the default
 	gathers      bool          // it waits for several keys, which should share a run of the loader
@@ -42,7 +43,8 @@ func (by *caller) detach(ctx context.Context) {
 	if by.Marks != nil {
 		by.marksTimeout = ownerTimeoutOf(ctx)
 	}
-	values, mayOutlive := by.loads.valuesFor(ctx, by.Loader)
+	values, mayOutlive, refusal := by.loads.valuesFor(ctx, by.Loader)
+	by.refusal = refusal
 	if mayOutlive {
 		by.values = values
 	} else {
@@ -52,27 +54,30 @@ func (by *caller) detach(ctx context.Context) {
 
 // valuesFor returns a context with the values that a loader sees, and whether that may outlive the call.
 // Only the call's goroutine may call it, because LoadContext reads the request.
-func (ls *Loads) valuesFor(ctx context.Context, l *Loader) (values context.Context, mayOutlive bool) {
+func (ls *Loads) valuesFor(ctx context.Context, l *Loader) (values context.Context, mayOutlive bool, refusal error) {
 	values = ctx
 	if l.NewContext != nil {
 		var made context.Context
-		_ = ls.cfg.Callbacks.Call("LoadContext", func() error { // it logs a panic
+		refusal = ls.cfg.Callbacks.Call("LoadContext", func() error { // it logs a panic
 			made = l.NewContext(ctx)
 			return nil
 		})
 		if made == nil {
-			return ctx, false
+			if !l.StrictContext {
+				return ctx, false, nil
+			}
+			made = context.Background()
 		}
 		values = callback.WithDepth(made, callback.Depth(ctx))
 	}
 	if l.HoldsRequest && requestctx.Recycled(ctx) {
-		return values, false
+		return values, false, refusal
 	}
 	kept, whole := requestctx.Keep(values)
 	if !whole {
-		return values, false
+		return values, false, refusal
 	}
-	return kept, true
+	return kept, true, refusal
 }
 
 // bind is detach for loaders that must end with the call. It takes a result of valuesFor.

@@ -68,6 +68,10 @@ type Loader struct {
 	BatchSize    int                                   // how many values one run may refresh
 	NewContext   func(context.Context) context.Context // Options.LoadContext
 	HoldsRequest bool                                  // it is the function of one call, and may use that request's variables
+
+	// StrictContext makes a nil from NewContext count as empty, and its panic fail the load. Without it, the
+	// loader then sees its caller's values.
+	StrictContext bool
 }
 
 // Loaded is what a loader has for one key.

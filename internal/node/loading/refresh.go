@@ -57,11 +57,11 @@ func (p *Refreshes) RefreshInBackground(ctx context.Context, l *Loader, list []*
 	if l.HoldsRequest {
 		return false
 	}
-	values, mayOutlive := p.loads.valuesFor(ctx, l)
+	values, mayOutlive, refusal := p.loads.valuesFor(ctx, l)
 	if !mayOutlive {
 		return false
 	}
-	by := &caller{Loader: l, loads: p.loads, values: values}
+	by := &caller{Loader: l, loads: p.loads, values: values, refusal: refusal}
 	for batch := range slices.Chunk(list, l.BatchSize) {
 		p.loads.cfg.Tasks.Go(func(ending context.Context) { // ends with the loader, or with the node
 			select {
@@ -78,7 +78,7 @@ func (p *Refreshes) RefreshInBackground(ctx context.Context, l *Loader, list []*
 // It starts none after LoadTimeout, because ctx may have no deadline.
 func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) {
 	begun := p.loads.cfg.Clock.Uptime()
-	values, _ := p.loads.valuesFor(ctx, l)
+	values, _, refusal := p.loads.valuesFor(ctx, l)
 	var g errgroup.Group // its goroutines end with ctx, or with their loaders
 	g.SetLimit(cap(p.running))
 	for batch := range slices.Chunk(list, l.BatchSize) {
@@ -88,7 +88,7 @@ func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) 
 				p.Release(batch)
 				return nil
 			}
-			by := &caller{Loader: l, loads: p.loads}
+			by := &caller{Loader: l, loads: p.loads, refusal: refusal}
 			by.bind(values)
 			defer by.leave()
 			p.runRefreshes(ctx, by, batch)

@@ -109,7 +109,13 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 		}
 	}
 	defer context.AfterFunc(by.values, func() { failAll(ErrCallerLeft) })()
-	r.Start(l.Timeout, func() { l.Load(running, turns, done) })
+	r.Start(l.Timeout, func() {
+		if by.refusal != nil {
+			failAll(by.refusal)
+			return
+		}
+		l.Load(running, turns, done)
+	})
 	var keeping sync.WaitGroup
 	settled := make(chan struct{})
 	keeping.Go(func() { // ends when all turns have ended

@@ -27,6 +27,7 @@ func (c *Cache[V]) lifetime(key string, v V) time.Duration {
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loading.Loader {
 	l := &loading.Loader{Recall: min(c.o.NegativeTTL, gate.MaxTTL), Timeout: c.o.LoadTimeout, Running: &c.running}
 	l.NewContext = c.o.LoadContext
+	l.StrictContext = c.o.StrictContext
 	if c.marks != nil {
 		l.Marks = c.marks.read
 	}

@@ -38,6 +38,7 @@ type Options[V any] struct {
 	Fresh           time.Duration
 	MaxRefreshes    int
 	LoadContext     func(ctx context.Context) context.Context
+	StrictContext   bool // set by NewLoadingCache, see loading.Loader
 	DetachGetOrLoad bool
 	Tags            func(key string, v V) []string
 	KeyTags         func(key string) []string // nil once the cache is open, if it was given Tags too

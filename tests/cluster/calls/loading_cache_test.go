@@ -88,6 +88,56 @@ func TestNoLoadOrRefreshSeesTheCallersTransaction(t *testing.T) {
 	}
 }
 
+func TestFaultyLoadContextRevealsNoTransaction(t *testing.T) {
+	type transaction struct{}
+	for name, panics := range map[string]bool{"returns nil": false, "panics": true} {
+		t.Run(name, func(t *testing.T) {
+			harness.Virtual(t, func(t *harness.Bubble) {
+				load := func(ctx context.Context, call string) (int, error) {
+					if tx := ctx.Value(transaction{}); tx != nil {
+						t.Errorf("the loader of a %s sees the transaction", call)
+					}
+					return 1, nil
+				}
+				o := cluster.Options[int]{Load: load, Fresh: time.Minute}
+				o.LoadContext = func(ctx context.Context) context.Context {
+					if panics && ctx.Value(transaction{}) != nil {
+						panic("no tenant")
+					}
+					return nil
+				}
+				c := mustOpenLoading(t, harness.StartNodes(t, 1, nil)[0], "rows", o)
+				readAll := func(ctx context.Context) []error {
+					_, errOne := c.Get(ctx, "Get")
+					_, errMany := c.GetMany(ctx, []string{"GetMany"})
+					_, errOwn := c.GetOrLoad(ctx, "k", func(ctx context.Context) (int, error) { return load(ctx, "GetOrLoad") })
+					time.Sleep(2 * o.Fresh)
+					return []error{errOne, errMany, errOwn}
+				}
+				request := context.WithValue(t.Context(), transaction{}, "open")
+				for _, err := range readAll(request) {
+					if (err != nil) != panics || panics && !strings.Contains(err.Error(), "LoadContext panicked") {
+						t.Errorf("a miss returns %v", err)
+					}
+				}
+				if err := errors.Join(readAll(t.Context())...); err != nil {
+					t.Errorf("the next caller gets %v", err)
+				}
+				if err := errors.Join(readAll(request)...); err != nil {
+					t.Errorf("a read that starts a refresh returns %v", err)
+				}
+				want := uint64(0)
+				if panics {
+					want = 6 // three misses and three refreshes
+				}
+				if got := c.Stats().LoadFailures; got != want {
+					t.Errorf("%d loads have failed, want %d", got, want)
+				}
+			})
+		})
+	}
+}
+
 // Its context is clean, but the function itself may use the request.
 func TestGetOrLoadEndsWithARecycledRequest(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
@@ -261,7 +311,10 @@ func TestLoadingCacheRefusesWhatCannotWork(t *testing.T) {
 		wantRefused(t, nil, cluster.Options[int]{Load: returns(1)}, "NewLoadingCache needs a node")
 		wantRefused(t, n, cluster.Options[int]{}, "needs Options.Load or LoadMany")
 		wantRefused(t, n, cluster.Options[int]{Load: returns(1), LoadTimeout: -1}, "LoadTimeout")
-		wantRefused(t, n, cluster.Options[int]{Load: returns(1), NeverEvict: true}, "cannot have a loader")
+		_, err := cluster.NewLoadingCache(n, "kept", cluster.Options[int]{Load: returns(1), NeverEvict: true})
+		if err == nil || !strings.HasSuffix(err.Error(), "cannot have a loader") {
+			t.Errorf("NeverEvict is refused with %v, want an error that blames only the loader", err)
+		}
 
 		type signal struct {
 			ID    int
