@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -205,10 +206,10 @@ func newWorkload(t testing.TB, nodes []*cluster.Node, change func(*cluster.Confi
 // everybody, and so long that they outlive a change of owner.
 func shortLeases(c *cluster.Config) { c.NearTTL = 400 * time.Millisecond }
 
-// fitFailover gives the nodes time to hear each other under the race detector. All of them share one thread there, and
-// a ping can wait for longer than its answer counts by default. A node then lacks its quorum, and rightly refuses writes.
+// fitFailover gives the nodes time to hear each other if they share one thread under the race detector. There a ping
+// can wait for longer than its answer counts by default. A node then lacks its quorum, and rightly refuses writes.
 func fitFailover(c *cluster.Config) {
-	if slow.IsRace() {
+	if slow.IsRace() && runtime.GOMAXPROCS(0) == 1 {
 		c.Failover = cluster.MaxFailover
 	}
 }
