@@ -145,8 +145,8 @@ type Options[V any] struct {
 	// context.Background, and leave out what ends with the request. Only the values of the result count.
 	// The function of a GetOrLoad sees the same values.
 	//
-	// With NewLoadingCache, a nil result counts as empty, and a panic fails the load.
-	// With NewCache, the loader then sees all of its caller's values, and runs within the call, also
+	// With NewLoadingCache, a nil result counts as empty, and a panic fails the load for all callers that share it.
+	// With NewCache, after a nil result or a panic, the loader sees all of its caller's values, and runs within the call, also
 	// for a refresh. If the caller gives up, the loader is canceled. One that ignores that for 100 ms may outlive the call.
 	LoadContext func(ctx context.Context) context.Context
 	// DetachGetOrLoad says that the functions given to GetOrLoad use nothing that ends with their request.

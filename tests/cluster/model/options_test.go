@@ -136,9 +136,7 @@ func (c constructor) options(d drawn) (given, meant options) {
 	if meant.Codec == nil {
 		meant.Codec = cluster.AllFields[int64]()
 	}
-	if meant.LoadContext == nil {
-		meant.LoadContext = emptyContext
-	}
+	meant.LoadContext = emptyContext // also in place of noContext
 	if c == turnedOff {
 		for _, name := range []string{"TTL", "NegativeTTL", "ChangeTimeout", "Fresh", "SourceLag", "KeepDeleted", "WriteTimeout"} {
 			if field := reflect.ValueOf(&given).Elem().FieldByName(name); field.IsZero() {
