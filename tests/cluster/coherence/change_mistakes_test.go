@@ -17,7 +17,7 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 	// With these, random calls and faults lead to a read that is behind.
 	for _, mistake := range []string{
 		"change/no-marks", "change/no-first-delete", "change/removes-all-marks", "change/unmarks-after-failure",
-		"change/ignores-marks", "change/answers-waiters", "change/shares-running-query", "change/stores-marked-result",
+		"change/ignores-marks", "change/answers-waiters", "change/stores-marked-result",
 		"change/no-cache-marks", "change/no-first-invalidation", "change/no-first-clear", "change/ignores-everything",
 		"change/ignores-marked-tags", "change/miss-is-unmarked", "protocol/miss-outlives-tags",
 	} {
@@ -47,6 +47,7 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 		{"change/marks-never-end", markEndsOnABusyKey, "the mark of the failed commit has not ended"},
 		{"change/moves-the-end", markEndsOnABusyKey, "the mark of the failed commit has not ended"},
 		{"change/shares-no-query", markedReadersShareQueries, "made .* queries"},
+		{"change/shares-running-query", markedReadersShareQueries, "the source had .*, and a reader got 1, <nil>"},
 
 		{"change/no-second-invalidation", besideAnOlderMember, behind},
 		{"change/list-goes-to-waiters", markedListGoesToEarlierCallers, behind},
