@@ -1,4 +1,4 @@
-package tracing
+package tracing_test
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tracing"
 )
 
 const secret = "pass-word"
@@ -26,7 +27,7 @@ func traced(t testing.TB, sampler trace.Sampler) (*tracetest.InMemoryExporter, *
 	t.Helper()
 	spans := tracetest.NewInMemoryExporter()
 	provider := trace.NewTracerProvider(trace.WithSyncer(spans), trace.WithSampler(sampler))
-	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Observer = New(provider) })
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Observer = tracing.New(provider) })
 	c, err := cluster.NewCache(nodes[0], "users", cluster.Options[string]{})
 	if err != nil {
 		t.Fatal(err)
@@ -148,7 +149,7 @@ func TestUntracedCalls(t *testing.T) {
 
 // Another node may send anything as a trace.
 func TestInvalidTraces(t *testing.T) {
-	o := New(trace.NewTracerProvider())
+	o := tracing.New(trace.NewTracerProvider())
 	valid := "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 	for sent, want := range map[string]bool{
 		"": false, "x": false, valid[1:]: false, valid: true, valid + " a=b": true, valid + " =": true,

@@ -1,4 +1,4 @@
-package tracing
+package tracing_test
 
 import (
 	"context"
@@ -12,12 +12,13 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tracing"
 )
 
 // A span has error.type exactly if it has failed.
 func TestErrorType(t *testing.T) {
 	spans := tracetest.NewInMemoryExporter()
-	o := New(trace.NewTracerProvider(trace.WithSyncer(spans)))
+	o := tracing.New(trace.NewTracerProvider(trace.WithSyncer(spans)))
 	for _, c := range []struct {
 		err  error
 		want string
