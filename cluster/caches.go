@@ -16,7 +16,7 @@ type Cache[V any] struct {
 	noRowsIsMiss bool // it comes from NewLoadingCache
 }
 
-// cacheRef lets node.Of find the cache behind a Cache. Its name keeps it out of the API.
+// cacheRef lets node.Behind find the cache behind a Cache. Its name keeps it out of the API.
 type cacheRef[V any] = node.Ref[typedcache.Cache[V]]
 
 // NewCache opens the cache of that name on a node. Names are 1 to 255 bytes. A cluster has at
@@ -38,7 +38,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 
 // openCache takes options that were checked.
 func openCache[V any](n *Node, name string, o typedcache.Options[V]) (*Cache[V], error) {
-	c, err := typedcache.NewCache(n.node.Typed, name, o)
+	c, err := typedcache.NewCache(node.Of(n).Typed, name, o)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (c *Cache[V]) Name() string {
 // Stats returns this node's counters for the cache. All handles of a name share them. For a cache
 // that nobody has written to yet, see Stats.Unwritten.
 func (c *Cache[V]) Stats() CacheStats {
-	return cacheStats(c.n.node.Parts(), c.cache.Namespace())
+	return cacheStats(node.Of(c.n).Parts(), c.cache.Namespace())
 }
 
 // Codec turns values into bytes and back. Its methods are called from many

@@ -34,11 +34,15 @@ import (
 // The promise does not cover a Set, nor a loader that reads a lagging standby without Options.SourceLag.
 // docs/guarantees.md has all exceptions.
 func (n *Node) Change(ctx context.Context, commit func(context.Context) error, targets ...Target) error {
+	return typedcache.Change(ctx, node.Of(n).Typed, commit, innerTargets(targets)...)
+}
+
+func innerTargets(targets []Target) []typedcache.Target {
 	list := make([]typedcache.Target, len(targets))
-	for i, t := range targets {
-		list[i] = *node.Of(&t)
+	for i := range targets {
+		list[i], _ = (*node.Behind(&targets[i])).(typedcache.Target) // a zero Target stays zero
 	}
-	return typedcache.Change(ctx, n.node.Typed, commit, list...)
+	return list
 }
 
 // Change is short for [Node.Change] with the target ForKeys(keys...). Without keys it still runs commit, and
@@ -54,13 +58,17 @@ func ChangedLately(ctx context.Context) bool { return requestctx.ChangedLately(c
 
 // Target names values of one cache that a [Node.Change] makes outdated. It comes from ForKeys, ForTags or ForAll,
 // and may be used again, from any goroutine.
-type Target struct{ targetBox }
+type Target struct {
+	_ [0]func() // forbids ==, which would panic
+	targetBox
+}
 
 // targetBox lets package local make a Target. Its name keeps it out of the API.
-type targetBox = node.Box[typedcache.Target]
+// It holds a typedcache.Target, and hides that type as node.Handle does.
+type targetBox = node.Box[any]
 
 func newTarget(inner typedcache.Target) (t Target) {
-	*node.Of(&t.targetBox) = inner
+	*node.Behind(&t.targetBox) = inner
 	return t
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/internal/node"
 )
 
-// seams lets node.Of find the network and the clock in a Config. Its name keeps it out of the API.
+// seams lets node.Behind find the network and the clock in a Config. Its name keeps it out of the API.
 type seams = node.Seams
 
 // forClient returns c without the settings that only a member has.
@@ -58,7 +58,7 @@ func (c Config) forNode() node.Config {
 		Observer:       observerForNode(c.Observer),
 		HandleTimeout:  DefaultLoadTimeout,
 		Errors:         errorTypes,
-		Env:            *node.Of(&c.seams),
+		Env:            *node.Behind(&c.seams),
 	}
 	if report := c.OnDataWait; report != nil {
 		cfg.OnDataWait = func(w node.DataWaiting) { report(DataWaiting(w)) }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -34,7 +35,7 @@ func (c *Cache[V]) Lookup(ctx context.Context, key string) (V, Source, error) {
 //
 // Deprecated: [Start] returns only then, so the channel is always closed. [Node.Ready] says whether
 // the node serves now.
-func (n *Node) Active() <-chan struct{} { return n.node.Joined() }
+func (n *Node) Active() <-chan struct{} { return node.Of(n).Joined() }
 
 // sumReads fills the deprecated hits and misses of s.Store from the counters of the caches.
 func (s *Stats) sumReads() {

@@ -15,12 +15,11 @@ import (
 // Node is one member of the cluster, or a client of it, inside the application. All its methods
 // may be called from any goroutine.
 type Node struct {
-	node *node.Node
 	nodeRef
 }
 
 // nodeRef lets node.Of find the node behind a Node. Its name keeps it out of the API.
-type nodeRef = node.Ref[node.Node]
+type nodeRef = node.Handle
 
 // Start starts a node and returns when it serves. Without Join and Discover that is at once.
 // With Join it first finds the others and takes over its share. If none of them runs, or their
@@ -68,7 +67,7 @@ func start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Node{node: n, nodeRef: node.RefTo(n)}, nil
+	return &Node{node.HandleOf(n)}, nil
 }
 
 const preforkAdvice = "this process is a child of Fiber's prefork: set Config.Client in the children, and let them join the parent's node (docs/frameworks.md#fiber)"
@@ -79,18 +78,20 @@ func isPreforkChild() bool {
 }
 
 // Name returns the node's name.
+//
+//go:noinline
 func (n *Node) Name() string {
-	return n.node.Name()
+	return node.Of(n).Name() // if inlined, it would show callers the type that node.Handle hides
 }
 
 // GossipAddr returns the address that the node listens on for gossip. A client has none.
 func (n *Node) GossipAddr() string {
-	return n.node.GossipAddr()
+	return node.Of(n).GossipAddr()
 }
 
 // PeerAddr returns the address that the node listens on for other nodes. A client has none.
 func (n *Node) PeerAddr() string {
-	return n.node.PeerAddr()
+	return node.Of(n).PeerAddr()
 }
 
 // Ready returns nil while the node takes its full part. Otherwise it says why not: the node
@@ -102,7 +103,7 @@ func (n *Node) PeerAddr() string {
 // A node without the fence stays ready while it waits for silent members, so that a rush does not take all replicas out of
 // the load balancer. With the fence or without Config.Patience, it is not ready for a moment after a pause.
 func (n *Node) Ready() error {
-	return n.node.Ready()
+	return node.Of(n).Ready()
 }
 
 // SetSecrets replaces Config.Secret and Config.OldSecrets while the node runs. Two nodes can
@@ -110,7 +111,7 @@ func (n *Node) Ready() error {
 // node the new secret, with the old one in old. When all nodes have that, give each the new
 // secret alone. The node then closes its connections to peers that know only the old one.
 func (n *Node) SetSecrets(secret string, old ...string) error {
-	return n.node.SetSecrets(secret, old...)
+	return node.Of(n).SetSecrets(secret, old...)
 }
 
 // OnLeave makes Leave call f before the node refuses calls. That is after the handover, or before it on the
@@ -121,7 +122,7 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 //
 // The returned function takes f back.
 func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
-	return n.node.OnLeave(f)
+	return node.Of(n).OnLeave(f)
 }
 
 // Leave hands this node's entries over to the others, says goodbye and closes the node. The
@@ -150,11 +151,11 @@ func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
 // In that time it also finishes failed removals (see Cache.Delete). Its error says if any of this is left.
 // A client has nothing else to hand over. It closes after the functions of OnLeave.
 func (n *Node) Leave(ctx context.Context) error {
-	return n.node.Leave(ctx)
+	return node.Of(n).Leave(ctx)
 }
 
 // Close stops the node at once, without handing anything over. It frees the entries, also if the
 // application keeps the Node or a Cache. It is safe to call it several times.
 func (n *Node) Close() error {
-	return n.node.Close()
+	return node.Of(n).Close()
 }

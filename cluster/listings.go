@@ -4,6 +4,8 @@ import (
 	"context"
 	"iter"
 	"time"
+
+	"github.com/peercache/peercache/internal/node"
 )
 
 // Keys lists the keys that have a value, over the whole cluster and in no useful order. It gets them
@@ -60,7 +62,7 @@ type KeyCount struct {
 //
 // A slot's last backup counts for a silent owner. If nobody counts a slot, CountKeys returns ErrUnavailable and no counts.
 func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
-	counted, err := n.node.Listings.CountKeys(ctx, caches...)
+	counted, err := node.Of(n).Listings.CountKeys(ctx, caches...)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ type Member struct {
 // dead for a minute, unless it is back. Clients are not listed.
 func (n *Node) Members() []Member {
 	var list []Member
-	for _, m := range n.node.Members() {
+	for _, m := range node.Of(n).Members() {
 		list = append(list, Member(m))
 	}
 	return list
@@ -28,13 +28,13 @@ func (n *Node) Members() []Member {
 
 // Ring returns how many slots each member owns by the table. The keys are the members' names.
 func (n *Node) Ring() map[string]int {
-	return n.node.Ring()
+	return node.Of(n).Ring()
 }
 
 // Holders returns the names of the members that hold a slot by the table: its owner, and then
 // its backups, which may include an extra one (see Stats.SlotsExtra). Slots are numbered from 0, see Stats.Slots.
 func (n *Node) Holders(slot int) []string {
-	return n.node.Holders(slot)
+	return node.Of(n).Holders(slot)
 }
 
 // EventKind says what an Event is.
@@ -81,7 +81,7 @@ type Event struct {
 // also closed with the node. A listener that is more than 256 events behind misses the
 // oldest.
 func (n *Node) Events() (<-chan Event, func()) {
-	return node.Events(n.node, eventOf)
+	return node.Events(node.Of(n), eventOf)
 }
 
 var eventKinds = [...]EventKind{

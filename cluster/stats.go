@@ -257,7 +257,7 @@ type LocalStats struct {
 
 // Stats returns the node's counters.
 func (n *Node) Stats() Stats {
-	parts := n.node.Parts()
+	parts := node.Of(n).Parts()
 	v := parts.Members.View()
 	s := Stats{
 		Name: parts.Config.Name, Members: len(v.Table.Members), Backups: v.Ring.Backups(), Slots: cache.Slots, SlotsOwned: v.Owned,
@@ -308,7 +308,7 @@ func (n *Node) Stats() Stats {
 }
 
 func (n *Node) localStats(lists ...map[string]CacheStats) LocalStats {
-	j := n.node.Journal.Status()
+	j := node.Of(n).Journal.Status()
 	s := LocalStats{Drops: j.Drops, LastDrop: j.LastDrop, LastDropReason: j.LastDropReason, OlderNode: j.OlderNode, Unreached: j.Unreached}
 	for _, caches := range lists {
 		for _, c := range caches {

@@ -1,38 +1,42 @@
 package cluster
 
-import "context"
+import (
+	"context"
+
+	"github.com/peercache/peercache/internal/node"
+)
 
 // Handle lets f answer what other members Ask this service, each request in a goroutine of
 // its own. The context ends after DefaultLoadTimeout, or when the node is closed. Close waits
 // for f until that deadline. For an answer longer than MaxValue the other member gets an error.
 // Nobody can ask a client.
 func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
-	n.node.Asks.Handle(service, f)
+	node.Of(n).Asks.Handle(service, f)
 }
 
 // Ask sends a request to a service of another active member, and returns the answer. Like
 // every call it takes RequestTimeout at most. A request may be as long as MaxValue.
 func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
-	return n.node.Asks.Ask(ctx, member, service, request)
+	return node.Of(n).Asks.Ask(ctx, member, service, request)
 }
 
 // CacheNames returns the sorted names of the caches that hold entries on any member. It asks one member
 // after another. If one does not answer or is of an older version, it returns an error and the names
 // that the others have. It leaves out the cache in which Cache.Change keeps its marks.
 func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
-	return n.node.Listings.CacheNames(ctx)
+	return node.Of(n).Listings.CacheNames(ctx)
 }
 
 // MaxValue returns the longest value that the cluster takes now: the lowest Config.MaxValue of this
 // node and all members.
 func (n *Node) MaxValue() int {
-	return n.node.Gate.MaxValue()
+	return node.Of(n).Gate.MaxValue()
 }
 
 // Delete removes a key of any cache, which the application need not have opened here. It is for
 // tools. It may return ErrNotFound if the key's owner has no value. Otherwise it is like Cache.Delete.
 func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
-	return n.node.Delete(ctx, cacheName, key)
+	return node.Of(n).Delete(ctx, cacheName, key)
 }
 
 // Where says where a key lives.
@@ -57,7 +61,7 @@ type Held struct {
 // Where returns a key's slot, its owner and backups, and this node's copy. It asks no other
 // member.
 func (n *Node) Where(cacheName, key string) Where {
-	w := n.node.Where(cacheName, key)
+	w := node.Of(n).Where(cacheName, key)
 	return Where{Slot: w.Slot, Owner: w.Owner, Backups: w.Backups, Serving: w.Serving, Held: (*Held)(w.Held)}
 }
 
@@ -86,7 +90,7 @@ type HotKey struct {
 // returns nothing.
 func (n *Node) HotKeys() []HotKey {
 	var list []HotKey
-	for _, k := range n.node.HotKeys.List() {
+	for _, k := range node.Of(n).HotKeys.List() {
 		list = append(list, HotKey(k))
 	}
 	return list

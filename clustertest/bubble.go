@@ -64,7 +64,7 @@ type process struct {
 // startOn is cluster.Start on a simulated host.
 func startOn(host *simnet.Host, cfg cluster.Config) (*cluster.Node, error) {
 	p := process{Process: host.Process(), timers: new(simnet.Stall)}
-	*node.Of(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: p.ForMemberlist, Stall: p.timers.Wait}
+	*node.Behind(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: p.ForMemberlist, Stall: p.timers.Wait}
 	n, err := cluster.Start(context.Background(), cfg)
 	if err != nil {
 		return nil, err

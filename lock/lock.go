@@ -109,10 +109,10 @@ func (k *Lock) Unlock(ctx context.Context) error {
 		return cause
 	}
 	if !awaitRelease(ctx, k.released) {
-		node.Of(k.claim.c).CountFailed(ctx.Err())
+		node.Behind(k.claim.c).CountFailed(ctx.Err())
 		return fmt.Errorf("lock: the release is not confirmed yet, and goes on: %w", ctx.Err())
 	}
-	return node.Of(k.claim.c).CountGivenUp(k.err)
+	return node.Behind(k.claim.c).CountGivenUp(k.err)
 }
 
 // awaitRelease waits until released is closed, and reports whether it was. It gives up when ctx has
@@ -156,7 +156,7 @@ func (k *Lock) run(e entry) {
 }
 
 func (c *claim) noteLost(cause error) {
-	node.Of(c.c).CountFailed(cause)
+	node.Behind(c.c).CountFailed(cause)
 	if count := c.lost.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
 		c.log.Warn("lock: a lock was lost before its Unlock", "cache", c.c.Name(), "count", count, "err", cause)
 	}

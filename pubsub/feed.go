@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/internal/node"
 )
 
-// feedRef lets node.Of find a subscription's feed.
+// feedRef lets node.Behind find a subscription's feed.
 type feedRef = node.Ref[feed.Feed]
 
 // subscriptionFeed has the methods that only the Redis listener calls. feed.Feed describes them.

@@ -52,7 +52,7 @@ func (c *conn) startSubscriber() error {
 	if err != nil {
 		return err
 	}
-	c.sub = &subscriber{Subscription: subscription, feed: *node.Of(subscription), done: make(chan struct{}), turn: newTurn()}
+	c.sub = &subscriber{Subscription: subscription, feed: *node.Behind(subscription), done: make(chan struct{}), turn: newTurn()}
 	for kind := range c.sub.names {
 		c.sub.names[kind] = make(map[string]struct{})
 	}

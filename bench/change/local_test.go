@@ -79,7 +79,7 @@ func startSite(t *testing.T, replicas int, roundTrip time.Duration) *site {
 		host := network.Host(fmt.Sprint("host", i), fmt.Sprint("127.1.0.", i+1))
 		cfg := cluster.Config{Name: host.Name(), Bind: host.Addr() + ":7946", Join: join, Logger: slog.New(slog.DiscardHandler)}
 		p := host.Process()
-		*node.Of(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: p.ForMemberlist}
+		*node.Behind(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: p.ForMemberlist}
 		n, err := cluster.Start(context.Background(), cfg)
 		if err != nil {
 			t.Fatal(err)

@@ -1,5 +1,5 @@
 // Package feed is what the Redis listener needs of a subscription beyond the API of package pubsub.
-// node.Of returns the Feed of a *pubsub.Subscription.
+// node.Behind returns the Feed of a *pubsub.Subscription.
 package feed
 
 import "context"

@@ -41,7 +41,7 @@ type note struct {
 }
 
 // Of returns the record of a *cluster.Node.
-func Of(n node.Facade[node.Node]) *Record { return node.Attached[Record](node.Of(n)) }
+func Of(n node.Public) *Record { return node.Attached[Record](node.Of(n)) }
 
 // Note records that a collection has grown. It reports whether the log should say so: once in Kept, and
 // when the collection has become full.

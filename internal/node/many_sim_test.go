@@ -68,7 +68,7 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		ns := node.Of(c).Namespace()
+		ns := node.Behind(c).Namespace()
 		read := calls.Reading(ns, ns.Hasher.Hash("a"), "a", codec.Want{Load: true})
 		loader := &loading.Loader{Running: &callback.Limit{Size: 1}, Load: func(context.Context, []*loading.Turn, func(int, loading.Loaded)) { loads.Add(1) }}
 		if _, err := node.Of(harness.NodeOf(c)).Inside().Loads.Load(ctx, read, loader); !errors.Is(err, context.Canceled) {

@@ -202,7 +202,7 @@ func (s *faultSim) outlivesEviction(a *nodeRun, living []*nodeRun, key string) b
 		return false
 	}
 	refAt := func(run *nodeRun) cache.Ref {
-		ns := node.Of(run.C).Namespace()
+		ns := node.Behind(run.C).Namespace()
 		return cache.Ref{Hash: ns.Hasher.Hash(key), Cache: ns.Number, Key: key}
 	}
 	backup := node.Of(a).Inside()

@@ -220,7 +220,7 @@ func (s *faultSim) report(t *testing.T) {
 	harness.FaultTotals.Add("calls where P1 is promised", s.checked)
 	harness.FaultTotals.Add("entries that had to be there", s.keptCount)
 	for _, a := range s.runs {
-		c := node.Of(a.C).Namespace().Counts
+		c := node.Behind(a.C).Namespace().Counts
 		harness.FaultTotals.Add("hits in backup copies", int(c.Hits.Backup()))
 		harness.FaultTotals.Add("hedged reads that a backup answered", int(c.HedgesWon.Load()))
 	}

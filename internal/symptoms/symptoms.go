@@ -85,7 +85,7 @@ type Listeners struct {
 }
 
 // Of returns the listeners of a *cluster.Node.
-func Of(n node.Facade[node.Node]) *Listeners { return node.Attached[Listeners](node.Of(n)) }
+func Of(n node.Public) *Listeners { return node.Attached[Listeners](node.Of(n)) }
 
 // Add adds a listener, given by the function that appends its symptoms to a report.
 func (l *Listeners) Add(report func(*Report)) (remove func()) {

@@ -66,7 +66,7 @@ func New() (map[string]proc.Handler, func()) {
 
 func (r *replica) open(o Open) (_ string, err error) {
 	cfg := cluster.Config{Name: o.Name, Secret: o.Secret, Join: o.Join}
-	node.Of(&cfg).Wall = func() time.Time { return time.Now().Add(o.Ahead) }
+	node.Behind(&cfg).Wall = func() time.Time { return time.Now().Add(o.Ahead) }
 	r.node, err = cluster.Start(r.ctx, cfg)
 	if err != nil {
 		return "", err

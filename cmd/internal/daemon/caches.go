@@ -93,7 +93,7 @@ func (a *api) get(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	return answerItem(w, r, "application/octet-stream", a.node.MaxValue(), func() ([]byte, string, error) {
-		item, err := node.Of(c).Find(r.Context(), r.args[1])
+		item, err := node.Behind(c).Find(r.Context(), r.args[1])
 		if errors.Is(err, cluster.ErrNotFound) && errors.Is(err, cluster.ErrUnavailable) {
 			// Without a quorum a read is a miss. That of a session is an error, because a miss would hide a logout.
 			err = &problem{status: http.StatusNotFound, Code: "not_found", Message: err.Error(), InDoubt: true}

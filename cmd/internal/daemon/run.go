@@ -81,7 +81,7 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	if cfg.hasFolder() {
 		systemd.extendTimeout(cfg.DataWait + cfg.diskTime())
 	}
-	node.Of(&cfg.Config).LeaveContext = func() (context.Context, context.CancelFunc) {
+	node.Behind(&cfg.Config).LeaveContext = func() (context.Context, context.CancelFunc) {
 		return context.WithTimeout(halt, cfg.leaveTimeout)
 	}
 	p, err := start(starting, cfg, log)
@@ -151,7 +151,7 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 		if err = p.serve(cfg, token, h); err == nil {
 			return p, nil
 		}
-		leaving, cancel := node.Of(&cfg.Config).LeaveContext()
+		leaving, cancel := node.Behind(&cfg.Config).LeaveContext()
 		defer cancel()
 		err = errors.Join(err, p.node.Leave(leaving), p.node.Close()) // it has taken entries over
 	}

@@ -183,8 +183,8 @@ func testHungLoadersAreLimited(t *harness.Bubble) {
 	}
 	h.free()
 	synctest.Wait()
-	running := (*callback.Limit)(reflect.ValueOf(node.Of(c)).Elem().FieldByName("running").Addr().UnsafePointer())
-	if v, err := c.Get(context.Background(), "another"); v != "new" || len(running.At(0)) > 1 || node.Of(c).Namespace().Abandoned.Load() != 0 {
+	running := (*callback.Limit)(reflect.ValueOf(node.Behind(c)).Elem().FieldByName("running").Addr().UnsafePointer())
+	if v, err := c.Get(context.Background(), "another"); v != "new" || len(running.At(0)) > 1 || node.Behind(c).Namespace().Abandoned.Load() != 0 {
 		t.Errorf("after they have returned: %q, %v", v, err)
 	}
 }

@@ -35,7 +35,7 @@ type Space struct {
 
 // NewSpace returns a space that is ready for use, with the exported fields of s.
 func NewSpace(s Space) *Space {
-	s.memory = node.Of(s.Cache)
+	s.memory = node.Behind(s.Cache)
 	return &s
 }
 

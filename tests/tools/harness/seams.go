@@ -11,7 +11,7 @@ import (
 )
 
 // Env returns the network and the clock that a node will use. A test may wrap or replace them.
-func Env(c *cluster.Config) *node.Env { return node.Of(c) }
+func Env(c *cluster.Config) *node.Env { return node.Behind(c) }
 
 // Begin is Start, but returns while the node is joining.
 func Begin(ctx context.Context, cfg cluster.Config) (*cluster.Node, error) {

@@ -51,7 +51,7 @@ func run(client bool) error {
 	var network network
 	if !client {
 		cfg.Bind, cfg.Fence = "127.0.0.1:0", 2
-		*node.Of(&cfg) = node.Env{Listen: network.listen, Dial: network.dial, Transport: network.gossip}
+		*node.Behind(&cfg) = node.Env{Listen: network.listen, Dial: network.dial, Transport: network.gossip}
 	}
 	s := &service{db: db}
 	if s.node, err = cluster.Start(context.Background(), cfg); err != nil {
