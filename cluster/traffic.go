@@ -37,6 +37,9 @@ type PeerStats struct {
 	Reads     Latency `json:"reads"`    // requests for values, also those that got no answer
 	Failures  uint64  `json:"failures"` // requests without an answer, of all kinds
 	Queued    int     `json:"queued"`   // bytes of messages that wait for the connection
+	// Announcements are how long the member took to confirm the changes of local caches that this node has announced.
+	// If this node is slow itself, the times of all members are long.
+	Announcements Latency `json:"announcements,omitzero"`
 }
 
 // Traffic is the part of Stats about the requests between nodes.
@@ -61,9 +64,13 @@ func traffic(parts *node.Parts) Traffic {
 		}
 	}
 	for _, p := range parts.Peers.All() {
-		t.Peers[p.Name] = PeerStats{
+		peer := PeerStats{
 			Connected: p.Connected(), Relayed: p.IsRelayed(), Reads: latencyOf(p.Reads()), Failures: p.Failures(), Queued: p.Queued(),
 		}
+		if l := latencyOf(p.Announcements()); l.Count > 0 {
+			peer.Announcements = l
+		}
+		t.Peers[p.Name] = peer
 	}
 	for _, ns := range parts.Caches.All() {
 		t.Waiting += ns.Waiting.Calls() + ns.Lasting.Calls() + ns.Patient.Calls()

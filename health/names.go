@@ -20,6 +20,7 @@ const (
 	collectionFull         name = "collection_full"
 	peerUnreachable        name = "peer_unreachable"
 	localChangesFail       name = "local_changes_fail"
+	changesKeepFailing     name = "changes_keep_failing"
 	overloaded             name = "overloaded"
 	deletesUnconfirmed     name = "deletes_unconfirmed"
 	manyRefusalsInDoubt    name = "many_refusals_in_doubt"
@@ -41,6 +42,7 @@ const (
 	patternOptionsDiffer   name = "pattern_options_differ"
 	collectionGrows        name = "collection_grows"
 	writesWait             name = "writes_wait"
+	memberDelaysChanges    name = "member_delays_changes"
 	peerSlow               name = "peer_slow"
 	someCallsFail          name = "some_calls_fail"
 	loadsFail              name = "loads_fail"
@@ -63,6 +65,7 @@ const (
 	memberUnseen           name = "member_unseen"
 	rebalancing            name = "rebalancing"
 	localCachesBypassed    name = "local_caches_bypassed"
+	changesSlow            name = "changes_slow"
 )
 
 // rank returns the place of a condition in the table, or -1 for one that only a later version knows.

@@ -56,6 +56,7 @@ type observer struct {
 	journal
 	counters
 	recovery
+	changes
 
 	members       map[string]string // the states at the last reading
 	leftAt        time.Time         // when a member last left gracefully

@@ -121,6 +121,7 @@ func (o *observer) observeCounters(r *reading, x *facts) {
 			o.hold(finding{Name: peerSlow, Subject: member})
 		}
 	}
+	o.observeChanges(r)
 	o.last = r.Stats
 	if o.uptime-o.windowBegan >= window {
 		o.lastWindow, o.thisWindow, o.windowBegan = o.thisWindow, r.Stats, o.uptime
@@ -128,8 +129,10 @@ func (o *observer) observeCounters(r *reading, x *facts) {
 }
 
 // slowReads counts the reads that are known to have taken over 250 ms.
-func slowReads(l *cluster.Latency) uint64 {
-	i := slices.IndexFunc(l.Buckets, func(b cluster.Bucket) bool { return b.Seconds >= 0.25 })
+func slowReads(l *cluster.Latency) uint64 { return countOver(l, 250*time.Millisecond) }
+
+func countOver(l *cluster.Latency, limit time.Duration) uint64 {
+	i := slices.IndexFunc(l.Buckets, func(b cluster.Bucket) bool { return b.Seconds >= limit.Seconds() })
 	if i < 0 {
 		return 0
 	}

@@ -127,6 +127,12 @@ var table = []rule{
 		next:  "Repair the network between the two, or stop one of them.",
 	},
 	{
+		name: changesKeepFailing, level: Red, lasts: 30 * time.Second, hiddenBy: localChangesFail, needsNodes: true,
+		title: "Changes of local caches keep failing on {nodes}",
+		means: "At least a quarter of a replica's changes of local caches have failed for 10 s.",
+		next:  "Read the errors in the application's log, and look for a slow member.",
+	},
+	{
 		name: overloaded, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second,
 		title: "{count} refused for overload",
 		means: "Overload refuses at least 1 % of the writes and remote reads.",
@@ -251,6 +257,12 @@ var table = []rule{
 		title: "Many writes wait on {nodes}",
 		means: "Waiting writes take a tenth of the memory.",
 		next:  "Look for a slow member.",
+	},
+	{
+		name: memberDelaysChanges, level: Amber, about: aMember,
+		title: "Changes of local caches wait for {subjects}",
+		means: "A member keeps taking over 25 ms to confirm changes of local caches, ten times as often as others.",
+		next:  "Check its CPU and its network, or stop it.",
 	},
 	{
 		name: peerSlow, level: Amber, about: aMember, after: 5 * time.Minute,
@@ -383,5 +395,11 @@ var table = []rule{
 		title: "Local caches send every read to their loaders until {subjects} is upgraded",
 		means: "Local caches keep no values beside a member or client of v0.8.0 or older. This is expected during an upgrade.",
 		next:  "Finish the upgrade, also of the clients, and watch the database's load until then.",
+	},
+	{
+		name: changesSlow, level: Green, hiddenBy: memberDelaysChanges, // replicas may just be far apart
+		title: "Changes of local caches are slow on {nodes}",
+		means: "A replica's changes keep taking over 25 ms, and no member stands out.",
+		next:  "Check the CPU and the network of that replica, and then of the others.",
 	},
 }

@@ -118,6 +118,14 @@ groups:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A replica cannot reach a member that others list, not even through a relay, so its changes of local caches fail."
           description: "Repair the network between the two, or stop one of them. The status and the log have the details."
 
+      - alert: PeercacheChangesKeepFailing
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="changes_keep_failing"}[1m]) or peercache_condition{condition="changes_keep_failing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least a quarter of a replica's changes of local caches have failed for 10 s."
+          description: "Start the nodes that are missing, if any. Read the errors in the application's log, and look for a slow member. The status and the log have the details."
+
       - alert: PeercacheOverloaded
         expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="overloaded"}[1m]) or peercache_condition{condition="overloaded"})
         for: 2m
@@ -269,6 +277,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Waiting writes take a tenth of the memory."
           description: "Look for a slow member. The status and the log have the details."
+
+      - alert: PeercacheMemberDelaysChanges
+        expr: max by (job, cache, member) (peercache_condition{condition="member_delays_changes"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member keeps taking over 25 ms to confirm changes of local caches, ten times as often as others."
+          description: "Check its CPU and its network, or stop it. The status and the log have the details."
 
       - alert: PeercachePeerSlow
         expr: max by (job, cache, member) (peercache_condition{condition="peer_slow"})

@@ -105,6 +105,9 @@ func collectPeers(peers map[string]cluster.PeerStats, out chan<- prometheus.Metr
 		out <- prometheus.MustNewConstMetric(peerFailures, counter, float64(p.Failures), label)
 		out <- prometheus.MustNewConstMetric(peerQueued, gauge, float64(p.Queued), label)
 		out <- histogram(peerReads, &p.Reads, label)
+		if p.Announcements.Count > 0 {
+			out <- histogram(peerAnnouncements, &p.Announcements, label)
+		}
 	}
 }
 

@@ -225,5 +225,7 @@ var (
 	peerQueued    = desc("peer_queued_bytes", "Messages that wait for the connection to the other node.", "peer")
 	peerReads     = desc("peer_read_duration_seconds", "How long the other node took to answer reads.", "peer")
 
-	others = []*prometheus.Desc{info, verdict, condition, ready, members, notRestored, restoreFailed, messages, revocations, requests, peerConnected, peerRelayed, peerFailures, peerQueued, peerReads, localDrops, localLastDrop, localOlderNode, localUnreached}
+	peerAnnouncements = desc("peer_announcement_duration_seconds", "How long the other node took to confirm changes of local caches.", "peer")
+
+	others = []*prometheus.Desc{info, verdict, condition, ready, members, notRestored, restoreFailed, messages, revocations, requests, peerConnected, peerRelayed, peerFailures, peerQueued, peerReads, peerAnnouncements, localDrops, localLastDrop, localOlderNode, localUnreached}
 )

@@ -87,6 +87,7 @@ func (j *Journal) ask(ctx context.Context, v *members.View, r *round, m message,
 		}
 		request, err := p.Start(ctx, codec.KindChanges, r.messageFor(id, m).encode(), nil, v.Times.Failover/2, 0)
 		if err == nil {
+			request.IsAnnouncement = len(m.changes) > 0
 			request.Flush()
 			requests[id] = &request
 		}

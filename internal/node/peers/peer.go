@@ -49,6 +49,8 @@ type Peer struct {
 	slow     atomic.Bool // see IsSlow
 	relayed  atomic.Bool // see relayed.go
 
+	announcements latency.Histogram
+
 	firstDial atomic.Bool   // see Dials
 	needed    chan struct{} // has room for one; filled when the first dial may not wait
 

@@ -13,6 +13,8 @@ type Request struct {
 	wire.Pending
 	// Ctx is what the request waits with: that of Start, or the Observer's. The caller may replace it.
 	Ctx context.Context
+	// IsAnnouncement lets Finish count the request in Peer.Announcements.
+	IsAnnouncement bool
 
 	peer *Peer
 	conn *wire.Conn
@@ -60,6 +62,9 @@ func (r *Request) Finish() ([]byte, error) {
 	b, took, err := r.Wait(r.Ctx)
 	if err != nil && codec.Writes(r.kind) {
 		r.peer.noteAbandoned(r.slot, r.conn)
+	}
+	if r.IsAnnouncement {
+		r.peer.announcements.Add(took)
 	}
 	r.ended(took, err)
 	return b, err

@@ -1,0 +1,117 @@
+package health
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+const (
+	// An answer to an announcement is late after lateAfter, which is the end of a bucket.
+	lateAfter = 25 * time.Millisecond
+	// A member keeps answering late if over 1 % of its answers were late in so many readings of a window, which has about 15.
+	// A higher share would miss a throttled member, because queued writers wait only once for each of its pauses.
+	lateReadings = 8
+
+	// Changes keep failing if they have failed in failingReadings and for failingFor. A failover is shorter.
+	failingReadings = 3
+	failingFor      = 10 * time.Second
+	// Failures that are further apart are separate incidents.
+	failuresApart = 5 * time.Minute
+)
+
+// changes is what the observer remembers of this node's changes of local caches.
+type changes struct {
+	sample   cluster.Stats // the last reading that was not skipped
+	sampleAt time.Duration
+
+	lateAt  map[string][]time.Duration // by member, the readings of the last window with late answers
+	failing failingStreak
+}
+
+// failingStreak is a series of readings with failed changes, and few successful ones between them.
+type failingStreak struct {
+	first, last time.Duration
+	readings    int
+	begun       uint64 // changes since last
+}
+
+// answersSince counts a member's answers to announcements since an earlier reading.
+func (r *reading) answersSince(earlier *cluster.Stats, member string) (late, all uint64) {
+	from, to := earlier.Peers[member].Announcements, r.Peers[member].Announcements
+	return excess(countOver(&to, lateAfter), countOver(&from, lateAfter)), excess(to.Count, from.Count)
+}
+
+// observeChanges skips a reading that follows another closely, because each call of Verdict makes one.
+func (o *observer) observeChanges(r *reading) {
+	if o.uptime-o.sampleAt >= readEvery*3/4 {
+		o.noteLateAnswers(r)
+		o.observeFailedChanges(r)
+		o.sample, o.sampleAt = r.Stats, o.uptime
+	}
+	for member, times := range o.lateAt {
+		if len(times) < lateReadings {
+			continue
+		}
+		if o.standsOut(r, member) {
+			o.hold(finding{Name: memberDelaysChanges, Subject: member, Detail: o.Node + " waits for " + member + "."})
+		} else {
+			o.hold(finding{Name: changesSlow})
+		}
+	}
+}
+
+func (o *observer) noteLateAnswers(r *reading) {
+	lateAt := make(map[string][]time.Duration)
+	for member := range r.Peers {
+		times := slices.DeleteFunc(o.lateAt[member], func(at time.Duration) bool { return o.uptime-at >= window })
+		if late, all := r.answersSince(&o.sample, member); 100*late > all {
+			times = append(times, o.uptime)
+		}
+		lateAt[member] = times
+	}
+	o.lateAt = lateAt
+}
+
+// standsOut reports whether a member was late ten times as often as at least half of the others that were asked.
+// Only their prompt answers show that the delay is not this node's own.
+func (o *observer) standsOut(r *reading, member string) bool {
+	late, all := r.answersSince(&o.lastWindow, member)
+	var asked, prompt int
+	for other := range r.Peers {
+		otherLate, otherAll := r.answersSince(&o.lastWindow, other)
+		if other == member || 2*otherAll < all { // it is new, or too old for announcements
+			continue
+		}
+		asked++
+		if late >= 10*max(otherLate, 1) { // a few answers may be prompt by luck
+			prompt++
+		}
+	}
+	return prompt > 0 && 2*prompt >= asked
+}
+
+// observeFailedChanges compares the failures with the changes alone. Among all calls, the hits would hide them.
+func (o *observer) observeFailedChanges(r *reading) {
+	streak := &o.failing
+	var failed uint64
+	for cache, c := range r.applicationCaches {
+		if c.Local {
+			last := cacheIn(&o.sample, cache)
+			streak.begun += excess(c.Writes, last.Writes)
+			failed += excess(c.FailedWrites, last.FailedWrites)
+		}
+	}
+	if failed == 0 {
+		return
+	}
+	if streak.readings == 0 || streak.begun > 4*failed || o.uptime-streak.last > failuresApart {
+		*streak = failingStreak{first: o.uptime}
+	}
+	streak.readings++
+	streak.last, streak.begun = o.uptime, 0
+	if streak.readings >= failingReadings && streak.last-streak.first >= failingFor {
+		o.note(finding{Name: changesKeepFailing})
+	}
+}
