@@ -7,16 +7,6 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// mayReturn lists the missing members that this node has not seen to end. It is called with mu held.
-func (m *Members) mayReturn() (list []protocol.Member) {
-	for _, missing := range m.roster.Missing.List(m.cfg.Clock.Uptime()) {
-		if !m.roster.Members.AnswersNoMore(missing.ID) {
-			list = append(list, missing.ID)
-		}
-	}
-	return list
-}
-
 // CountLostTogether returns the most members that were dropped at about one time, and may still be serving behind a partition.
 // Crashes at different times do not add up, although each member stays missing for a day.
 func (m *Members) CountLostTogether() (most int) {

@@ -179,7 +179,7 @@ func (m *Members) switchTable(t *roster.Table, gaps Gaps) (finish func()) {
 	if m.complete() {
 		m.lost = losses{}
 	}
-	t.MayReturn = m.mayReturn()
+	t.MayReturn = m.roster.Missing.MayReturn(m.cfg.Clock.Uptime())
 	v := newView(m.cfg.ID, t, m.cfg.Rings, m.cfg.Peers.Get)
 	v.Outline = m.roster.Outline(m.cfg.Clock.Uptime())
 	v.Gaps = gaps

@@ -10,7 +10,7 @@ import (
 
 // broken checks all parts. e is what Effects has just returned.
 func (r *Roster) broken(now time.Duration, e *Effects) string {
-	return cmp.Or(r.Members.broken(), r.Missing.broken(now), r.Losses.broken(e), r.wave.broken(),
+	return cmp.Or(r.Members.broken(), r.Missing.broken(now, e), r.Losses.broken(e), r.wave.broken(),
 		r.Quorum.broken(), r.Pause.broken(e), r.Detector.broken(now), r.Inquiry.broken(e))
 }
 
@@ -37,9 +37,17 @@ func (d *Directory) broken() string {
 	return ""
 }
 
-func (m *Missing) broken(now time.Duration) string {
+func (m *Missing) broken(now time.Duration, e *Effects) string {
 	if !m.keepsDeletions && len(m.List(now)) > 0 {
 		return "deletions are forgotten while a member is missing"
+	}
+	for id := range m.reported {
+		if m.members.isAdmitted(id) {
+			return "an admitted member is missing"
+		}
+	}
+	if e.Table != nil && setOf(m.MayReturn(now))&setOf(e.Table.Members) != 0 {
+		return "a member of the table may return"
 	}
 	return ""
 }

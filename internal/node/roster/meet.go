@@ -118,6 +118,7 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 // admit lets a member into the next table.
 func (r *Roster) admit(o *other) {
 	o.on(admitted)
+	r.Missing.noteAdmission(o.ID)
 	if r.Losses.IsAwaited(o.ID) { // it has counted all the while
 		o.on(promoted)
 	}

@@ -14,7 +14,8 @@ import (
 // A member that some Config.Join names, and that was never found, is missing too: others
 // may have started without it. The record of the node with that Join says so.
 //
-// Invariant: deletions are kept while List has a member.
+// Invariants: deletions are kept while List has a member. No admitted member is missing. MayReturn has no member of the table,
+// because writers wait for the end of the leases of those that it lists.
 type Missing struct {
 	members *Directory
 
@@ -61,6 +62,17 @@ func (m *Missing) List(now time.Duration) []Absence {
 	return list[:min(len(list), MaxMissing)]
 }
 
+// MayReturn returns that field of the last table: the missing members that this node has not seen to end.
+func (m *Missing) MayReturn(now time.Duration) (list []protocol.Member) {
+	for _, a := range m.List(now) {
+		isMember := slices.Contains(m.members.table.Members, a.ID) // a joiner's table has members that are not admitted
+		if !isMember && !m.members.AnswersNoMore(a.ID) {
+			list = append(list, a.ID)
+		}
+	}
+	return list
+}
+
 // Any reports whether a member may come back that has not heard of all deletions.
 func (m *Missing) Any(now time.Duration) bool {
 	mayLack := func(o *other) bool { return o.merge == mergeDue && !o.isAdmitted() || o.Seeks }
@@ -92,6 +104,10 @@ func (m *Missing) Adopt(now time.Duration, list []Absence) {
 func (m *Missing) found(rec *Record) {
 	maps.DeleteFunc(m.reported, func(id protocol.Member, a Absence) bool { return id == rec.ID || rec.replaces(&a.Record) })
 }
+
+// noteAdmission is for a member that this node has first heard of from others. Their word may be older than the report, so
+// it must not end the keeping of deletions.
+func (m *Missing) noteAdmission(id protocol.Member) { delete(m.reported, id) }
 
 // tick notes whether an entry of Join still leads to no member, and returns Record.Seeks.
 func (m *Missing) tick(now time.Duration, seeks bool) bool {

@@ -51,6 +51,7 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"resumed-nodes-wait-for-each-other", "three", ".p.18 p.p14 ..p13 p..14", noAgreement},
 	{"returned-member-has-no-vote", "four", "pp..9 ..c.4 ...p14 ..xc7", hastyDrop},
 	{"returned-member-is-witness", "three", "c..10 .c.4 ..c4", hastyDrop},
+	{"returned-member-stays-missing", "three and a joiner, by hearsay", "p..-10 p...10", "an admitted member is missing"},
 	{"serves-in-minority", "three", "s..10", "the quorum is less than half"},
 	{"unsteady-member-is-witness", "three", "pc.4 p..4", hastyDrop},
 

@@ -39,6 +39,15 @@ var meetRules = map[string]func(*Roster) bool{
 		r.Losses.adopt(Loss{ID: 'f', WaitLeft: time.Minute})
 		return !r.admitsWhileBehind('f', Terms{Behind: true}) && !r.admitsWhileBehind('g', Terms{Behind: true, Served: true})
 	},
+	"hearsay-ends-absence": func(r *Roster) bool {
+		r.hearOfMissing('f')
+		return r.Missing.Any(t0) && slices.Contains(r.Missing.MayReturn(t0), 'f')
+	},
+	"joiner-outwaits-member": func(r *Roster) bool {
+		r.Members.self.State = Joining
+		r.hearOfMissing('f')
+		return slices.Contains(r.Table().Members, 'f') && len(r.Missing.MayReturn(t0)) == 0
+	},
 	"returned-member-is-no-newcomer": func(r *Roster) bool {
 		r.Met(t0, recordOf('b', Active), Terms{Drops: 1}, true, false)
 		return r.Effects(false).Table.HasNewcomers
@@ -49,4 +58,11 @@ var meetRules = map[string]func(*Roster) bool{
 func (r *Roster) admitsWhileBehind(id protocol.Member, theirs Terms) bool {
 	r.Met(resumedAt, recordOf(id, Active), theirs, true, true)
 	return r.Members.others[id].isAdmitted()
+}
+
+// hearOfMissing lets others report a member as missing, and then list it.
+func (r *Roster) hearOfMissing(id protocol.Member) {
+	r.Missing.Adopt(t0, []Absence{{recordOf(id, Active), t0 + MissingFor}})
+	r.Heard(t0, FromOthers, recordOf(id, Active))
+	r.Effects(false)
 }

@@ -274,6 +274,7 @@ func (w *world) dial(i int) {
 	n := &w.nodes[i]
 	for j := range w.linked(i).all() {
 		if o := n.Members.others[idOf(j)]; (o == nil || !o.isFirsthand()) && w.finds(i, j) {
+			w.spreadHearsay(i)
 			n.Heard(w.now, FromDial, w.nodes[j].Self())
 			w.apply(i)
 		}
@@ -290,6 +291,15 @@ func (w *world) dial(i int) {
 			n.Inquiry.FoundEnded(idOf(j))
 			w.apply(i)
 		}
+	}
+}
+
+func (w *world) spreadHearsay(to int) {
+	if !w.hearsay {
+		return
+	}
+	for from := range (w.linked(to) & w.nodes[to].members).all() {
+		w.tellMembers(from, to)
 	}
 }
 
