@@ -7,6 +7,7 @@ import (
 	"log"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 )
@@ -80,4 +81,46 @@ func ExampleNode_Change() {
 	// Output:
 	// tea for 10 <nil>
 	// tea for 12 <nil>
+}
+
+// The writer waits for the other replicas before it locks the row, so a slow replica does not keep the row locked.
+func ExampleNode_BeginChange() {
+	node, err := cluster.Start(context.Background(), cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
+	var price atomic.Int64 // the database
+	price.Store(10)
+	prices, err := cluster.NewLoadingCache(node, "prices", cluster.Options[int64]{
+		Load: func(context.Context, string) (int64, error) { return price.Load(), nil },
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Second) // shorter than ChangeTimeout
+	defer cancel()
+	change, err := node.BeginChange(ctx, prices.ForKeys("tea"))
+	if err != nil {
+		log.Panic(err)
+	}
+	defer change.Rollback()
+	// Begin the transaction here, defer its rollback, and run its statements.
+	fmt.Println(prices.Get(ctx, "tea"))
+	err = change.Commit(ctx, func(context.Context) error {
+		price.Store(12) // tx.Commit
+		return nil
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+	fmt.Println(prices.Get(ctx, "tea"))
+	// Output:
+	// 10 <nil>
+	// 12 <nil>
 }

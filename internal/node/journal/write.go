@@ -14,26 +14,46 @@ import (
 
 // Change is the part of one call that concerns local caches. One goroutine at a time may use it.
 type Change struct {
-	journal *Journal
-	caches  []registry.Counts
-	names   change
-	ids     []uint64 // under which it may be running
-	promise promise  // of the last Begin
-	inEntry bool     // a Begin may have written it into the entry
+	journal  *Journal
+	caches   []registry.Counts
+	removals []Removal
+	names    change   // what they name
+	ids      []uint64 // under which it may be running
+	promise  promise  // of the last Begin
+	inEntry  bool     // a Begin may have written it into the entry
 }
 
 // NewChange returns the change of some removals, at least one, which must all belong to one node.
 func NewChange(removals []Removal) *Change {
-	c := &Change{journal: removals[0].journal, names: changeOf(removals)}
+	c := &Change{journal: removals[0].journal}
+	c.Add(removals)
+	return c
+}
+
+// Add adds some removals of the same node. Unless the change covers them, it has to begin again.
+func (c *Change) Add(removals []Removal) {
+	c.removals = append(c.removals, removals...)
+	c.names = changeOf(c.removals)
 	for _, r := range removals {
 		if !slices.Contains(c.caches, r.counts) {
 			c.caches = append(c.caches, r.counts)
+			r.counts.Writes.Add(1)
 		}
 	}
-	for _, counts := range c.caches {
-		counts.Writes.Add(1)
+}
+
+// Covers reports whether the change, which may be nil, names all values of a removal.
+func (c *Change) Covers(r Removal) bool {
+	var has change
+	if c != nil {
+		has = c.names
 	}
-	return c
+	lacksName := func(name Name) bool { return !slices.Contains(has.names, name) }
+	lacksShape := func(s shape) bool { return !slices.Contains(has.shapes, s) }
+	if !lacksName(r.cache.All()) {
+		return true
+	}
+	return !slices.ContainsFunc(r.names, lacksName) && !slices.ContainsFunc(r.shapes, lacksShape)
 }
 
 // Remove ends the values that the removals name, on all replicas and with one announcement. After an error, the node goes on trying.
@@ -77,9 +97,8 @@ func endsOf(ids []uint64) (ends []change) {
 	return ends
 }
 
-// Withdraw counts a change whose commit has not run, and ends it without waiting.
-func (c *Change) Withdraw(cause error) {
-	c.countFailure(cause)
+// Withdraw ends a change whose commit has not run, without waiting.
+func (c *Change) Withdraw() {
 	switch {
 	case len(c.ids) == 0:
 	case c.inEntry || c.journal.isClient():
@@ -96,10 +115,7 @@ func (c *Change) End(ctx context.Context, mayStillCommit bool) error {
 	if mayStillCommit {
 		d.ids = nil
 	}
-	if len(c.names.names) == 0 {
-		return nil
-	}
-	if c.stillRuns() {
+	if c.RunsFor(0) {
 		j.endWithoutWaiting(d.ids)
 		return nil
 	}
@@ -107,7 +123,7 @@ func (c *Change) End(ctx context.Context, mayStillCommit bool) error {
 	_, err := j.announce(ctx, r, d.message())
 	d.told = r.told
 	if err != nil {
-		c.countFailure(err)
+		c.CountFailure(err)
 	}
 	if err != nil && !errors.Is(err, failure.ErrClosed) {
 		j.owe(d)
@@ -115,15 +131,27 @@ func (c *Change) End(ctx context.Context, mayStillCommit bool) error {
 	return err
 }
 
-// stillRuns is false on a client, which cannot tell whether the members have been replaced.
-func (c *Change) stillRuns() (runs bool) {
+// RunsFor reports whether all that the change names certainly stays uncached for some more time. A client cannot tell,
+// because the members may have been replaced.
+func (c *Change) RunsFor(more time.Duration) (runs bool) {
 	j := c.journal
+	if len(c.names.names) == 0 {
+		return true
+	}
 	if c.inEntry || j.isClient() {
 		return false
 	}
 	hasAuthority := j.cfg.Authority.MayAnswer()
-	j.update(func(t *table, now time.Duration) { runs = j.ledger.stillRuns(c.promise, t, hasAuthority, now) })
+	j.update(func(t *table, now time.Duration) {
+		runs = j.ledger.stillRuns(c.promise.less(more), t, hasAuthority, now)
+	})
 	return runs
+}
+
+// less returns a promise that ends earlier by some time.
+func (p promise) less(spare time.Duration) promise {
+	p.until -= spare
+	return p
 }
 
 func (j *Journal) endWithoutWaiting(ids []uint64) {
@@ -135,7 +163,8 @@ func (j *Journal) endWithoutWaiting(ids []uint64) {
 	j.sendToAll(m)
 }
 
-func (c *Change) countFailure(err error) {
+// CountFailure counts a failed write in each cache of the change.
+func (c *Change) CountFailure(err error) {
 	if errors.Is(err, context.Canceled) {
 		return
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,8 +12,10 @@ import (
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Change keeps caches from being behind their source, also if the process dies just after its commit. It marks its
@@ -29,26 +30,55 @@ import (
 // maxChangeRounds is how often a Change marks and removes its targets. A failover spoils one or two rounds.
 const maxChangeRounds = 5
 
+var (
+	errNoCommit = errors.New("cluster: a change needs a function that commits")
+	errNoTarget = errors.New("cluster: a change needs a target")
+)
+
 // Change is documented at cluster.Node.Change.
 func Change(ctx context.Context, all *Caches, commit func(context.Context) error, targets ...Target) error {
-	x := &change{parts: &all.cfg, timeout: gate.MaxTTL}
-	if err := x.addTargets(ctx, commit, targets); err != nil {
-		return x.notRun(err)
+	return newChange(all).commit(ctx, commit, targets)
+}
+
+// Change is documented at cluster.Cache.Change.
+func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
+	return Change(ctx, c.all, commit, c.ForKeys(keys...))
+}
+
+// change is one change of the source. One goroutine at a time may use it.
+type change struct {
+	all     *Caches
+	parts   *Config
+	caches  []*cacheChange
+	local   *journal.Change // nil without a target in a local cache
+	name    string          // of one of the caches, for the log
+	timeout time.Duration   // the shortest ChangeTimeout of the caches
+
+	markedUnder *members.View // when the last round began; nil before the first
+	markedUntil time.Duration // how long that round's marks certainly last; 0 if it has lacked a target
+	committed   bool          // the commit has returned nil
+}
+
+func newChange(all *Caches) *change { return &change{all: all, parts: &all.cfg, timeout: gate.MaxTTL} }
+
+// commit adds some targets, marks all unless they are marked, runs the application's function, and ends the change.
+func (x *change) commit(ctx context.Context, commit func(context.Context) error, targets []Target) error {
+	err := x.addTargets(ctx, targets)
+	if err == nil && commit == nil {
+		err = errNoCommit
 	}
-	if err := x.joinLocal(ctx, targets); err != nil {
-		return x.notRun(err)
-	}
-	if err := x.checkInTouch(); err != nil {
-		return x.notRun(err)
-	}
-	inTouch, stop := x.whileInTouch(ctx)
-	deadline, err := x.prepare(failure.WithRetries(inTouch))
 	if err != nil {
-		x.release(inTouch, false)
-		return x.notRun(cmp.Or(stop(), err))
+		x.release(ctx, false)
+		return x.notRun(err)
 	}
-	_ = stop() // the marks are set
-	all.warnIfCutOff()
+	deadline := time.Now().Add(x.timeout) // before the check, because the process may pause in between
+	if !x.isMarkedForACommit() {
+		deadline, err = x.mark(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	x.all.warnIfCutOff()
 	mayStillCommit := true // also after a panic
 	defer func() { x.release(ctx, mayStillCommit) }()
 	defer func() { x.endLocal(ctx, mayStillCommit) }()
@@ -58,50 +88,21 @@ func Change(ctx context.Context, all *Caches, commit func(context.Context) error
 	return err
 }
 
-// Change is documented at cluster.Cache.Change.
-func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
-	return Change(ctx, c.all, commit, c.ForKeys(keys...))
-}
-
-// change is one call of Change.
-type change struct {
-	parts   *Config
-	caches  []*cacheChange
-	local   *journal.Change // nil without a target in a local cache
-	name    string          // of one of the caches, for the log
-	timeout time.Duration   // the shortest ChangeTimeout of the caches
-
-	committed bool // the commit has returned nil
-}
-
-// addTargets checks the arguments, and joins the targets of each cache.
-func (x *change) addTargets(ctx context.Context, commit func(context.Context) error, targets []Target) error {
-	for _, t := range targets {
-		if t.local != nil {
-			continue
-		}
-		if t.cache == nil {
-			return errors.New("cluster: a Target must come from ForKeys, ForTags or ForAll")
-		}
-		i := slices.IndexFunc(x.caches, func(other *cacheChange) bool { return other.cache == t.cache })
-		if i < 0 {
-			x.name = t.cache.Name()
-			i = len(x.caches)
-			x.caches = append(x.caches, &cacheChange{Target: Target{cache: t.cache}})
-		}
-		x.caches[i].keys = append(x.caches[i].keys, t.keys...)
-		x.caches[i].tags = append(x.caches[i].tags, t.tags...)
-		x.caches[i].err = cmp.Or(x.caches[i].err, t.err)
+// mark is prepare for as long as the node is in touch with the cluster. After an error the change is over.
+func (x *change) mark(ctx context.Context) (deadline time.Time, err error) {
+	inTouch, stop := x.whileInTouch(ctx)
+	if err := x.checkInTouch(); err != nil {
+		_ = stop() // so that release does not wait
+		x.release(inTouch, false)
+		return time.Time{}, x.notRun(err)
 	}
-	if commit == nil || len(targets) == 0 {
-		return errors.New("cluster: Change needs a function and a target")
+	deadline, err = x.prepare(failure.WithRetries(inTouch))
+	if err != nil {
+		x.release(inTouch, false)
+		return time.Time{}, x.notRun(cmp.Or(stop(), err))
 	}
-	for _, of := range x.caches {
-		if err := of.cache.joinChange(ctx, x, of); err != nil {
-			return err
-		}
-	}
-	return nil
+	_ = stop() // the marks are set
+	return deadline, nil
 }
 
 // notRun counts a Change that has not run its commit, in each of its caches, and returns the caller's error.
@@ -110,7 +111,8 @@ func (x *change) notRun(cause error) error {
 		of.cache.CountFailed(cause)
 	}
 	if x.local != nil {
-		x.local.Withdraw(cause)
+		x.local.CountFailure(cause)
+		x.local.Withdraw()
 	}
 	return fmt.Errorf("%w: %w", failure.ErrCommitNotRun, cause)
 }
@@ -120,6 +122,8 @@ func (x *change) prepare(ctx context.Context) (deadline time.Time, err error) {
 	timeout := x.timeout
 	for round := 1; ; round++ {
 		begun := time.Now()
+		x.markedUnder = x.parts.Members.View()
+		x.markedUntil = x.parts.Clock.Uptime() + timing.Held(2*timeout)
 		err := x.markAll(ctx)
 		now := time.Now()
 		took := now.Sub(begun)
@@ -176,7 +180,7 @@ func (x *change) removeAgain(ctx context.Context) {
 // release removes the marks. If they must stay, it merges them with those of other failed commits. If that is slow
 // it goes on in the background, and if it fails the marks end by themselves.
 func (x *change) release(ctx context.Context, stay bool) {
-	if len(x.caches) == 0 {
+	if len(x.caches) == 0 || x.markedUnder == nil {
 		return
 	}
 	p := x.parts
@@ -184,6 +188,9 @@ func (x *change) release(ctx context.Context, stay bool) {
 	started := p.Tasks.Go(func(ctx context.Context) { // ends with its edits
 		defer close(done)
 		_ = together(ctx, x.caches, func(ctx context.Context, of *cacheChange) error {
+			if of.mark == nil { // the target was refused
+				return nil
+			}
 			_ = of.mark.editAll(ctx, of.mark.entries, markEdit{stays: stay, committed: x.committed}) // the cache of marks counts it
 			return nil
 		})

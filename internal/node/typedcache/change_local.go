@@ -61,8 +61,8 @@ type localTarget struct {
 	timeout time.Duration
 }
 
-// joinLocal makes one change of the targets in local caches, if there are any.
-func (x *change) joinLocal(ctx context.Context, targets []Target) error {
+// joinLocal adds the targets in local caches to one change of the journal.
+func (x *change) joinLocal(targets []Target) error {
 	var removals []journal.Removal
 	for _, t := range targets {
 		if t.local == nil {
@@ -81,8 +81,12 @@ func (x *change) joinLocal(ctx context.Context, targets []Target) error {
 	if len(removals) == 0 {
 		return nil
 	}
-	x.local = journal.NewChange(removals)
-	return x.parts.Gate.Check(ctx)
+	if x.local == nil {
+		x.local = journal.NewChange(removals)
+	} else {
+		x.local.Add(removals)
+	}
+	return nil
 }
 
 // markAll prepares the local and the shared caches at the same time.

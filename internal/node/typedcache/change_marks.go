@@ -229,6 +229,17 @@ func (ms *marks) newMark(ns *registry.Namespace, keys []string, tags []uint64) (
 	return m, nil
 }
 
+// replace lets the mark renew and remove an earlier one of its Change.
+func (m *mark) replace(earlier *mark) {
+	m.id = earlier.id
+	if earlier.widened {
+		m.widen()
+	}
+	m.entries = append(m.entries, earlier.entries...)
+	slices.Sort(m.entries)
+	m.entries = slices.Compact(m.entries)
+}
+
 // roomForKeys returns how many keys the members can mark, if they have as much memory as this node.
 func (ms *marks) roomForKeys() int {
 	const entryBytes = cache.Overhead + 16 + keyMarkBytes // with a key of 16 digits

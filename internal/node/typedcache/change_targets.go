@@ -33,6 +33,7 @@ type cacheChange struct {
 	Target
 	mark     *mark
 	removals []targetRemoval
+	clears   bool // and has counted that
 }
 
 // targetRemoval removes some values before the commit, when it waits for a failover, and again after it.
@@ -70,7 +71,51 @@ func (c *Cache[V]) ForTags(tags ...string) Target {
 // ForAll is documented at cluster.Cache.ForAll.
 func (c *Cache[V]) ForAll() Target { return Target{cache: c, tags: []uint64{everything}} }
 
-// joinChange checks this cache's part of a Change, and gives it its mark and its removals.
+// addTargets checks some targets, and joins them with the others of their caches.
+func (x *change) addTargets(ctx context.Context, targets []Target) error {
+	if slices.ContainsFunc(targets, x.lacks) {
+		x.markedUntil = 0
+	}
+	for _, t := range targets {
+		if t.local != nil {
+			continue
+		}
+		if t.cache == nil {
+			return errors.New("cluster: a Target must come from ForKeys, ForTags or ForAll")
+		}
+		of := x.partIn(t.cache)
+		of.keys = append(of.keys, t.keys...)
+		of.tags = append(of.tags, t.tags...)
+		of.err = cmp.Or(of.err, t.err)
+	}
+	for _, of := range x.caches {
+		if err := of.cache.joinChange(ctx, x, of); err != nil {
+			return err
+		}
+	}
+	if err := x.joinLocal(targets); err != nil {
+		return err
+	}
+	if len(x.caches) == 0 && x.local == nil {
+		return errNoTarget
+	}
+	return x.parts.Gate.Check(ctx)
+}
+
+// partIn returns the part of the change that concerns a cache, which may be a new one.
+func (x *change) partIn(cache changeable) *cacheChange {
+	for _, of := range x.caches {
+		if of.cache == cache {
+			return of
+		}
+	}
+	of := &cacheChange{Target: Target{cache: cache}}
+	x.caches = append(x.caches, of)
+	x.name = cache.Name()
+	return of
+}
+
+// joinChange checks this cache's part of a Change, and gives it its mark and its removals. They replace earlier ones.
 func (c *Cache[V]) joinChange(ctx context.Context, x *change, of *cacheChange) error {
 	if c.parts != x.parts {
 		return errors.New("cluster: a Target of this Change belongs to another Node")
@@ -87,6 +132,9 @@ func (c *Cache[V]) joinChange(ctx context.Context, x *change, of *cacheChange) e
 	}
 	x.timeout = min(x.timeout, c.o.ChangeTimeout)
 	wait := max(c.WriteWait(), c.parts.Gate.WriteTimeout())
+	of.removals = nil
+	slices.Sort(of.keys)
+	of.keys = slices.Compact(of.keys)
 	if len(of.keys) > 0 {
 		of.removals = append(of.removals, targetRemoval{
 			before: func(ctx context.Context) error { return c.parts.Calls.DeleteAll(ctx, ns, of.keys, wait) },
@@ -96,7 +144,8 @@ func (c *Cache[V]) joinChange(ctx context.Context, x *change, of *cacheChange) e
 	slices.Sort(of.tags)
 	of.tags = slices.Compact(of.tags)
 	for _, tag := range of.tags {
-		if tag == everything {
+		if tag == everything && !of.clears {
+			of.clears = true
 			ns.Counts.Clears.Add(1)
 		}
 		scope := protocol.Scope{Cache: ns.Number, Tag: tag} // without a tag it is the whole cache
@@ -105,6 +154,13 @@ func (c *Cache[V]) joinChange(ctx context.Context, x *change, of *cacheChange) e
 			after:  func(ctx context.Context) error { return c.clear(ctx, ns, tag) },
 		})
 	}
-	of.mark, err = c.marks.newMark(ns, of.keys, of.tags)
-	return err
+	m, err := c.marks.newMark(ns, of.keys, of.tags)
+	if err != nil {
+		return err
+	}
+	if of.mark != nil {
+		m.replace(of.mark)
+	}
+	of.mark = m
+	return nil
 }

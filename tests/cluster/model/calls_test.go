@@ -375,10 +375,15 @@ func (r *run) callChange(c cache, st step) {
 		return result
 	}
 	var err error
-	if st.call == "Change" {
+	switch {
+	case st.call == "Change":
 		err = c.Change(r.ctx, commit, st.keys...)
-	} else {
+	case st.variant%3 == 0:
 		err = node.Change(r.ctx, commit, target)
+	case st.variant%3 == 1:
+		err = r.beginAndCommit(node, target, commit)
+	default:
+		err = r.beginAndCommit(node, c.ForKeys(), commit, target)
 	}
 	if r.o.ChangeTimeout == 0 {
 		r.wantError(err, outcomes{cluster.ErrCommitNotRun})
@@ -401,6 +406,15 @@ func (r *run) callChange(c cache, st step) {
 		_, err := r.caches[st.node].Wait(ctx, st.key, marked)
 		r.wantError(err, outcomes{waitEnds})
 	}
+}
+
+func (r *run) beginAndCommit(node *cluster.Node, first cluster.Target, commit func(context.Context) error, more ...cluster.Target) error {
+	change, err := node.BeginChange(r.ctx, first)
+	if err != nil {
+		return err
+	}
+	defer change.Rollback()
+	return change.Commit(r.ctx, commit, more...)
 }
 
 // concernedBy returns the keys whose loaders cannot rule out that a step's Change concerns them.
