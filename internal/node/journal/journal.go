@@ -60,7 +60,7 @@ type Journal struct {
 	entry  entryLease
 
 	owing sync.Mutex // guards owed
-	owed  debt
+	owed  debts
 }
 
 // New returns the journal of a node. A member has to call Follow.
