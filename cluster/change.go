@@ -16,6 +16,8 @@ import (
 // Run your statements in a transaction first, and let commit only commit it. A statement can wait for a lock, and the
 // database may carry it out long after its context or its process has ended. Reads would then stay behind.
 //
+// Your transaction holds its locks while Change waits for the slowest replica. [Node.BeginChange] avoids that.
+//
 // Change marks all targets and removes their values, waiting for a failover if it must. If that fails, the error is an
 // ErrCommitNotRun. It fails at once on a node that has lacked its quorum for Config.Failover.
 // Otherwise Change calls commit once, removes the values again even if ctx has ended, and returns

@@ -6,12 +6,14 @@ import (
 	"testing"
 )
 
-// databasePage has code that needs other modules. tests/frameworks/catalog and stamps compile and run it.
+// databasePage has code that needs other modules. Other tests compile and run it.
 const databasePage = "../../docs/database.md"
 
 func TestDatabasePageHasTheTestedCode(t *testing.T) {
 	var tested string
-	for _, file := range []string{"../frameworks/catalog/main.go", "../frameworks/catalog/recipes_test.go", "stamps/stamps.go"} {
+	for _, file := range []string{
+		"../frameworks/catalog/main.go", "../frameworks/catalog/recipes_test.go", "../cluster/coherence/delete_soon_sim_test.go", "stamps/stamps.go",
+	} {
 		tested += readText(t, file)
 	}
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, databasePage), -1)

@@ -125,22 +125,31 @@ func (c *catalog) list(ctx context.Context, key listKey) ([]Product, error) {
 }
 
 func (c *catalog) setPrice(ctx context.Context, id int64, price string) error {
+	ctx, cancel := context.WithTimeout(ctx, 4*time.Second) // shorter than ChangeTimeout
+	defer cancel()
+	var category string
+	err := c.db.QueryRowContext(ctx, "SELECT category FROM products WHERE id = $1", id).Scan(&category)
+	if err != nil {
+		return err
+	}
+	change, err := c.node.BeginChange(ctx, c.products.ForKeys(id), c.lists.ForTags("category:"+category), c.medians.ForKeys(category))
+	if err != nil {
+		return err
+	}
+	defer change.Rollback()
+
 	tx, err := c.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	var category string
 	err = tx.QueryRowContext(ctx, "UPDATE products SET price = $1 WHERE id = $2 RETURNING category", price, id).Scan(&category)
 	if err != nil {
 		return err
 	}
-	// Only the commit is inside, because the statement may wait for a lock.
-	return c.node.Change(ctx, func(context.Context) error { return tx.Commit() },
-		c.products.ForKeys(id),
-		c.lists.ForTags("category:"+category),
-		c.medians.ForKeys(category),
-	)
+	commit := func(context.Context) error { return tx.Commit() }
+	// The category may have changed meanwhile. Only a new target makes Commit wait.
+	return change.Commit(ctx, commit, c.lists.ForTags("category:"+category), c.medians.ForKeys(category))
 }
 
 func (c *catalog) routes() http.Handler {

@@ -28,6 +28,7 @@ type site struct {
 }
 
 // Three processes read and change prices, their lists and their sum, in shared and local caches. Twice, one is killed just after its commit.
+// The second has called BeginChange, and has then waited for a lock until its marks had expired.
 // Each read is compared with what the database had when it began.
 func TestNoReadIsBehindTheDatabase(t *testing.T) {
 	const kills, products = 2, 6 // the first products change only with a kill, so that nothing else mends them
@@ -68,7 +69,11 @@ func TestNoReadIsBehindTheDatabase(t *testing.T) {
 		s.await("the price is cached", func() bool { return s.isCached(id) })
 		victim := replicas[0]
 		s.await("a replica has committed", func() bool { // on a busy machine, Change may refuse
-			t.Log("the request of the kill:", victim.call("POST", fmt.Sprint("/raise/", id, "?die"), new(any)))
+			if id == 0 {
+				t.Log("the request of the kill:", victim.call("POST", "/raise/0?die", new(any)))
+			} else {
+				t.Log("the request of the kill:", s.raiseBehindALock(victim, id))
+			}
 			price, err := queryPrice(t.Context(), s.db, fmt.Sprint(id))
 			return err == nil && price == 2
 		})
@@ -88,6 +93,27 @@ func TestNoReadIsBehindTheDatabase(t *testing.T) {
 		return replicas[0].call("GET", "/stats", &stats) == nil && stats.Unwritten["local prices"].HitsOwned > 0
 	})
 	t.Logf("%d reads, %d changes, %d kills", s.reads.Load(), s.changes.Load(), kills)
+}
+
+// raiseBehindALock lets a replica begin a change, and keeps its statement waiting until the old price is cached again.
+func (s *site) raiseBehindALock(p *replica, id int) error {
+	lock, err := s.db.Begin()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer lock.Rollback()
+	var holder int
+	if err := lock.QueryRow("SELECT pg_backend_pid() FROM products WHERE id = $1 FOR UPDATE", fmt.Sprint(id)).Scan(&holder); err != nil {
+		s.t.Fatal(err)
+	}
+	answer := make(chan error, 1)
+	go func() { answer <- p.call("POST", fmt.Sprint("/begin-and-die/", id), new(any)) }()
+	s.await("the statement waits for the lock", func() (waits bool) {
+		_ = s.db.QueryRow("SELECT count(*) > 0 FROM pg_stat_activity WHERE $1 = ANY(pg_blocking_pids(pid))", holder).Scan(&waits)
+		return waits || len(answer) > 0
+	})
+	s.await("the marks have expired", func() bool { return s.isCached(id) })
+	return errors.Join(lock.Rollback(), <-answer)
 }
 
 // Each of the first products has a category of its own, and the others share the last one.

@@ -156,7 +156,16 @@ func runReplica(address string, join []string) error {
 		return err == nil && list.Version.Number() > 0, nil
 	})
 	handle("POST /raise/{id}", func(r *http.Request) (any, error) {
-		return nil, s.raise(r.Context(), r.PathValue("id"), r.URL.Query().Has("die"))
+		return nil, s.raise(r.Context(), r.PathValue("id"), r.URL.Query().Has("die"), node.Change)
+	})
+	handle("POST /begin-and-die/{id}", func(r *http.Request) (any, error) {
+		id := r.PathValue("id") // which is its category too
+		change, err := node.BeginChange(r.Context(), s.targets(id, id)...)
+		if err != nil {
+			return nil, err
+		}
+		defer change.Rollback()
+		return nil, s.raise(r.Context(), id, true, change.Commit)
 	})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -168,8 +177,11 @@ func runReplica(address string, join []string) error {
 	return err
 }
 
+// changeFunc is Node.Change or PendingChange.Commit.
+type changeFunc func(context.Context, func(context.Context) error, ...cluster.Target) error
+
 // raise raises a price in a transaction. With die, the process is killed just after its commit.
-func (s *service) raise(ctx context.Context, id string, die bool) error {
+func (s *service) raise(ctx context.Context, id string, die bool, change changeFunc) error {
 	tx, err := s.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
@@ -179,7 +191,7 @@ func (s *service) raise(ctx context.Context, id string, die bool) error {
 	if err := tx.QueryRowContext(ctx, "UPDATE products SET price = price + 1 WHERE id = $1 RETURNING category", id).Scan(&category); err != nil {
 		return err
 	}
-	return s.node.Change(ctx, func(ctx context.Context) error {
+	return change(ctx, func(ctx context.Context) error {
 		_, priceErr := s.prices.Get(ctx, id) // reads at the worst moment
 		_, listErr := s.lists.Get(ctx, category+",0")
 		_, totalErr := s.totals.Get(ctx, "all")
@@ -193,7 +205,11 @@ func (s *service) raise(ctx context.Context, id string, die bool) error {
 			select {} // the signal is on its way
 		}
 		return err
-	}, s.prices.ForKeys(id), s.lists.ForTags(category), s.totals.ForAll(), s.localPrices.ForKeys(id), s.localLists.ForTags(category))
+	}, s.targets(id, category)...)
+}
+
+func (s *service) targets(id, category string) []cluster.Target {
+	return []cluster.Target{s.prices.ForKeys(id), s.lists.ForTags(category), s.totals.ForAll(), s.localPrices.ForKeys(id), s.localLists.ForTags(category)}
 }
 
 // replica is a process of the service.
