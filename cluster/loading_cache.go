@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
@@ -16,7 +17,7 @@ import (
 //
 //   - LoadContext: a loader sees none of its caller's context values, such as a transaction.
 //   - Codec: [AllFields]. A []byte or a string is stored as it is. [Add] does not work in such a cache.
-//   - TTL: an hour. With TTLOf or Fresh there is no default.
+//   - TTL: an hour. With TTLOf or Fresh there is no default, and Fresh alone logs a warning.
 //   - NegativeTTL: a minute, or TTL or Fresh if that is shorter. So name the key of an inserted row in its Change too.
 //   - ChangeTimeout: 5 s, which allows [Node.Change].
 //
@@ -34,6 +35,10 @@ func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], erro
 	}
 	if o.Load == nil && o.LoadMany == nil {
 		return nil, errors.New("cluster: NewLoadingCache needs Options.Load or LoadMany")
+	}
+	if o.Fresh > 0 && o.TTL == 0 && o.TTLOf == nil {
+		node.Of(n).Parts().Config.Logger.Warn("cluster: a cache has Fresh but no TTL, so a seldom-read value can be of any age. "+
+			"Set TTL, or make it negative to allow that", "cache", name)
 	}
 	o.setLoadingDefaults()
 	if err := typedcache.CheckType[V](o.Codec); err != nil {

@@ -105,6 +105,10 @@ type CacheStats struct {
 	Size int64 `json:"size,omitempty"`
 	// Drops counts how often such a cache has dropped all its values by itself. Stats.Local says why.
 	Drops uint64 `json:"drops,omitempty"`
+	// Verified counts the values that such a cache has compared with their source, for local.Options.Verify.
+	// Differed counts those that were not the same.
+	Verified uint64 `json:"verified,omitempty"`
+	Differed uint64 `json:"differed,omitempty"`
 	// LostField names the exported fields of the values that the default codec leaves out, as for the tag
 	// json:"-". It lists up to 8, with commas. AllFields keeps them.
 	LostField string `json:"lost_field,omitempty"`
@@ -142,6 +146,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 	}
 	if opened := ns.Opened.Load(); opened != nil && opened.Local {
 		s.Local, s.Drops = true, c.Local.Drops.Load()
+		s.Differed, s.Verified = c.Local.Differed.Load(), c.Local.Verified.Load()
 		s.Usage = cache.Usage{Entries: int(c.Local.Entries.Load()), Bytes: c.Local.Bytes.Load(), Evictions: c.Local.Evictions.Load()}
 	}
 	if o := c.Local.Options.Load(); o != nil {

@@ -2,6 +2,7 @@ package health_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -19,6 +20,27 @@ func (s *site) openLocal(node string) *local.Cache[int, int] {
 	c, err := local.New(s.nodes[node].Node, "users", local.Options[int, int]{Load: load})
 	s.must(err)
 	return c
+}
+
+func TestValueThatDiffersIsAmber(t *testing.T) {
+	incident(t, func(s *site) {
+		s.start("a", "b")
+		s.BackedUp(1)
+		users, err := local.New(s.nodes["a"].Node, "users", local.Options[int, int]{
+			Load:   func(context.Context, int) (int, error) { return 0, nil },
+			Verify: func(key, _, _ int) bool { return key == 1 },
+		})
+		s.must(err)
+		for _, key := range []int{1, 1, 2, 2} {
+			_, _ = users.Get(s.T.Context(), key)
+			time.Sleep(time.Second)
+		}
+		s.pass(scrapeEvery)
+		s.matches(s.expect(health.Amber, "values_differ").Title, `^1 value of users differed`)
+		s.alerts("warning ValuesDiffer")
+		s.matches(fmt.Sprint(s.scrapes), `local_cache_verified_total{[^}]*cache="users"}:2`)
+		s.matches(fmt.Sprint(s.scrapes), `local_cache_differed_total{[^}]*cache="users"}:1`)
+	})
 }
 
 func TestOlderNodeIsNamedAndPagesNobody(t *testing.T) {

@@ -47,6 +47,7 @@ const (
 	someCallsFail          name = "some_calls_fail"
 	loadsFail              name = "loads_fail"
 	refusalsInDoubt        name = "refusals_in_doubt"
+	valuesDiffer           name = "values_differ"
 	valuesNotStored        name = "values_not_stored"
 	valuesNotDecoded       name = "values_not_decoded"
 	valuesMismatched       name = "values_mismatched"

@@ -289,6 +289,12 @@ var table = []rule{
 		next:  "Store keys that are certainly new with Update, which KeepDeleted does not refuse.",
 	},
 	{
+		name: valuesDiffer, level: Amber, noun: "value", about: aCache, lasts: 15 * time.Minute,
+		title: "{count} of {subjects} differed from the source",
+		means: "Verify has found values of a local cache that differ from their source.",
+		next:  "Log the key in Verify. Look for a write without an invalidation, a late outbox, or a caller that changes a shared value.",
+	},
+	{
 		name: valuesNotStored, level: Amber, noun: "value", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} not stored",
 		means: "Values are too large, have too many tags, or cannot be encoded.",

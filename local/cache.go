@@ -7,12 +7,14 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -26,6 +28,10 @@ type Cache[K comparable, V any] struct {
 	keys    *keyFormat[K]
 	shape   string // of the keys; never empty
 	records records[K, V]
+
+	followsHits bool               // it has Fresh, TTLOf or Verify
+	refreshes   *loading.Refreshes // nil without Fresh
+	verifier    verifier
 
 	places       callback.Limit // for the queries that callers wait for
 	running      callback.Limit // also for the loaders that hang beyond the limit of abandoned ones
@@ -64,7 +70,13 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 		running: callback.Limit{Size: 2 * callback.MaxLoaders},
 		flights: make(map[K]*flight[K, V]),
 	}
-	c.records = records[K, V]{index: newIndex[K, V](), size: int64(o.Size), isWeighed: o.Weigher != nil, isAlive: c.isAlive, usage: &counts.Local}
+	c.records = newRecords[K](o.Size, &holding{isWeighed: o.Weigher != nil, usage: &counts.Local}, c.isAlive)
+	c.followsHits = o.Fresh > 0 || o.TTLOf != nil || o.Verify != nil
+	c.verifier.comparing = make(chan struct{}, maxComparisons)
+	if o.Fresh > 0 {
+		c.refreshes = parts.Loads.NewRefreshes(o.Fresh, 0)
+	}
+	c.startSweeping()
 	return c, nil
 }
 
@@ -90,7 +102,24 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (V, error) {
 		return c.loadOne(ctx, key, view)
 	}
 	c.countHit(r)
+	if c.followsHits {
+		c.followUp(ctx, []hit[K, V]{{key, r}}, view.Now)
+	}
 	return c.valueOf(r)
+}
+
+// hit is a record that a call has got, with its key.
+type hit[K comparable, V any] struct {
+	key    K
+	record *record[V]
+}
+
+// followUp starts the background queries that are due for the hits of a call.
+func (c *Cache[K, V]) followUp(ctx context.Context, hits []hit[K, V], now time.Duration) {
+	c.refresh(ctx, hits, now)
+	if c.o.Verify != nil && len(hits) > 0 {
+		c.verifyOne(ctx, hits, now)
+	}
 }
 
 func (c *Cache[K, V]) loadOne(ctx context.Context, key K, view journal.View) (v V, err error) {
@@ -106,7 +135,11 @@ func (c *Cache[K, V]) loadOne(ctx context.Context, key K, view journal.View) (v 
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 	view := c.parts.Journal.Sync(ctx)
 	values := make(map[K]V, len(keys))
+	var got []hit[K, V]
 	add := func(key K, r *record[V]) {
+		if c.followsHits {
+			got = append(got, hit[K, V]{key, r})
+		}
 		if v, err := c.valueOf(r); err == nil {
 			values[key] = v
 		}
@@ -120,19 +153,38 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 			lacking = append(lacking, key)
 		}
 	}
+	c.followUp(ctx, got, view.Now)
 	var failed []string
 	var errs []error
-	for batch := range slices.Chunk(lacking, c.batchSize()) {
-		for _, read := range c.load(ctx, batch, view) {
-			if read.err == nil {
-				add(read.key, read.record)
-				continue
+	load := func(keys []K) {
+		for batch := range slices.Chunk(keys, c.batchSize()) {
+			for _, read := range c.load(ctx, batch, view) {
+				if read.err == nil {
+					add(read.key, read.record)
+					continue
+				}
+				text, _ := c.keys.text(read.key)
+				failed, errs = append(failed, text), append(errs, read.err)
 			}
-			text, _ := c.keys.text(read.key)
-			failed, errs = append(failed, text), append(errs, read.err)
 		}
 	}
+	load(lacking)
+	if c.o.TTLOf != nil && len(lacking) > 0 { // values may have expired during the queries
+		view.Now = c.parts.Clock.Uptime()
+		load(removeExpired(values, got, view.Now))
+	}
 	return values, c.parts.Errors.KeysError(failed, errs)
+}
+
+// removeExpired takes those values out of a result that have expired, and returns their keys.
+func removeExpired[K comparable, V any](values map[K]V, got []hit[K, V], now time.Duration) (keys []K) {
+	for _, h := range got {
+		if r := h.record; !r.missing && r.expires != 0 && now >= r.expires {
+			delete(values, h.key)
+			keys = append(keys, h.key)
+		}
+	}
+	return keys
 }
 
 // current returns the record of a key, or nil if there is none that a read with this view may return.

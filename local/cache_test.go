@@ -29,6 +29,7 @@ type (
 // table is a source whose rows all have one version. It lacks the negative keys.
 type table struct {
 	version, queries atomic.Int64
+	isDown           atomic.Bool
 	takes            time.Duration // after it has read the row
 }
 
@@ -36,6 +37,9 @@ func (db *table) load(_ context.Context, key int) (int, error) {
 	db.queries.Add(1)
 	version := db.version.Load()
 	time.Sleep(db.takes)
+	if db.isDown.Load() {
+		return 0, errors.New("down")
+	}
 	if key < 0 {
 		return 0, fmt.Errorf("no product: %w", sql.ErrNoRows)
 	}
@@ -523,6 +527,8 @@ func TestBadInput(t *testing.T) {
 			"name of a cache is empty":    newLocal(n, "", options{Load: db.load}),
 			"Size is -1":                  newLocal(n, "a", options{Load: db.load, Size: -1}),
 			"TTL is -1s":                  newLocal(n, "a", options{Load: db.load, TTL: -time.Second}),
+			"Fresh is -1s":                newLocal(n, "a", options{Load: db.load, Fresh: -time.Second}),
+			"less than TTL, which is 1h":  newLocal(n, "a", options{Load: db.load, Fresh: time.Hour}),
 			"the limit is 10m":            newLocal(n, "a", options{Load: db.load, ChangeTimeout: time.Hour}),
 			`both have the name "shared"`: newLocal(n, "shared", options{Load: db.load}),
 			`both have the name "product`: errShared,
@@ -573,10 +579,12 @@ func TestHitAllocatesNothing(t *testing.T) {
 		id     int
 	}
 	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
-		c := open(t, n, local.Options[key, string]{Load: func(context.Context, key) (string, error) { return "tea", nil }})
-		ctx := t.Context()
-		if allocations := testing.AllocsPerRun(100, func() { _, _ = c.Get(ctx, key{"acme", 7}) }); allocations != 0 {
-			t.Errorf("a hit makes %v allocations", allocations)
+		for _, o := range []local.Options[key, string]{{}, {Fresh: time.Minute, Verify: func(key, string, string) bool { return true }}} {
+			o.Load = func(context.Context, key) (string, error) { return "tea", nil }
+			c, ctx := open(t, n, o), t.Context()
+			if allocations := testing.AllocsPerRun(1000, func() { _, _ = c.Get(ctx, key{"acme", 7}) }); allocations != 0 {
+				t.Errorf("a hit makes %v allocations", allocations)
+			}
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/local"
@@ -46,6 +47,49 @@ func Example() {
 	// 12 <nil>
 	// <nil>
 	// map[7:9] <nil>
+}
+
+// Tokens are renewed in the background, and never served after their end. Prices are checked against their source.
+func ExampleOptions() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
+
+	type token struct{ Expires time.Time }
+	tokens, err := local.New(node, "tokens", local.Options[string, token]{
+		Load:  func(context.Context, string) (token, error) { return token{time.Now().Add(10 * time.Minute)}, nil },
+		Fresh: 5 * time.Minute,
+		TTLOf: func(_ string, t token) time.Duration { return time.Until(t.Expires) },
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+	t, err := tokens.Get(ctx, "payments")
+	fmt.Println(t.Expires.After(time.Now()), err)
+
+	prices, err := local.New(node, "prices", local.Options[int64, int]{
+		Load: func(context.Context, int64) (int, error) { return 12, nil },
+		Verify: func(id int64, cached, loaded int) bool {
+			if cached != loaded {
+				log.Printf("the price of %d has changed without an invalidation", id)
+			}
+			return cached == loaded
+		},
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+	fmt.Println(prices.Get(ctx, 7))
+	// Output:
+	// true <nil>
+	// 12 <nil>
 }
 
 // A writer cannot know which pages of a list are cached, so it names their tag.

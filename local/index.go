@@ -29,6 +29,8 @@ func newIndex[K comparable, V any]() *index[K, V] {
 	return x
 }
 
+func (x *index[K, V]) hash(key K) uint64 { return maphash.Comparable(x.seed, key) }
+
 // find returns the link of a key and what points to it. Without one, it returns nil and the end of the key's chain.
 func (x *index[K, V]) find(in buckets[K, V], key K) (*link[K, V], *atomic.Pointer[link[K, V]]) {
 	from := &in[maphash.Comparable(x.seed, key)&uint64(len(in)-1)]
@@ -48,6 +50,16 @@ func (x *index[K, V]) get(key K) *record[V] {
 		return nil
 	}
 	return l.record
+}
+
+// visitPart calls f for the records in one of so many parts of the index. Like get, it needs no lock.
+func (x *index[K, V]) visitPart(part, parts int, f func(K, *record[V])) {
+	all := *x.buckets.Load()
+	for i := part; i < len(all); i += parts {
+		for l := all[i].Load(); l != nil; l = l.next.Load() {
+			f(l.key, l.record)
+		}
+	}
 }
 
 // add adds a key that the index lacks.

@@ -34,16 +34,27 @@ func (c *Cache[K, V]) batchSize() int {
 	return maxBatch
 }
 
+func (c *Cache[K, V]) keysPerQuery() int {
+	if c.o.LoadMany == nil {
+		return 1
+	}
+	return maxBatch
+}
+
 // flight is the part of a query that is for one key.
 type flight[K comparable, V any] struct {
 	key   K // a copy
 	query *query[K, V]
 	names atomic.Pointer[[]journal.Name] // of the key; set before the loader runs
 
+	replaces *record[V] // in a refresh; any result ends it, also one that is not stored
+
 	done   chan struct{} // closed when one of the next two is set, which Cache.mu guards until then
 	record *record[V]
 	err    error
 }
+
+func (f *flight[K, V]) hasEnded() bool { return f.record != nil || f.err != nil }
 
 // read is a caller's wait for one key. It is over when it has a record or an error.
 type read[K comparable, V any] struct {
@@ -107,10 +118,7 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 
 // startQueries gives each read a flight, a record or an error.
 func (c *Cache[K, V]) startQueries(ctx context.Context, reads []*read[K, V], view journal.View) {
-	perQuery := maxBatch
-	if c.o.LoadMany == nil {
-		perQuery = 1
-	}
+	perQuery := c.keysPerQuery()
 	for i := 0; i < len(reads); i += perQuery {
 		batch := reads[i:min(i+perQuery, len(reads))]
 		if err := c.joinOrStart(ctx, batch, view); err != nil {
@@ -122,17 +130,17 @@ func (c *Cache[K, V]) startQueries(ctx context.Context, reads []*read[K, V], vie
 	}
 }
 
-// joinOrStart gives each read a flight or a record, and starts one query for the new flights.
+// joinOrStart gives each read a flight, a record or an error, and starts one query for the new flights.
 func (c *Cache[K, V]) joinOrStart(ctx context.Context, reads []*read[K, V], view journal.View) error {
-	depth := callback.Depth(ctx)
-	if err := c.takePlace(ctx, depth); err != nil {
+	nesting := callback.NestingOf(ctx)
+	if err := c.takePlace(ctx, nesting.Depth); err != nil {
 		return err
 	}
-	own := c.joinFlights(reads, view)
+	own := c.joinFlights(reads, view, nesting)
 	if len(own.flights) > 0 {
-		own.start(ctx, depth)
+		own.start(c.originOf(ctx, nesting))
 	} else {
-		c.freePlace(depth)
+		c.freePlace(nesting.Depth)
 	}
 	return nil
 }
@@ -157,20 +165,25 @@ func (c *Cache[K, V]) takePlace(ctx context.Context, depth int) error {
 func (c *Cache[K, V]) freePlace(depth int) { <-c.places.At(depth) }
 
 // joinFlights gives each read the flight of its key, and returns the query of the new ones.
-func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View) *query[K, V] {
+func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View, nesting callback.Nesting) *query[K, V] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	q := &query[K, V]{cache: c, mayStore: view.Tick != 0}
 	for _, r := range reads {
+		r.record = c.current(r.key, view) // a flight may just have ended
+		if r.record != nil {
+			continue
+		}
 		r.flight = c.flights[r.key]
-		if r.flight == nil || c.isOutdated(r.flight) {
-			r.record = c.current(r.key, view) // a flight may just have ended
-			if r.record != nil {
-				continue
-			}
-			r.flight = &flight[K, V]{key: c.keys.clone(r.key), query: q, done: make(chan struct{})}
+		joins := r.flight != nil && !c.isOutdated(r.flight)
+		isAncestor := func(outer *query[K, V]) bool { return outer.cache == c && outer.isLoading(r.key) }
+		if (joins || c.ofKey.IsFull(r.key)) && callback.HasQuery(nesting, isAncestor) {
+			r.err = callback.ErrSelfWait
+			continue
+		}
+		if !joins {
+			r.flight = q.addFlight(c.keys.clone(r.key))
 			c.flights[r.flight.key] = r.flight
-			q.flights = append(q.flights, r.flight)
 		}
 		r.isOwn, r.isEarly = r.flight.query == q, !r.flight.query.hasBegun
 	}

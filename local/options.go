@@ -45,18 +45,34 @@ type Options[K comparable, V any] struct {
 	Tags func(key K, v V) []string
 
 	// Size is how many entries a replica keeps, DefaultSize by default. With Weigher it is their total weight, and
-	// DefaultWeighedSize by default. A full cache evicts by how recently and how often entries were used.
-	// Values that have ended stay in memory until their room is needed, or they are loaded again.
+	// DefaultWeighedSize by default. A full cache first evicts values that were read only once.
+	// Values that have ended are released within about two minutes.
 	Size int
 	// Weigher returns about how many bytes a value takes. If Size is at least 1 MiB, the cache adds the bytes of the key
 	// and of its own record, also for a missing row.
 	Weigher func(V) int64
 	// TTL is how long a value is served at most. Each gets up to a tenth less, so that they do not end together. Default DefaultTTL.
 	TTL time.Duration
-	// NegativeTTL is how long a missing row is remembered. Default DefaultNegativeTTL, or TTL if that is shorter; negative: not at all.
+	// TTLOf says how long from now a loaded value is good, as for an access token. If TTL is shorter, that counts.
+	// With zero or less, only the callers that wait for the query get the value.
+	TTLOf func(key K, v V) time.Duration
+	// Fresh is the age at which a hit reloads a value in the background, less up to a tenth. It must be shorter than TTL.
+	// Until that is done, and if it fails, the old value is served, but never after its time to live or a change that names it.
+	// A failure is logged, and counted in RefreshFailures. The next attempt may follow after a second, and that pause
+	// doubles up to Fresh. By default values are loaded only when there is none.
+	Fresh time.Duration
+	// NegativeTTL is how long a missing row is remembered. Default DefaultNegativeTTL, or TTL or Fresh if that is shorter;
+	// negative: not at all.
 	NegativeTTL time.Duration
 	// Clone copies a value for each caller. Without it, callers share the value, and must not change it.
 	Clone func(V) V
+	// Verify finds values that are stale, as after a write that has forgotten its invalidation. With it, up to one hit a
+	// second is queried again in the background. If no change has named the value ChangeTimeout later, Verify compares
+	// the two. A row that has appeared or vanished differs without a call. A value that differs is dropped on this replica,
+	// and shows in the log, the statistics and the cluster's health. None of these has the key, so log it here.
+	//
+	// Verify must not change its arguments. It reads the value that callers share, so set Clone if they change theirs.
+	Verify func(key K, cached, loaded V) (same bool)
 
 	// ChangeTimeout is the time within which the commit of a Change must take effect. Default DefaultChangeTimeout, at most 10 minutes.
 	ChangeTimeout time.Duration
@@ -87,7 +103,10 @@ func (o Options[K, V]) withDefaults() (Options[K, V], error) {
 	}
 	o.Size = cmp.Or(o.Size, DefaultSize)
 	o.TTL = min(cmp.Or(o.TTL, DefaultTTL), gate.MaxTTL)
-	o.NegativeTTL = min(cmp.Or(o.NegativeTTL, min(DefaultNegativeTTL, o.TTL)), gate.MaxTTL)
+	if o.Fresh >= o.TTL {
+		return o, fmt.Errorf("local: Fresh is %v: want less than TTL, which is %v", o.Fresh, o.TTL)
+	}
+	o.NegativeTTL = min(cmp.Or(o.NegativeTTL, min(DefaultNegativeTTL, cmp.Or(o.Fresh, o.TTL))), gate.MaxTTL)
 	o.LoadTimeout = cmp.Or(o.LoadTimeout, cluster.DefaultLoadTimeout)
 	o.ChangeTimeout = cmp.Or(o.ChangeTimeout, DefaultChangeTimeout)
 	return o, nil
@@ -101,6 +120,7 @@ type duration struct {
 func (o Options[K, V]) durations() []duration {
 	return []duration{
 		{"TTL", o.TTL},
+		{"Fresh", o.Fresh},
 		{"NegativeTTL", max(o.NegativeTTL, 0)},
 		{"LoadTimeout", o.LoadTimeout},
 		{"ChangeTimeout", o.ChangeTimeout},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +23,7 @@ type query[K comparable, V any] struct {
 	cache    *Cache[K, V]
 	flights  []*flight[K, V]
 	mayStore bool // the caller has read the journal
+	isProbe  bool // it is for Options.Verify, so no read joins it, and it stores nothing
 
 	// begin sets these under Cache.mu, before the loader runs.
 	hasBegun bool
@@ -32,13 +34,52 @@ type query[K comparable, V any] struct {
 	failure error     // the first one
 }
 
-// start runs the query in the background, and frees its place at the end. It reads the caller's context only until it returns.
-func (q *query[K, V]) start(ctx context.Context, depth int) {
-	c := q.cache
-	values, end, err := q.loaderContext(ctx)
+// addFlight adds a key, which must be a copy.
+func (q *query[K, V]) addFlight(key K) *flight[K, V] {
+	f := &flight[K, V]{key: key, query: q, done: make(chan struct{})}
+	q.flights = append(q.flights, f)
+	return f
+}
+
+// isLoading reports whether the query has a flight of the key that has not ended. The caller holds Cache.mu.
+func (q *query[K, V]) isLoading(key K) bool {
+	return slices.ContainsFunc(q.flights, func(f *flight[K, V]) bool { return f.key == key && !f.hasEnded() })
+}
+
+// origin is what a query keeps of the call that has caused it.
+type origin struct {
+	values  context.Context  // from LoadContext. Without that, they are the caller's, and only for the Observer.
+	nesting callback.Nesting // the loaders that wait for the query
+	err     error            // LoadContext has panicked
+}
+
+// originOf reads the caller's context only until it returns.
+func (c *Cache[K, V]) originOf(ctx context.Context, nesting callback.Nesting) origin {
+	from := origin{values: ctx, nesting: nesting}
+	if c.o.LoadContext != nil {
+		from.err = c.parts.Callbacks.Call("LoadContext", func() error {
+			from.values = c.o.LoadContext(ctx)
+			return nil
+		})
+	}
+	if from.values == nil {
+		from.values = context.Background()
+	}
+	from.values, _ = requestctx.Keep(from.values)
+	return from
+}
+
+// start runs the query in the background, and frees its place at the end.
+func (q *query[K, V]) start(from origin) {
+	c, depth := q.cache, from.nesting.Depth
+	values, end := c.parts.Callbacks.Observe(from.values, callback.StepLoad, "load", c.name)
+	if c.o.LoadContext == nil {
+		values = context.Background()
+	}
+	err := from.err
 	if err == nil {
 		err = c.parts.Callbacks.SpawnOneOf(c.running.At(depth), &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
-			q.watch(callback.WithDepth(values, depth+1), ending, r)
+			q.watch(callback.WithNesting(values, from.nesting.Enter(q)), ending, r)
 			c.freePlace(depth)
 			end.With(q.failure)
 		})
@@ -48,26 +89,6 @@ func (q *query[K, V]) start(ctx context.Context, depth int) {
 		c.freePlace(depth)
 		end.With(err)
 	}
-}
-
-// loaderContext returns a context with the values for the loader, and begins the step that the Observer sees.
-func (q *query[K, V]) loaderContext(ctx context.Context) (values context.Context, end callback.Ending, err error) {
-	c := q.cache
-	if c.o.LoadContext == nil {
-		traced, _ := requestctx.Keep(ctx)
-		_, end = c.parts.Callbacks.Observe(traced, callback.StepLoad, "load", c.name)
-		return context.Background(), end, nil
-	}
-	err = c.parts.Callbacks.Call("LoadContext", func() error {
-		values = c.o.LoadContext(ctx)
-		return nil
-	})
-	if values == nil {
-		values = context.Background()
-	}
-	values, _ = requestctx.Keep(values)
-	values, end = c.parts.Callbacks.Observe(values, callback.StepLoad, "load", c.name)
-	return values, end, err
 }
 
 // begin waits until each key may have a further query. No other query of these keys waits, so two never wait for each other.
@@ -202,7 +223,10 @@ func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) 
 	r := &record[V]{missing: missing, names: names, expires: q.began + o.NegativeTTL}
 	if !missing {
 		r.value = v
-		r.expires = q.began + o.TTL - rand.N(o.TTL/10+1)
+		r.expires = q.expiryOf(key, v)
+	}
+	if !missing && o.Fresh > 0 {
+		r.due = q.began + spread(o.Fresh)
 	}
 	if !missing && o.Weigher != nil {
 		r.weight = o.Weigher(v)
@@ -217,11 +241,32 @@ func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) 
 	return r
 }
 
+// expiryOf returns record.expires for a value that has just been loaded.
+func (q *query[K, V]) expiryOf(key K, v V) time.Duration {
+	c := q.cache
+	latest := q.began + spread(c.o.TTL)
+	if c.o.TTLOf == nil {
+		return latest
+	}
+	now := c.parts.Clock.Uptime()
+	life := c.o.TTLOf(key, v)
+	if life <= 0 {
+		return 0
+	}
+	return now + min(life, latest-now)
+}
+
+// spread shortens a time by up to a tenth, so that values which were loaded together are not loaded again together.
+func spread(d time.Duration) time.Duration { return d - rand.N(d/10+1) }
+
 // succeed ends a flight with a result, and stores that if no change names it.
 func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 	c := q.cache
 	q.end(f, func() {
 		f.record = r
+		if q.isProbe {
+			return
+		}
 		switch {
 		case r.names == nil: // it is counted
 		case !c.confirm(r, q.since) || !q.mayStore:
@@ -231,6 +276,7 @@ func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 		case !c.records.add(f.key, c.keys.stringBytes(f.key), r):
 			c.counts.NotStored.Add(1)
 		}
+		c.records.discard(f.key, f.replaces)
 	})
 }
 
@@ -253,7 +299,7 @@ func (q *query[K, V]) end(f *flight[K, V], conclude func()) {
 	c := q.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if f.record != nil || f.err != nil {
+	if f.hasEnded() {
 		return
 	}
 	if q.hasBegun {

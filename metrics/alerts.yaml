@@ -318,6 +318,14 @@ groups:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: KeepDeleted refused writes without a known deletion."
           description: "Store keys that are certainly new with Update, which KeepDeleted does not refuse. The status and the log have the details."
 
+      - alert: PeercacheValuesDiffer
+        expr: max by (job, cache, member) (peercache_condition{condition="values_differ"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Verify has found values of a local cache that differ from their source."
+          description: "Log the key in Verify. Look for a write without an invalidation, a late outbox, or a caller that changes a shared value. The status and the log have the details."
+
       - alert: PeercacheValuesNotStored
         expr: max by (job, cache, member) (peercache_condition{condition="values_not_stored"})
         for: 1m

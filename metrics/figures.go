@@ -129,6 +129,10 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.Size) }),
 	ofCache(counter, "local_cache_drops_total", "Times that a local cache has dropped all its values by itself.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Drops) }),
+	ofCache(counter, "local_cache_verified_total", "Values that a local cache with Verify has compared with their source.",
+		func(s *cluster.CacheStats) float64 { return float64(s.Verified) }),
+	ofCache(counter, "local_cache_differed_total", "Compared values that differed from their source, although no change had named them.",
+		func(s *cluster.CacheStats) float64 { return float64(s.Differed) }),
 }
 
 func node(kind prometheus.ValueType, name, help string, value func(*cluster.Stats) float64) figure[cluster.Stats] {

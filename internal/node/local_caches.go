@@ -12,7 +12,9 @@ import (
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
@@ -29,7 +31,9 @@ type Local struct {
 	Clock     *hlc.Clock
 	Errors    failure.ErrorTypes
 	Gate      *gate.Gate
+	Loads     *loading.Loads
 	Log       *slog.Logger
+	Tasks     *tasks.Group
 }
 
 // OpenLocal reserves a name for a local cache whose keys have that shape.
@@ -48,7 +52,10 @@ func (n *Node) OpenLocal(name, keyShape string) (*Local, error) {
 	if n.cfg.Client {
 		n.log.Warn("cluster: this node is a client, so each read of a local cache asks a member for the changes", "cache", name)
 	}
-	return &Local{Journal: n.Journal, Namespace: ns, Callbacks: n.callbacks, Clock: n.clock, Errors: n.cfg.Errors, Gate: n.Gate, Log: n.log}, nil
+	return &Local{
+		Journal: n.Journal, Namespace: ns, Callbacks: n.callbacks, Clock: n.clock, Errors: n.cfg.Errors,
+		Gate: n.Gate, Loads: n.loads, Log: n.log, Tasks: n.tasks,
+	}, nil
 }
 
 // journalEntry implements journal.Entry.

@@ -15,19 +15,6 @@ import (
 // maxDepth bounds the loaders of an endless recursion. Deeper ones share its places.
 const maxDepth = 256
 
-type depthKey struct{}
-
-// Depth returns how many loaders a context is within.
-func Depth(ctx context.Context) int {
-	depth, _ := ctx.Value(depthKey{}).(int)
-	return depth
-}
-
-// WithDepth returns a context that is within so many loaders.
-func WithDepth(ctx context.Context, depth int) context.Context {
-	return context.WithValue(ctx, depthKey{}, depth)
-}
-
 // Limit has a semaphore for each depth.
 type Limit struct {
 	Size    int
@@ -44,10 +31,11 @@ func (l *Limit) At(depth int) chan struct{} {
 	return places.(chan struct{})
 }
 
-// Do calls f once it has a place at the depth of ctx. It waits for half of the time of ctx at most, because a query
-// that is canceled soon only burdens the source. If f ignores the end of ctx, it loses the place.
-func (l *Limit) Do(ctx context.Context, f func() error) error {
-	places := l.At(Depth(ctx))
+// Do calls the loader f of a query once it has a place at the depth of ctx. It waits for half of the time of ctx at most,
+// because a query that is canceled soon only burdens the source. If f ignores the end of ctx, it loses the place.
+func (l *Limit) Do(ctx context.Context, query any, f func(context.Context) error) error {
+	nesting := NestingOf(ctx)
+	places := l.At(nesting.Depth)
 	var late <-chan time.Time
 	if deadline, ok := ctx.Deadline(); ok && len(places) == cap(places) {
 		late = time.After(time.Until(deadline) / 2)
@@ -65,7 +53,7 @@ func (l *Limit) Do(ctx context.Context, f func() error) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(ReturnWithin, free) })()
-	return f()
+	return f(WithNesting(ctx, nesting.Enter(query)))
 }
 
 // MaxOfKey is how many queries of one key a node runs at a time. With two, a caller need not wait for one that is outdated.

@@ -17,7 +17,7 @@ func TestQueryDoesNotBeginJustBeforeItsDeadline(t *testing.T) {
 		time.AfterFunc(9*time.Second, func() { <-l.At(0) })
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		if err := l.Do(ctx, func() error { return nil }); !errors.Is(err, failure.ErrOverloaded) {
+		if err := l.Do(ctx, nil, func(context.Context) error { return nil }); !errors.Is(err, failure.ErrOverloaded) {
 			t.Errorf("got %v", err)
 		}
 	})

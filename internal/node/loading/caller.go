@@ -68,7 +68,7 @@ func (ls *Loads) valuesFor(ctx context.Context, l *Loader) (values context.Conte
 			}
 			made = context.Background()
 		}
-		values = callback.WithDepth(made, callback.Depth(ctx))
+		values = callback.WithNesting(made, callback.NestingOf(ctx))
 	}
 	if l.HoldsRequest && requestctx.Recycled(ctx) {
 		return values, false, refusal

@@ -148,6 +148,21 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 	}
 }
 
+func TestSimShortLoadTimeoutOutlastsAFrozenLoader(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		l := newLoading(s, 3, 20*time.Millisecond, cluster.Options[string]{LoadTimeout: 50 * time.Millisecond})
+		s.Settled()
+		keys := s.OwnedBy(l.nodes[1], "loaded", 1)
+		var first sync.WaitGroup
+		first.Go(func() { _, _ = l.caches[0].Get(context.Background(), keys[0]) })
+		time.Sleep(l.takes / 2)
+		l.nodes[0].Freeze()
+		l.readElsewhere(keys)
+		l.nodes[0].Thaw()
+		first.Wait()
+	})
+}
+
 // However long a loader takes, it runs once for all readers of a cold key.
 func TestSimSlowLoadRunsOnce(t *testing.T) {
 	slow.Long(t)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -57,9 +58,17 @@ func (ls *Loads) startPrivately(by *caller, turns []*Turn) {
 	if len(turns) == 0 {
 		return
 	}
-	for i, query := range ls.queryPrivately(by, turns) {
-		turns[i].private, turns[i].by = query, by
-		close(turns[i].done)
+	var waiting []*Turn
+	for _, t := range turns {
+		if WaitsForItself(by.values, &t.Op) {
+			failTurns([]*Turn{t}, callback.ErrSelfWait)
+		} else {
+			waiting = append(waiting, t)
+		}
+	}
+	for i, query := range ls.queryPrivately(by, waiting) {
+		waiting[i].private, waiting[i].by = query, by
+		close(waiting[i].done)
 	}
 	ls.cfg.Tasks.Go(func(context.Context) { // ends after a request, which has a deadline
 		tasks.EachKey(len(turns), func(i int) {

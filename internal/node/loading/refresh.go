@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
@@ -42,7 +43,7 @@ func spread(d time.Duration, version uint64) time.Duration {
 
 // ClaimRefresh appends the refresh of a value, unless this node has one or pauses after the last.
 func (p *Refreshes) ClaimRefresh(list []*Load, ns *registry.Namespace, hash uint64, key string, version uint64) []*Load {
-	if !p.claim(hash) {
+	if !p.Claim(hash) {
 		return list
 	}
 	o := calls.Reading(ns, hash, strings.Clone(key), codec.Want{Load: true, Over: version, Due: true})
@@ -61,15 +62,10 @@ func (p *Refreshes) RefreshInBackground(ctx context.Context, l *Loader, list []*
 	if !mayOutlive {
 		return false
 	}
+	values = callback.WithNesting(values, callback.Nesting{}) // no loader waits for a refresh
 	by := &caller{Loader: l, loads: p.loads, values: values, refusal: refusal}
 	for batch := range slices.Chunk(list, l.BatchSize) {
-		p.loads.cfg.Tasks.Go(func(ending context.Context) { // ends with the loader, or with the node
-			select {
-			case p.running <- struct{}{}:
-				p.runRefreshes(values, by, batch)
-			case <-ending.Done():
-			}
-		})
+		p.Go(func() { p.runRefreshes(values, by, batch) })
 	}
 	return true
 }
@@ -91,6 +87,7 @@ func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) 
 			by := &caller{Loader: l, loads: p.loads, refusal: refusal}
 			by.bind(values)
 			defer by.leave()
+			defer func() { <-p.running }()
 			p.runRefreshes(ctx, by, batch)
 			return nil
 		})
@@ -99,15 +96,16 @@ func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) 
 }
 
 // runRefreshes runs the loader once, for the values whose turn this node gets. A later read of another value asks again.
-// It then gives back its place in running.
 func (p *Refreshes) runRefreshes(ctx context.Context, by *caller, batch []*Load) {
-	defer func() { <-p.running }()
 	asking, cancel := requestctx.WithTimeout(ctx, ownerTimeoutOf(ctx))
 	p.loads.askForTurns(asking, batch)
 	cancel()
 	p.loads.runBatch(ctx, by, batch, func(_ int, r *Load) {
 		givenUp := errors.Is(ctx.Err(), context.Canceled) || p.loads.cfg.Gate.IsShut()
-		failed := r.Turn != nil && !r.Replaces() && !givenUp
-		p.finish(r, failed)
+		var err error
+		if r.Turn != nil && !r.Replaces() && !givenUp {
+			err = r.Err
+		}
+		p.Finish(r.Namespace, r.Hash, r.Want.Over, err)
 	})
 }

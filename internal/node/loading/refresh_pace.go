@@ -11,7 +11,9 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/quietlog"
 )
@@ -24,7 +26,7 @@ const (
 	firstFailurePause = time.Second
 )
 
-// Refreshes decides when a node may refresh the values of a cache.
+// Refreshes decides when a node may refresh the values of a cache, which is shared or local.
 type Refreshes struct {
 	fresh   time.Duration
 	loads   *Loads
@@ -51,8 +53,8 @@ func (ls *Loads) NewRefreshes(fresh time.Duration, atOnce int) *Refreshes {
 	}
 }
 
-// claim reports whether a value may be refreshed now. If so, finish or release must follow.
-func (p *Refreshes) claim(hash uint64) bool {
+// Claim reports whether a value may be refreshed now. If so, Finish or Release must follow.
+func (p *Refreshes) Claim(hash uint64) bool {
 	now := p.loads.cfg.Clock.Uptime()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -62,6 +64,18 @@ func (p *Refreshes) claim(hash uint64) bool {
 	}
 	p.claimed[hash] = true
 	return true
+}
+
+// Go runs a refresh in the background, once it has a place in running.
+func (p *Refreshes) Go(refresh func()) {
+	p.loads.cfg.Tasks.Go(func(ending context.Context) { // ends with the loader, or with the node
+		select {
+		case p.running <- struct{}{}:
+			refresh()
+			<-p.running
+		case <-ending.Done():
+		}
+	})
 }
 
 // tryRun takes a place in running, if one is free.
@@ -83,33 +97,33 @@ func (p *Refreshes) Release(list []*Load) {
 	}
 }
 
-// finish gives back a claim after an attempt, and begins the pause.
-func (p *Refreshes) finish(r *Load, failed bool) {
-	if failed {
-		count := r.Namespace.Counts.RefreshFailures.Add(1)
+// Finish gives back a claim after an attempt to replace a version, and begins the pause. err is why it has failed, or nil.
+func (p *Refreshes) Finish(ns *registry.Namespace, hash, version uint64, err error) {
+	if err != nil {
+		count := ns.Counts.RefreshFailures.Add(1)
 		p.log.Warn("cluster: a refresh has failed, so the old value is still served",
-			"cache", r.Namespace.Name, "count", count, "cause", causeWithoutKey(r.Err))
+			"cache", ns.Name, "count", count, "cause", causeWithoutKey(err))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.claimed, r.Hash)
-	pause, _ := p.pauses.Peek(r.Hash)
-	if !protocol.SameAge(pause.version, r.Want.Over) {
-		pause = refreshPause{version: r.Want.Over}
+	delete(p.claimed, hash)
+	pause, _ := p.pauses.Peek(hash)
+	if !protocol.SameAge(pause.version, version) {
+		pause = refreshPause{version: version}
 	}
 	length := ownerTimeout // another node may be loading
-	if failed {
+	if err != nil {
 		pause.backoff = min(max(2*pause.backoff, firstFailurePause), p.fresh)
 		length = max(length, pause.backoff)
 	}
 	pause.until = p.loads.cfg.Clock.Uptime() + length
-	p.pauses.Add(r.Hash, pause)
+	p.pauses.Add(hash, pause)
 }
 
 // causeWithoutKey describes a loader's error for the log. Its text may have a key or a value, so only
 // well-known texts are shown, and otherwise the type of the innermost error.
 func causeWithoutKey(err error) string {
-	for _, known := range []error{context.DeadlineExceeded, context.Canceled, failure.ErrOverloaded} {
+	for _, known := range []error{context.DeadlineExceeded, context.Canceled, failure.ErrOverloaded, callback.ErrSelfWait} {
 		if errors.Is(err, known) {
 			return known.Error()
 		}

@@ -55,10 +55,10 @@ func (ls *Loads) runUnlessBusy(by *caller, turns []*Turn) (busy []*Turn) {
 
 // runTurns starts the loader for turns that have a place in ofKey.
 func (ls *Loads) runTurns(by *caller, turns []*Turn) {
-	depth := callback.Depth(by.values)
+	depth := callback.NestingOf(by.values).Depth
 	err := ls.cfg.Callbacks.SpawnOneOf(by.Running.At(depth), &turns[0].Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
 		by.noteRun(r)
-		ctx, cancel := context.WithCancel(callback.WithDepth(by.values, depth+1))
+		ctx, cancel := context.WithCancel(by.values)
 		defer cancel()
 		defer context.AfterFunc(ending, cancel)()
 		ls.loadTurns(ctx, by, turns, r)
@@ -121,7 +121,6 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 	keeping.Go(func() { // ends when all turns have ended
 		if !ls.keepTurns(turns, r.Returned, r.Overdue.C) && slices.ContainsFunc(turns, func(t *Turn) bool { return !t.ending.Load() }) {
 			ls.cfg.Log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.Timeout)
-			ns.Hung.Add(1)
 			failAll(errHung)
 		}
 		ls.keepTurns(turns, settled, nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -32,8 +33,10 @@ const (
 	partOfTime   = 4
 	// stillLoadingEvery is how often a loader says that it still runs.
 	stillLoadingEvery = 250 * time.Millisecond
-	// maxHung is for how many runs of hung loaders a reader waits before it gives up.
+	// maxHung is for how many runs of other readers' loaders a reader waits before it gives up.
 	maxHung = 2
+	// leastRun is how long such a run may take with any LoadTimeout, because the turn of a paused node lasts that long.
+	leastRun = time.Second
 )
 
 // These errors end a turn without a value for the readers that wait. The owner passes on only the
@@ -73,6 +76,20 @@ func grantedTurn(o calls.Op, f *calls.Found) *Turn {
 		return nil
 	}
 	return &Turn{Op: o, Grant: *f.Grant, done: make(chan struct{})}
+}
+
+// Query is the turns for which one function of the application runs. Loader.Load enters it into the callback.Nesting.
+type Query []*Turn
+
+// WaitsForItself reports whether the load that o would wait for is that of a loader within which ctx is.
+func WaitsForItself(ctx context.Context, o *calls.Op) bool {
+	isAwaited := func(t *Turn) bool {
+		if t.Hash != o.Hash || t.Namespace != o.Namespace || t.Key != o.Key || t.ending.Load() {
+			return false
+		}
+		return t.Number == 0 || t.Want.Over == o.Want.Over // a miss does not wait for a refresh that has a lease
+	}
+	return callback.HasQuery(callback.NestingOf(ctx), func(q Query) bool { return slices.ContainsFunc(q, isAwaited) })
 }
 
 // asked is the result of a read with a loader, or else the turn that will have it.
@@ -139,14 +156,15 @@ func (ls *Loads) Load(ctx context.Context, o *calls.Op, l *Loader) (calls.Found,
 }
 
 func (ls *Loads) loadFor(ctx context.Context, o *calls.Op, by *caller) (calls.Found, error) {
-	begun, hung := ls.cfg.Clock.Uptime(), o.Namespace.Hung.Load()
-	givesUp := func() bool {
-		return o.Namespace.Hung.Load() != hung && (ls.cfg.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= by.Timeout
+	begun := ls.cfg.Clock.Uptime()
+	hasOutwaited := func(run time.Duration) bool {
+		return (ls.cfg.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= run
 	}
+	givesUp := func() bool { return hasOutwaited(max(by.Timeout, leastRun)) }
 	for {
 		f, err := ls.loadOnce(ctx, o, by, givesUp)
 		returned := f.Source == calls.SourceLoaded // by a loader, which may pass on the error of another cache
-		if returned || !ls.cfg.Errors.EndedWith(err, errHung) || givesUp() {
+		if returned || !ls.cfg.Errors.EndedWith(err, errHung) || hasOutwaited(by.Timeout) {
 			return f, err
 		}
 	}
@@ -169,6 +187,8 @@ func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp 
 				o.Namespace.Counts.LoadsShared.Add(1)
 			}
 			return f.Found, err
+		case WaitsForItself(ctx, o):
+			return calls.Found{}, callback.ErrSelfWait
 		case givesUp():
 			return calls.Found{}, ls.cfg.Errors.NewLoad(errHung.Error())
 		case o.Want.Over != 0: // the owner answers at once
@@ -222,9 +242,6 @@ func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, er
 		return ls.loadAlone(ctx, o, by)
 	}
 	f, err := ls.askOwner(ctx, &o, by)
-	if ls.cfg.Errors.EndedWith(err, errHung) {
-		o.Namespace.Hung.Add(1)
-	}
 	alone := errors.Is(err, failure.ErrUnavailable) || ls.cfg.Errors.EndedWith(err, errUnfit)
 	if !alone || ctx.Err() != nil || ls.cfg.Tasks.Context().Err() != nil {
 		return f, err
@@ -234,6 +251,9 @@ func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, er
 
 // loadAlone loads without a turn, for those readers of this node that came before the query.
 func (ls *Loads) loadAlone(ctx context.Context, o calls.Op, by *caller) (asked, error) {
+	if WaitsForItself(ctx, &o) {
+		return asked{}, callback.ErrSelfWait
+	}
 	by.detach(ctx)
 	if (by.Marks != nil || o.Want.Wait) && !o.HasLongKey() { // it shares a private query, and holds up no other waiter
 		t := newTurn(o)

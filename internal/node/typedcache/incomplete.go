@@ -112,6 +112,9 @@ func (c *Cache[V]) complete(ctx context.Context, l *loading.Loader, list []*lack
 
 // takeCompletion waits for a completion, and gives v its result. It reports whether to try again.
 func (c *Cache[V]) takeCompletion(ctx context.Context, l *loading.Loader, x *loading.Completion, v *lacking[V]) (again bool) {
+	if loading.WaitsForItself(ctx, &x.Op) {
+		return false
+	}
 	select {
 	case <-x.Done:
 	case <-ctx.Done():

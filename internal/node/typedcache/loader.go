@@ -39,9 +39,9 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 		if c.o.SourceLag > 0 && slices.ContainsFunc(turns, c.changedLately) {
 			ctx = requestctx.WithChangedLately(ctx)
 		}
-		name, get := "Load", func(key string) (v V, err error) {
-			err = c.queries.Do(ctx, func() error {
-				v, err = one(ctx, key)
+		name, get := "Load", func(t *loading.Turn) (v V, err error) {
+			err = c.queries.Do(ctx, loading.Query{t}, func(ctx context.Context) error {
+				v, err = one(ctx, t.Key)
 				return err
 			})
 			return v, err
@@ -55,20 +55,20 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 }
 
 // loadMany loads the values for turns with one call. It returns a function that has them.
-func (c *Cache[V]) loadMany(ctx context.Context, turns []*loading.Turn, many func(context.Context, []string) (map[string]V, error)) func(string) (V, error) {
+func (c *Cache[V]) loadMany(ctx context.Context, turns []*loading.Turn, many func(context.Context, []string) (map[string]V, error)) func(*loading.Turn) (V, error) {
 	keys := make([]string, len(turns))
 	for i, t := range turns {
 		keys[i] = t.Key
 	}
 	var values map[string]V
 	err := c.parts.Callbacks.Call("LoadMany", func() error {
-		return c.queries.Do(ctx, func() (err error) {
+		return c.queries.Do(ctx, loading.Query(turns), func(ctx context.Context) (err error) {
 			values, err = many(ctx, keys)
 			return err
 		})
 	})
-	return func(key string) (V, error) {
-		v, ok := values[key]
+	return func(t *loading.Turn) (V, error) {
+		v, ok := values[t.Key]
 		if err == nil && !ok {
 			return v, failure.ErrNotFound
 		}
@@ -77,9 +77,9 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*loading.Turn, many fun
 }
 
 // fill returns the result of a turn. It calls functions of the application, which may panic.
-func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get func(key string) (V, error)) (r loading.Loaded) {
+func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get func(*loading.Turn) (V, error)) (r loading.Loaded) {
 	r.Err = c.parts.Callbacks.Call(name, func() error {
-		v, err := get(t.Key)
+		v, err := get(t)
 		if err == nil {
 			r.Unfit = c.encodeLoaded(ctx, t, v, &r)
 		} else if failure.IsMiss(err) {

@@ -52,6 +52,7 @@ type cache interface {
 	Delete(context.Context, ...string) error
 	InvalidateTags(context.Context, ...string) error
 	Clear(context.Context) error
+	ForKeys(...string) cluster.Target
 }
 
 type kind string
@@ -164,16 +165,23 @@ func (db *source) open(n *cluster.Node, k kind, count, depths int) cache {
 }
 
 func (db *source) openOne(n *cluster.Node, k kind, name string, load func(context.Context, string) (int, error)) cache {
+	return db.openWith(n, k, name, cluster.Options[int]{Load: load})
+}
+
+func (db *source) openWith(n *cluster.Node, k kind, name string, o cluster.Options[int]) cache {
 	noValues := func(context.Context) context.Context { return context.Background() }
 	keyTags := func(key string) []string { return []string{key} }
 	if k == localKind {
-		c, err := local.New(n, name, local.Options[string, int]{Load: load, LoadContext: noValues, KeyTags: keyTags, Size: 50})
+		c, err := local.New(n, name, local.Options[string, int]{
+			Load: o.Load, LoadMany: o.LoadMany, LoadTimeout: o.LoadTimeout, Fresh: o.Fresh,
+			LoadContext: noValues, KeyTags: keyTags, Size: 50,
+		})
 		if err != nil {
 			db.T.Fatal(err)
 		}
 		return c
 	}
-	o := cluster.Options[int]{Load: load, LoadContext: noValues, KeyTags: keyTags}
+	o.LoadContext, o.KeyTags = noValues, keyTags
 	if k == markedKind {
 		o.ChangeTimeout = time.Second
 	}

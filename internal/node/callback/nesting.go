@@ -1,0 +1,46 @@
+package callback
+
+import (
+	"context"
+	"errors"
+)
+
+// ErrSelfWait is the error of a read that would wait for a query which waits for that read.
+var ErrSelfWait = errors.New("cluster: a loader reads a key that it, or a loader that waits for it, is still loading: " +
+	"query the source for that row instead, or keep it in another cache")
+
+// Nesting says within which loaders a context is, whichever caches they belong to.
+type Nesting struct {
+	Depth int
+
+	query any      // of the innermost loader, in a type of its cache
+	outer *Nesting // has the other queries
+}
+
+type nestingKey struct{}
+
+// NestingOf returns the zero value outside of loaders.
+func NestingOf(ctx context.Context) Nesting {
+	n, _ := ctx.Value(nestingKey{}).(Nesting)
+	return n
+}
+
+// WithNesting replaces the nesting of a context.
+func WithNesting(ctx context.Context, n Nesting) context.Context {
+	return context.WithValue(ctx, nestingKey{}, n)
+}
+
+// Enter returns the nesting for the loader of a query.
+func (n Nesting) Enter(query any) Nesting {
+	return Nesting{Depth: n.Depth + 1, query: query, outer: &n}
+}
+
+// HasQuery reports whether one of the loaders runs a query of type Q that matches.
+func HasQuery[Q any](n Nesting, matches func(Q) bool) bool {
+	for ; n.outer != nil; n = *n.outer {
+		if query, ok := n.query.(Q); ok && matches(query) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,162 @@
+package local_test
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// wantAtOnce checks that a read returns a value without a wait. Then it lets the background go as far as it can.
+func wantAtOnce(t *testing.T, c *cache, key, want int) {
+	t.Helper()
+	begun := time.Now()
+	if got, err := c.Get(t.Context(), key); got != want || err != nil || time.Since(begun) > 0 {
+		t.Errorf("got %v, %v after %v, want %d at once", got, err, time.Since(begun), want)
+	}
+	synctest.Wait()
+}
+
+func (db *table) wantQueries(t *testing.T, want int64) {
+	t.Helper()
+	if got := db.queries.Load(); got != want {
+		t.Errorf("%d queries, want %d", got, want)
+	}
+}
+
+func TestOldValuesAreServedDuringTheirRefresh(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		const rows, atOnce = 40, 16
+		db.takes = time.Second
+		c := open(t, n, options{Load: db.load, Fresh: 10 * time.Second})
+		_, _ = c.GetMany(t.Context(), numbers(rows))
+		db.version.Store(1)
+		for _, step := range []struct {
+			sleep         time.Duration
+			want, queries int
+		}{{7 * time.Second, 0, rows}, {2 * time.Second, 0, rows + atOnce}, {0, 0, rows + atOnce}, {4 * time.Second, 1, 2 * rows}} {
+			time.Sleep(step.sleep)
+			for key := range rows {
+				wantAtOnce(t, c, key, step.want)
+			}
+			db.wantQueries(t, int64(step.queries))
+		}
+	})
+}
+
+func TestFailedRefreshesPause(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		c := open(t, n, options{Load: db.load, Fresh: 4 * time.Second, TTL: 30 * time.Second})
+		db.reloaded(t, c, 1)
+		db.isDown.Store(true)
+		time.Sleep(4 * time.Second)
+		for range 120 {
+			wantAtOnce(t, c, 1, 0)
+			time.Sleep(100 * time.Millisecond)
+		}
+		if failures := c.Stats().RefreshFailures; failures != 5 {
+			t.Errorf("%d refreshes have failed, want those after 0, 1, 3, 7 and 11 s", failures)
+		}
+		time.Sleep(14 * time.Second)
+		if _, err := c.Get(t.Context(), 1); err == nil {
+			t.Error("the value is served after its TTL")
+		}
+	})
+}
+
+func TestChangeWinsOverARefresh(t *testing.T) {
+	for _, isDown := range []bool{false, true} {
+		onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+			db.takes = time.Second
+			c := open(t, n, options{Load: db.load, Fresh: 10 * time.Second})
+			db.reloaded(t, c, 1, 2)
+			time.Sleep(10 * time.Second)
+			db.isDown.Store(isDown)
+			wantAtOnce(t, c, 1, 0)
+			wantAtOnce(t, c, 2, 0)
+			time.Sleep(time.Second / 2)
+			_ = n.Change(t.Context(), db.commit, c.ForKeys(1, 2))
+			for _, key := range []int{1, 2} { // during its refresh, and after it
+				if got, err := c.Get(t.Context(), key); (err != nil) != isDown || err == nil && got != 1 {
+					t.Errorf("got %v, %v for %d", got, err, key)
+				}
+			}
+		})
+	}
+}
+
+func TestRefreshOfManyIsOneQuery(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		const vanishes, unfit = 0, 1
+		c := open(t, n, options{
+			Fresh: 10 * time.Second,
+			LoadMany: func(_ context.Context, keys []int) (map[int]int, error) {
+				run, rows := int(db.queries.Add(1)), make(map[int]int)
+				for _, key := range keys {
+					rows[key] = run
+				}
+				if run > 1 {
+					delete(rows, vanishes)
+				}
+				return rows, nil
+			},
+			Tags: func(key, run int) []string {
+				if key == unfit && run > 1 {
+					return []string{""}
+				}
+				return nil
+			},
+		})
+		_, _ = c.GetMany(t.Context(), numbers(100))
+		time.Sleep(9500 * time.Millisecond) // about half of them are due
+		_, _ = c.GetMany(t.Context(), numbers(100))
+		time.Sleep(time.Second)
+		if rows, _ := c.GetMany(t.Context(), numbers(100)); len(rows) != 99 || rows[unfit] != 3 || rows[2] != 2 {
+			t.Errorf("got %v", rows)
+		}
+		synctest.Wait()
+		db.wantQueries(t, 3)
+	})
+}
+
+func TestTTLOf(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		lives := []time.Duration{math.MinInt64, 0, time.Second, math.MaxInt64}
+		c := open(t, n, options{Load: db.load, TTL: 10 * time.Second, TTLOf: func(key, _ int) time.Duration { return lives[key] }})
+		if rows, err := c.GetMany(t.Context(), []int{-1, 0, 1, 2, 3}); len(rows) != 4 || err != nil {
+			t.Errorf("got %v, %v", rows, err)
+		}
+		db.wantQueries(t, 5)
+		for _, step := range []struct {
+			sleep time.Duration
+			ended int
+		}{{time.Second - 1, 2}, {1, 3}, {9 * time.Second, 4}} {
+			time.Sleep(step.sleep)
+			if got := db.reloaded(t, c, numbers(4)...); !slices.Equal(got, numbers(step.ended)) {
+				t.Errorf("after another %v, reloaded %v", step.sleep, got)
+			}
+		}
+	})
+}
+
+func TestGetManyReplacesWhatExpiresDuringItsQuery(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		var runs atomic.Int64
+		c := open(t, n, options{
+			TTLOf: func(int, int) time.Duration { return time.Second },
+			Load: func(_ context.Context, seconds int) (int, error) {
+				time.Sleep(time.Duration(seconds) * time.Second)
+				return int(runs.Add(1)), nil
+			},
+		})
+		wantAtOnce(t, c, 0, 1)
+		if rows, err := c.GetMany(t.Context(), []int{0, 2}); rows[2] != 2 || rows[0] != 3 {
+			t.Errorf("got %v, %v", rows, err)
+		}
+	})
+}
