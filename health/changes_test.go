@@ -206,6 +206,9 @@ func TestApplicationsOwnFailuresAreNoFailingChanges(t *testing.T) {
 			if !errors.Is(err, conflict) {
 				s.T.Fatal(err)
 			}
+			change, err := s.nodes["a"].Node.BeginChange(s.T.Context(), users.ForKeys(2))
+			s.must(err)
+			change.Rollback()
 			time.Sleep(time.Second)
 		}
 		s.expect(health.Green)

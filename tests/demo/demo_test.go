@@ -43,6 +43,9 @@ func TestDemo(t *testing.T) {
 	if status != 0 || !strings.Contains(out.String(), "\nOK: ") || stderr.Len() > 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out.String(), stderr.String())
 	}
+	if !strings.Contains(out.String(), "6, although the writer is gone") {
+		t.Errorf("the local cache is missing:\n%s", out.String())
+	}
 	if strings.Contains(out.String(), "\x1b") {
 		t.Error("colours without a terminal")
 	}

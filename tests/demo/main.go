@@ -16,6 +16,7 @@
 //   - late.go has a request that is too late.
 //   - join.go and crash.go have the steps in which nodes come and go while clients call the others.
 //   - reboot.go stops all nodes at once.
+//   - local.go has the step with a local cache.
 //   - calls.go has the calls that all steps use, each with its only right answer.
 //   - sessions.go reads the sessions of a real shop.
 //   - up.go is the flag -up.
@@ -86,7 +87,7 @@ func run(ctx context.Context, args []string, s *screen, stderr io.Writer) int {
 // then keeps three nodes up.
 func play(ctx context.Context, s *screen, goTool string, up bool, keys int) (err error) {
 	s.title("peercache: one cache for all replicas of an application")
-	s.text("Each node below is a process of its own on this machine. In your application, the")
+	s.text("The nodes n1 to n4 below are processes on this machine. In your application, the")
 	s.text("nodes are its replicas. The demo checks every answer and stops at the first wrong one.")
 	s.step("Build a node")
 	begin := time.Now()
@@ -127,6 +128,7 @@ func tell(ctx context.Context, s *screen, f *fleet.Fleet, goTool string, keys in
 		return err
 	}
 	st := newStory(s, f, sessions, keys)
+	st.more = []step{{"Keep a price from a database in a local cache, and change it", st.cachePrices}}
 	defer st.c.Close()
 	if err := st.play(ctx); err != nil {
 		return errors.Join(context.Cause(ctx), err)

@@ -29,9 +29,15 @@ type story struct {
 	keys     int
 	nodes    []*fleet.Node // that run now
 	ttl      time.Duration // of the entry that expires
+	more     []step        // played last, without the nodes
 
 	calls int    // with the right answer
 	when  string // what errors start with
+}
+
+type step struct {
+	title string
+	play  func(context.Context)
 }
 
 func newStory(s *screen, p processes, sessions []shopSession, keys int) *story {
@@ -60,10 +66,7 @@ func (st *story) tell(ctx context.Context) {
 	if len(st.sessions) < 3 {
 		st.must(fmt.Errorf("the story needs at least 3 sessions, and has %d", len(st.sessions)))
 	}
-	for _, step := range []struct {
-		title string
-		play  func(context.Context)
-	}{
+	steps := []step{
 		{"Start three nodes", st.start},
 		{fmt.Sprintf("Write %d sessions of a shop through n1", len(st.sessions)), st.write},
 		{"Read them through n2 and n3", st.readAll},
@@ -77,7 +80,8 @@ func (st *story) tell(ctx context.Context) {
 		{"All nodes restart in turn, while clients read and write", st.restartAll},
 		{"All nodes stop at once, as in a reboot: their data folders keep the sessions", st.reboot},
 		{"Stop the nodes", st.stop},
-	} {
+	}
+	for _, step := range append(steps, st.more...) {
 		st.s.step(step.title)
 		st.when = ""
 		step.play(ctx)
