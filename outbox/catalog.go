@@ -10,8 +10,11 @@ import (
 	"strings"
 )
 
-// timelineSQL changes when a standby is promoted. Aurora lacks these functions, and its replicas share one storage.
+// timelineSQL changes when a standby is promoted. Aurora lacks these functions.
 const timelineSQL = `CASE WHEN to_regproc('aurora_version') IS NULL THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) ELSE '' END`
+
+// startedSQL stands in for the timeline on Aurora, where a failover may lose commits and yet keep unlogged tables.
+const startedSQL = `CASE WHEN to_regproc('aurora_version') IS NULL THEN '' ELSE extract(epoch FROM pg_postmaster_start_time())::text END`
 
 // uptimeSQL changes when the server crashes, because a crash empties an unlogged table.
 // Until an inspection has filled the table again, no two results are equal.
@@ -37,6 +40,7 @@ func (p *postgres) fillUptime(ctx context.Context) error {
 const catalogSQL = `
 	SELECT json_agg(json_build_object(
 		'timeline', ` + timelineSQL + `,
+		'started', ` + startedSQL + `,
 		'uptime', {uptime},
 		'known', (SELECT version::json FROM {schema}.rules noted WHERE rule = rules.key),
 		'root', root::oid::text,
@@ -84,6 +88,7 @@ const versionSuffix = "/2"
 // Any other change of its form needs another versionSuffix.
 type version struct {
 	Timeline string
+	Started  string
 	Uptime   string
 	Columns  string // a hash of their names and types
 	Labels   string // a hash of the enums among these types
@@ -102,7 +107,7 @@ type tableVersion struct {
 
 // ruleState is a row of catalogSQL.
 type ruleState struct {
-	Timeline, Uptime, Columns, Labels, Traces string
+	Timeline, Started, Uptime, Columns, Labels, Traces string
 
 	Known     *version // as last noted by any follower
 	Root      string
@@ -133,6 +138,9 @@ func (p *postgres) inspect(ctx context.Context) (inspection, error) {
 	if err := p.fillUptime(ctx); err != nil {
 		return inspection{}, err
 	}
+	if err := p.chooseScan(ctx); err != nil {
+		return inspection{}, err
+	}
 	var rules []map[string]any
 	for n, rule := range p.config.Rules {
 		name := p.config.functionName(rule)
@@ -150,7 +158,7 @@ func (p *postgres) inspect(ctx context.Context) (inspection, error) {
 	var notes []map[string]string
 	for n, state := range states {
 		rule := p.config.Rules[n]
-		found.timeline, found.uptime = state.Timeline, state.Uptime
+		found.timeline, found.uptime = state.Timeline+state.Started, state.Uptime
 		if err := state.checkTriggers(rule); err != nil {
 			found.missing = errors.Join(found.missing, err)
 			continue
@@ -233,7 +241,7 @@ func (i *inspection) judge(rule Rule, s ruleState) {
 }
 
 func (s ruleState) version() version {
-	v := version{Timeline: s.Timeline, Uptime: s.Uptime, Columns: s.Columns, Labels: s.Labels, Traces: s.Traces}
+	v := version{Timeline: s.Timeline, Started: s.Started, Uptime: s.Uptime, Columns: s.Columns, Labels: s.Labels, Traces: s.Traces}
 	v.Tables = make(map[string]tableVersion)
 	for id, table := range s.Tables {
 		v.Tables[id] = table.tableVersion
@@ -243,7 +251,7 @@ func (s ruleState) version() version {
 
 // mayHaveMissed reports whether rows may have changed without a record between two versions.
 func (p *postgres) mayHaveMissed(ctx context.Context, old *version, present version) bool {
-	if old == nil || old.Timeline != present.Timeline || old.Uptime != present.Uptime {
+	if old == nil || old.Timeline != present.Timeline || old.Started != present.Started || old.Uptime != present.Uptime {
 		return true
 	}
 	if old.Columns != present.Columns || old.Labels != present.Labels {

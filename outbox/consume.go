@@ -11,7 +11,7 @@ import (
 )
 
 // consume applies records, and deletes those that no follower needs any more. A shared cache that fails does not
-// stop the other shared ones.
+// stop the removals from the others.
 func (f *Follower) consume(ctx context.Context, records map[string][]record, followers []registration) error {
 	views := f.peers.survey(ctx, followers...)
 	earlier := f.loop.applied
@@ -62,11 +62,12 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 // apply removes what the records name, and notes those that are done.
 func (f *Follower) apply(ctx context.Context, records map[string][]record) (err error) {
 	local := make(map[string][]record)
-	for name, list := range records {
+	for _, name := range f.order {
+		list := records[name]
 		if isLocal(f.caches[name]) {
 			local[name] = list
 		} else {
-			err = errors.Join(err, f.applyShared(ctx, name, list))
+			err = errors.Join(err, f.applyShared(ctx, name, list, err == nil))
 		}
 	}
 	err = errors.Join(err, f.removeLocal(ctx, local))
@@ -79,7 +80,8 @@ func (f *Follower) apply(ctx context.Context, records map[string][]record) (err 
 	return nil
 }
 
-func (f *Follower) applyShared(ctx context.Context, name string, records []record) error {
+// A removal is final if no earlier cache has failed. Otherwise this cache may load an old value from that one.
+func (f *Follower) applyShared(ctx context.Context, name string, records []record, isFinal bool) error {
 	// Close must not cancel a removal. The node would queue it, and its Leave would report it as unfinished.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 	defer cancel()
@@ -87,7 +89,9 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 		if err := f.clearCache(ctx, name); err != nil {
 			return err
 		}
-		f.markApplied(records)
+		if isFinal {
+			f.markApplied(records)
+		}
 		return nil
 	}
 	for batch := range slices.Chunk(records, maxRemoval) {
@@ -98,7 +102,9 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 		if err != nil {
 			return fmt.Errorf("outbox: removing from the cache %q: %w", name, err)
 		}
-		f.markApplied(batch)
+		if isFinal {
+			f.markApplied(batch)
+		}
 	}
 	return nil
 }

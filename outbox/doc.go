@@ -35,10 +35,11 @@
 //   - Inspecting. A change has no record if a trigger was disabled, or ALTER TABLE has made it. But that leaves a trace in
 //     the catalog. One statement notes the catalog's new version and adds a record for the whole cache, up to 10 s late.
 //     A promoted standby or a crashed server may lack changes that the caches have seen. So each read of the registrations
-//     checks the server's timeline, and a random ID in an unlogged table.
+//     checks the server's timeline (on Aurora its start), and a random ID in an unlogged table.
 //     Triggers that may miss writes make Wait fail. A write that names a partition without triggers is only warned of.
-//   - Nesting. A local cache may load from another cache. The records of a commit become visible together. So the follower
-//     removes from the shared caches, and then from all local ones at once. Only then is a local cache's record applied.
+//   - Nesting. A cache may load from another. The records of a commit become visible together. So the follower removes from
+//     the shared caches in the order of Follow's arguments, and then from all local ones at once. A record is applied
+//     only if no earlier cache has failed.
 //
 // Which follower polls plays no part in this. The argument does rely on the cluster: when a member returns that has
 // no registration, the merge must keep deleted entries deleted. docs/guarantees.md has the rare cases where it does not.

@@ -66,6 +66,7 @@ type Cache interface {
 type Follower struct {
 	store  store
 	caches map[string]Cache
+	order  []string // their names, as Follow got them
 	peers  *peers
 	log    *slog.Logger
 	wake   chan struct{}
@@ -96,6 +97,7 @@ type Stats struct {
 
 // Follow starts a follower for the caches that the rules name. Call it on every replica, before the replica reads
 // these caches. db must lead to the primary server, and the node must not be a client. A missing table or trigger is an error.
+// If the loader of a shared cache reads another shared cache, pass that other one first.
 //
 // Follow waits as Wait does, and ctx limits only that. But it also starts with triggers that may miss some writes.
 // The follower ends with the node, or with Close.
@@ -131,7 +133,7 @@ func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, 
 		caches: slices.Sorted(maps.Keys(byName)), byName: byName, running: make(chan struct{}, maxHanging),
 		costlyAt: time.Now(), // there may be a backlog
 	}
-	return start(ctx, node, database, id, byName, cmp.Or(config.Logger, slog.Default()))
+	return start(ctx, node, database, id, caches, cmp.Or(config.Logger, slog.Default()))
 }
 
 func isNil(cache Cache) bool {
@@ -139,7 +141,7 @@ func isNil(cache Cache) bool {
 	return cache == nil || value.Kind() == reflect.Pointer && value.IsNil()
 }
 
-// withHint adds the usual cure to the error of a follower's first statement.
+// withHint adds the usual cure to the error of a follower's first statements.
 func withHint(err error) error {
 	var refusal interface{ SQLState() string }
 	if !errors.As(err, &refusal) {
@@ -154,24 +156,30 @@ func withHint(err error) error {
 	return err
 }
 
-func start(ctx context.Context, node *cluster.Node, database store, id string, caches map[string]Cache, log *slog.Logger) (*Follower, error) {
+func start(ctx context.Context, node *cluster.Node, database store, id string, caches []Cache, log *slog.Logger) (*Follower, error) {
+	found, err := database.inspect(ctx) // first, because it chooses how to read records
+	if err != nil || found.missing != nil {
+		return nil, cmp.Or(withHint(err), found.missing)
+	}
 	if _, _, err := database.records(ctx); err != nil { // a missing table fails at once
 		return nil, withHint(err)
-	}
-	found, err := database.inspect(ctx)
-	if err != nil || found.missing != nil {
-		return nil, cmp.Or(err, found.missing)
 	}
 	if err := database.register(ctx, expireAfter); err != nil {
 		return nil, err
 	}
 	running, stop := context.WithCancel(context.Background())
 	f := &Follower{
-		store: database, caches: caches, log: log,
+		store: database, caches: make(map[string]Cache), log: log,
 		peers: &peers{node: node, follower: id, changedAt: make(map[string]uint64)},
 		wake:  make(chan struct{}, 1), stop: stop, done: make(chan struct{}),
 		loop:      loopState{restored: node.Stats().Restored > 0, postponed: make(map[string]Cache)},
 		succeeded: time.Now(),
+	}
+	for _, cache := range caches {
+		if f.caches[cache.Name()] == nil {
+			f.order = append(f.order, cache.Name())
+		}
+		f.caches[cache.Name()] = cache
 	}
 	events, closeEvents := node.Events()
 	view := f.peers.view // the node never drops a handler, so that must not keep the follower

@@ -418,6 +418,34 @@ var stories = map[string]func(*world){
 		a.db.hooks.Store("Clear", func() { _, _ = a.copies.Get(w.T.Context(), "0") })
 		w.expectCurrent(w.follow(a))
 	},
+	"a shared cache loads during a removal": func(w *world) {
+		w.db.isNested = true
+		a, b, _ := w.three()
+		for range 20 { // a random order is often right
+			a.db.hooks.Store("Delete", func() { _, _ = b.caches[1].Get(w.T.Context(), "0") })
+			w.db.raise("0")
+			w.expectCurrentAfterWait(a)
+		}
+	},
+	"a shared cache loads while removals fail": func(w *world) {
+		w.db.isNested = true
+		a := w.join()
+		w.expectCurrent(a)
+		a.refuses.Store(true)
+		w.raiseAll()
+		time.Sleep(promisedDelay)
+		_, _ = a.caches[1].Get(w.T.Context(), "0")
+		a.refuses.Store(false)
+		w.expectCurrentAfterWait(a)
+	},
+	"a shared cache loads during the first Clear": func(w *world) {
+		w.db.isNested = true
+		a := w.open(w.Join("a"))
+		w.expectCurrent(a)
+		w.db.locked(func() { w.db.rows["0"]++ })
+		a.db.hooks.Store("Clear", func() { _, _ = a.caches[1].Get(w.T.Context(), "0") })
+		w.expectCurrent(w.follow(a))
+	},
 	"the status": func(w *world) {
 		a := w.join()
 		monitor := health.Watch(a.Node)
@@ -514,6 +542,7 @@ func runRandomFaults(w *world) {
 	random := rand.New(rand.NewPCG(w.Seed, 0))
 	w.Full = w.Seed%4 == 3
 	w.db.hasLocal = true
+	w.db.isNested = w.Seed%2 == 0
 	a, b, c := w.three()
 	live := []*replica{a, b, c}
 	var checked atomic.Int64

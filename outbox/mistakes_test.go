@@ -12,6 +12,7 @@ import (
 func TestSimNeedsRulesOfTheOutbox(t *testing.T) {
 	const staleRow = `has \d+ \(<nil>\) for rows/\d+, and the database`
 	const staleCopy = `has \d+ \(<nil>\) for copies/\d+, and the database`
+	const staleList = `has \d+ \(<nil>\) for lists/\d+, and the database`
 	defer mistakes.Make("")
 	for _, c := range []struct {
 		mistake   string
@@ -37,6 +38,9 @@ func TestSimNeedsRulesOfTheOutbox(t *testing.T) {
 		{"local-first", "a local cache loads during a removal", staleCopy},
 		{"local-despite-failure", "a local cache loads while removals fail", staleCopy},
 		{"clears-local-first", "a local cache loads during the first Clear", staleCopy},
+		{"outer-first", "a shared cache loads during a removal", staleList},
+		{"outer-first", "a shared cache loads during the first Clear", staleList},
+		{"outer-despite-failure", "a shared cache loads while removals fail", staleList},
 		{"inspects-last", "a trigger is disabled", staleRow},
 	} {
 		mistakes.Make("outbox/" + c.mistake)

@@ -17,6 +17,11 @@ const settingsSQL = `SET LOCAL jit = off; SET LOCAL enable_seqscan = off; SET LO
 // read runs a query that returns the JSON of result, or NULL. Like write, it sets its own isolation level:
 // a serializable transaction would make the server abort those of the application.
 func (p *postgres) read(ctx context.Context, what string, result any, query string, args ...any) error {
+	return p.readWith(ctx, "", what, result, query, args...)
+}
+
+// readWith is read with further settings.
+func (p *postgres) readWith(ctx context.Context, settings, what string, result any, query string, args ...any) error {
 	query = strings.ReplaceAll(query, "{schema}", p.config.quotedSchema())
 	var answer []byte
 	err := p.awaitDriver(ctx, func(ctx context.Context) error {
@@ -25,7 +30,7 @@ func (p *postgres) read(ctx context.Context, what string, result any, query stri
 			return err
 		}
 		defer tx.Rollback()
-		if _, err := tx.ExecContext(ctx, settingsSQL); err != nil {
+		if _, err := tx.ExecContext(ctx, settingsSQL+settings); err != nil {
 			return err
 		}
 		if err := tx.QueryRowContext(ctx, query, args...).Scan(&answer); err != nil {

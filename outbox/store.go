@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -70,6 +71,7 @@ type postgres struct {
 
 	// These belong to the goroutine that runs the rounds.
 	hasUptime bool
+	scan      scanState
 	lastRead  settled
 	lastScan  time.Duration // the server's time for the last read of the registrations
 	costlyAt  time.Time     // when a read last was slow, or failed
@@ -97,7 +99,8 @@ func (p *postgres) registrations(ctx context.Context) ([]registration, error) {
 	err := p.readQuickly(ctx, "reading the registrations", &answer, `
 		SELECT json_build_object('list', json_agg(f ORDER BY id), 'begun', statement_timestamp(), 'now', clock_timestamp()) FROM (
 			SELECT id, follower, node, caches, expires <= now() AS expired, confirmed IS NOT NULL AS confirmed,
-				confirmed > now() - make_interval(secs => $2) AS healthy, `+timelineSQL+` AS timeline, `+p.uptimeSQL()+` AS uptime
+				confirmed > now() - make_interval(secs => $2) AS healthy, `+timelineSQL+` || `+startedSQL+` AS timeline,
+				`+p.uptimeSQL()+` AS uptime
 			FROM {schema}.followers WHERE caches @> ANY (SELECT jsonb_array_elements($1::text::jsonb))) f`,
 		jsonText(p.caches), takeoverAfter.Seconds())
 	p.lastScan = answer.Now.Sub(answer.Begun)
@@ -125,23 +128,29 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 		New              []record
 		UpTo, Begun, Now time.Time
 	}
-	read := p.readQuickly
-	if time.Since(p.costlyAt) < inspectEvery { // the planner may need the settings
-		read = p.read
-	}
-	err = read(ctx, "reading the records", &answer, `
+	const what = "reading the records"
+	const query = `
 		SELECT json_build_object('new', json_agg(r) FILTER (WHERE created > $3::timestamptz),
 			'knownHash', bit_xor(hashtextextended(id::text, 0)) FILTER (WHERE created <= $3),
-			'hash', bit_xor(hashtextextended(id::text, 0)) FILTER (WHERE created <= (SELECT `+settledSQL+`)),
-			'upTo', `+settledSQL+`, 'begun', statement_timestamp(), 'now', clock_timestamp())
+			'hash', bit_xor(hashtextextended(id::text, 0)) FILTER (WHERE created <= (SELECT ` + settledSQL + `)),
+			'upTo', ` + settledSQL + `, 'begun', statement_timestamp(), 'now', clock_timestamp())
 		FROM json_array_elements_text($1::text::json) followed, LATERAL (
-			SELECT id, created, cache, kind, name FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`,
-		jsonText(p.caches), maxBacklog+1, known.upTo)
+			SELECT id, created, cache, kind, name FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`
+	args := []any{jsonText(p.caches), maxBacklog + 1, known.upTo}
+	switch {
+	case p.scan.inPageOrder:
+		err = p.readWith(ctx, pageOrderSQL, what, &answer, strings.Replace(query, "ORDER BY id", "", 1), args...)
+	case time.Since(p.costlyAt) < inspectEvery: // the planner may need the settings
+		err = p.read(ctx, what, &answer, query, args...)
+	default:
+		err = p.readQuickly(ctx, what, &answer, query, args...)
+	}
 	took := answer.Now.Sub(answer.Begun)
 	if err != nil || took > freeOverhead {
 		p.costlyAt = time.Now()
 	}
 	if err != nil {
+		p.scan.isMarking = false
 		return nil, 0, err
 	}
 	if answer.KnownHash != known.hash && len(known.records) > 0 {
@@ -176,7 +185,11 @@ func (p *postgres) deleteRecords(ctx context.Context, cache string, records, rea
 }
 
 func (p *postgres) compact(ctx context.Context, cache string) error {
-	return p.write(ctx, "compacting a backlog", `
+	settings := ""
+	if p.scan.inPageOrder {
+		settings = pageOrderSQL
+	}
+	return p.write(ctx, "compacting a backlog", settings+`
 		WITH gone AS (
 			DELETE FROM {schema}.records WHERE ctid = ANY (ARRAY(
 				SELECT ctid FROM {schema}.records WHERE cache = $1 LIMIT $2 FOR UPDATE SKIP LOCKED))
@@ -186,7 +199,12 @@ func (p *postgres) compact(ctx context.Context, cache string) error {
 }
 
 func (p *postgres) unfollowed(ctx context.Context) (counts map[string]int, err error) {
-	err = p.read(ctx, "counting the records", &counts, `
+	settings, label := "", ""
+	if p.scan.inPageOrder { // a bitmap scan would need a condition
+		settings = pageOrderSQL + `SET LOCAL enable_seqscan = on; SET LOCAL max_parallel_workers_per_gather = 0;`
+		label = "/* in page order */"
+	}
+	err = p.readWith(ctx, settings, "counting the records", &counts, label+`
 		SELECT json_object_agg(cache, count) FROM (
 			SELECT cache, count(*) FROM (SELECT cache FROM {schema}.records LIMIT $1) first GROUP BY cache) r
 		WHERE NOT EXISTS (SELECT FROM {schema}.followers WHERE caches @> to_jsonb(cache) AND expires > now())`,

@@ -19,6 +19,7 @@ type memoryDatabase struct {
 	lastID    int64
 	noTrigger bool
 	hasLocal  bool // replicas also have the local cache "copies", which loads from "rows"
+	isNested  bool // "lists" loads from "rows"
 	hadGap    bool // a row has changed without a trigger, and no check has recorded that
 	timeline  int
 	crashes   int

@@ -81,7 +81,8 @@ func (f *Follower) clearDoubtful(ctx context.Context, doubtful map[string]Cache)
 	}
 	f.log.Info("outbox: clearing caches, because this cluster may have missed changes", "caches", slices.Sorted(maps.Keys(doubtful)))
 	local := make(map[string][]record)
-	for name, cache := range f.caches {
+	for _, name := range f.order {
+		cache := f.caches[name]
 		if isLocal(cache) {
 			local[name] = []record{{Kind: kindAll}}
 		} else if doubtful[name] != nil {

@@ -95,7 +95,10 @@ func (w *world) open(n *harness.SimNode) *replica {
 		r.caches = append(r.caches, harness.OpenEach(w.T, []*cluster.Node{n.Node}, name, cluster.Options[int]{
 			TTL:  time.Hour,
 			Tags: func(key string, _ int) []string { return []string{key} },
-			Load: func(_ context.Context, key string) (int, error) {
+			Load: func(ctx context.Context, key string) (int, error) {
+				if w.db.isNested && name == "lists" {
+					return r.caches[0].Get(ctx, key)
+				}
 				r.loads.Add(1)
 				defer time.Sleep(2 * time.Millisecond)
 				defer r.db.runHook("Load")
@@ -114,9 +117,9 @@ func (w *world) open(n *harness.SimNode) *replica {
 }
 
 func (w *world) follow(r *replica) *replica {
-	caches := map[string]Cache{"rows": hookedCache{r.caches[0], r}, "lists": r.caches[1]}
+	caches := []Cache{hookedCache{r.caches[0], r}, r.caches[1]}
 	if r.copies != nil {
-		caches["copies"] = r.copies.ByText()
+		caches = append(caches, r.copies.ByText())
 	}
 	var err error
 	r.follower, err = start(w.T.Context(), r.Node, r.db, r.db.self.Follower, caches, w.log.Logger())

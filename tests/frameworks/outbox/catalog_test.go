@@ -276,3 +276,44 @@ func TestCrashClears(t *testing.T) {
 		t.Errorf("got the records %q", got)
 	}
 }
+
+// A function stands in for Aurora. There, a failover that has lost commits looks like a clean restart.
+func TestEachStartClearsWithoutATimeline(t *testing.T) {
+	db := startDatabase(t)
+	db.SetMaxIdleConns(0) // a restart would break them
+	db.run(`CREATE FUNCTION aurora_version() RETURNS text RETURN '15'`)
+	w := db.watch(rowsOnly)
+	w.database = db.with(driver, "timezone=Asia/Tokyo")
+	w.expectClear(false, "the start of a follower in another time zone", func() {})
+	must(t, w.cache.Set(t.Context(), "1", 1))
+	db.RestartCleanly()
+	expectRemoved(t, w.follower, w.cache, "1")
+	if noted := db.text(`SELECT version::json ->> 'Timeline' FROM peercache_outbox.rules`); noted != "" {
+		t.Errorf("the noted timeline is %q, for which an older follower would clear at each inspection", noted)
+	}
+}
+
+// The manual's cure for a publication of all tables.
+func TestSubscriberOfAllTables(t *testing.T) {
+	db := startDatabase(t)
+	db.SetMaxIdleConns(0) // a restart would break them
+	db.run(`ALTER SYSTEM SET wal_level = logical`)
+	db.run(`ALTER SYSTEM SET wal_retrieve_retry_interval = '100ms'`)
+	db.RestartCleanly()
+	db.run(`CREATE DATABASE copy`)
+	db.run(`CREATE PUBLICATION everything FOR ALL TABLES`)
+	db.run(`SELECT pg_create_logical_replication_slot('copy', 'pgoutput')`)
+	subscriber := db.with(driver, "dbname=copy")
+	subscriber.run(shopTables)
+	subscriber.run(`CREATE SUBSCRIPTION copy CONNECTION '` + db.Address + `' PUBLICATION everything WITH (create_slot = false, copy_data = false)`)
+	db.follow(rowsOnly)
+	db.run(`INSERT INTO products VALUES (100)`)
+	await(t, "the subscriber has stopped", func() bool {
+		return db.text(`SELECT apply_error_count > 0 FROM pg_stat_subscription_stats`) == "true"
+	})
+	subscriber.migrate(rowsOnly)
+	drop, err := rowsOnly.DropSQL()
+	must(t, err)
+	subscriber.run(drop)
+	await(t, "the row has arrived", func() bool { return subscriber.text(`SELECT max(id) FROM products`) == "100" })
+}

@@ -103,7 +103,8 @@ func testSlowReads(db *database) {
 // explained returns another pool, and the plans that its statements with a certain word have run.
 func (d *database) explained(word string) (_ *database, plans func() []string) {
 	connector, err := pq.NewConnector(d.Address + ` options='-c session_preload_libraries=auto_explain -c auto_explain.log_min_duration=0
-		-c auto_explain.log_nested_statements=on -c auto_explain.log_analyze=on -c auto_explain.log_level=notice -c jit_above_cost=100'`)
+		-c auto_explain.log_nested_statements=on -c auto_explain.log_analyze=on -c auto_explain.log_level=notice
+		-c auto_explain.log_buffers=on -c auto_explain.log_timing=off -c jit_above_cost=100'`)
 	must(d.t, err)
 	var mu sync.Mutex // guards list
 	var list []string
