@@ -36,6 +36,7 @@ one: build ## one of them: make one BENCH=remote
 beside: build ## the same with the library of another commit first: make beside BASE=v0.8.0 BENCH=idle
 	rm -rf $(BIN)/base && mkdir $(BIN)/base
 	git -C .. archive $(or $(BASE),$(error set BASE to a commit)) | tar -x -C $(BIN)/base
+	cd $(BIN)/base/internal/node && { grep -q '^func Behind' access.go || echo 'func Behind[T any](f Facade[T]) *T { return Of(f) }' >>access.go; }
 	cp go.mod go.sum $(BIN)/base/bench
 	$(GO) mod edit -replace github.com/peercache/peercache=$(BIN)/base $(BIN)/base/bench/go.mod
 	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .

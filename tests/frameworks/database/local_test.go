@@ -124,6 +124,10 @@ func buildLocalReplica(t *testing.T, commit string) string {
 		if err := os.CopyFS(filepath.Join(dir, source), os.DirFS(filepath.Join(top, source))); err != nil {
 			t.Fatal(err)
 		}
+		const behind = "package node\nfunc Behind[T any](f Facade[T]) *T { return Of(f) }" // its name up to v0.9.0
+		if err := os.WriteFile(filepath.Join(dir, "internal/node/behind.go"), []byte(behind), 0o600); err != nil {
+			t.Fatal(err)
+		}
 		top = dir
 	}
 	program := filepath.Join(dir, "replica")
