@@ -19,6 +19,7 @@ jobs:
     permissions:
       contents: write
       packages: write
+      id-token: write # npm trusts this workflow, so it needs no token
     env:
       VERSION: ${{ github.ref_name }}
       IS_FINAL: ${{ !contains(github.ref_name, '-') }}
@@ -28,7 +29,7 @@ jobs:
       - uses: actions/setup-go@v5
         with: { go-version: stable, cache: false }
       - uses: actions/setup-node@v4
-        with: { node-version: 22, registry-url: 'https://registry.npmjs.org' }
+        with: { node-version: '^24.5' } # trusted publishing needs npm 11.5.1
       - uses: goreleaser/goreleaser-action@v6
         with: { install-only: true, version: '~> v2' }
 
@@ -55,8 +56,6 @@ jobs:
 
       # The plugin comes last, because it depends on the others. A second run of the job skips what is published.
       - name: Publish the npm packages
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
         run: |
           if "$IS_FINAL"; then tag=latest; else tag=next; fi
           for file in ./dist/peercache-vendure-{linux,darwin,win32}-*.tgz ./dist/registry/*.tgz; do

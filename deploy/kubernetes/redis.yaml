@@ -17,6 +17,9 @@ spec:
     metadata:
       labels:
         app: peercache-redis
+      annotations: # a mesh's proxy would hide crashes
+        traffic.sidecar.istio.io/excludeInboundPorts: "7946,7947"
+        traffic.sidecar.istio.io/excludeOutboundPorts: "7946,7947"
     spec:
       # 5 s for preStop, 45 s for -leave-timeout, and the rest for saving the entries.
       terminationGracePeriodSeconds: 120
@@ -123,6 +126,9 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app: peercache-redis
+  ports:
+    - { name: tcp-gossip, port: 7946 }
+    - { name: tcp-peer, port: 7947 }
 ---
 # Clients connect here. Each node serves all keys.
 apiVersion: v1

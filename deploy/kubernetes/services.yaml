@@ -9,6 +9,9 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app: peercache
+  ports:
+    - { name: tcp-gossip, port: 7946 }
+    - { name: tcp-peer, port: 7947 }
 ---
 # Clients send requests here. Only pods that are ready get them.
 apiVersion: v1

@@ -19,6 +19,9 @@ spec:
     metadata:
       labels:
         app: shop
+      annotations: # a mesh's proxy would hide crashes
+        traffic.sidecar.istio.io/excludeInboundPorts: "7946,7947"
+        traffic.sidecar.istio.io/excludeOutboundPorts: "7946,7947"
     spec:
       # 5 s for preStop and 25 s for the application to end. Only then does the node get its signal:
       # 25 s for -leave-timeout, and 2 s for the last commands.
@@ -121,6 +124,9 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app: shop
+  ports:
+    - { name: tcp-gossip, port: 7946 }
+    - { name: tcp-peer, port: 7947 }
 ---
 # When machines are emptied, one pod leaves after another.
 apiVersion: policy/v1

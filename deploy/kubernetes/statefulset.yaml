@@ -18,6 +18,9 @@ spec:
     metadata:
       labels:
         app: peercache
+      annotations: # a mesh's proxy would hide crashes
+        traffic.sidecar.istio.io/excludeInboundPorts: "7946,7947"
+        traffic.sidecar.istio.io/excludeOutboundPorts: "7946,7947"
     spec:
       # 5 s for preStop, 25 s for -leave-timeout, and 2 s for the last requests.
       terminationGracePeriodSeconds: 40

@@ -3,6 +3,7 @@ package docs
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -45,5 +46,25 @@ func TestSidecarRestrictsOnlyItself(t *testing.T) {
 	}
 	if node := blocks(t, file, "      initContainers:"); !strings.Contains(node, "runAsNonRoot: true") {
 		t.Errorf("the node may run as root:\n%s", node)
+	}
+}
+
+// docs/platforms.md says what a mesh does to ports that a service does not list, and to those behind its proxy.
+func TestManifestsStayOutOfAMesh(t *testing.T) {
+	files, _ := filepath.Glob("../../deploy/kubernetes/*.yaml") // the pattern is valid
+	needs := map[string][]string{
+		"clusterIP: None": {"port: 7946 }", "port: 7947 }"},
+		"\n  template:":   {`excludeInboundPorts: "7946,7947"`, `excludeOutboundPorts: "7946,7947"`},
+	}
+	for _, file := range append(files, "../../docs/operations.md") {
+		for object := range strings.SplitSeq(readText(t, file), "\n---\n") {
+			for kind, lines := range needs {
+				for _, line := range lines {
+					if strings.Contains(object, kind) && !strings.Contains(object, line) {
+						t.Errorf("%s: an object with %q lacks %q", file, kind, line)
+					}
+				}
+			}
+		}
 	}
 }
