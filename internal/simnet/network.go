@@ -2,6 +2,7 @@ package simnet
 
 import (
 	"fmt"
+	"hash/crc32"
 	"hash/fnv"
 	"maps"
 	"math/rand/v2"
@@ -37,6 +38,7 @@ type Network struct {
 	byAddr map[netip.Addr]*Host
 	routes map[[2]string]*route
 	stats  Stats
+	digest uint64
 }
 
 // Stats count what a network has carried.
@@ -71,6 +73,19 @@ func (n *Network) Stats() Stats {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.stats
+}
+
+// Digest returns a hash of all bytes that were sent so far, with their order and their times.
+func (n *Network) Digest() uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.digest
+}
+
+// addToDigest is called with mu held.
+func (n *Network) addToDigest(sent []byte) {
+	const prime = 1099511628211 // that of FNV
+	n.digest = (n.digest*prime+uint64(n.now()))*prime + uint64(crc32.ChecksumIEEE(sent))
 }
 
 // Host adds a host. It panics if the name or the address is taken, or if addr is not an

@@ -39,6 +39,7 @@ func (c *conn) send(s segment) {
 	c.out.queue = append(c.out.queue, s)
 	c.out.size += len(s.data)
 	c.net.stats.Bytes += uint64(len(s.data))
+	c.net.addToDigest(s.data)
 	if !c.out.stalled {
 		c.depart(len(s.data), 1)
 	}

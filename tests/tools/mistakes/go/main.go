@@ -3,6 +3,8 @@
 //
 //	go run ./tests/tools/mistakes/go test -run TestRulesNeeded ./internal/protocol
 //
+// With -replay before the command, simulations replay: see package replay.
+//
 // With "record" it searches anew for the traces that are missing or no longer fit, and writes
 // them down. With "record PATTERN" it does so for all mistakes whose name matches.
 //
@@ -13,18 +15,24 @@ package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"strings"
+
+	"github.com/peercache/peercache/tests/tools/replay"
 )
 
+var replays = flag.Bool("replay", false, "add the overlay of package replay")
+
 func main() {
-	if len(os.Args) < 2 {
+	flag.Parse()
+	args := flag.Args()
+	if len(args) == 0 {
 		fmt.Fprintln(os.Stderr, "usage, in the module's top directory: go run ./tests/tools/mistakes/go test|vet|build ..., or record [PATTERN]")
 		os.Exit(2)
 	}
-	args := os.Args[1:]
 	if args[0] == "record" {
 		args = []string{
 			"test", "-count=1", "-timeout=1h", "-v", "-run=^TestRulesNeeded$", "./internal/protocol",
@@ -58,7 +66,11 @@ func command(root, name string, args ...string) (cmd *exec.Cmd, done func(), err
 		done()
 		return nil, nil, err
 	}
-	cmd = exec.Command("go", append([]string{name, "-tags=mistakes", "-overlay=" + overlay}, args...)...)
+	tags := "-tags=mistakes"
+	if *replays {
+		tags += "," + replay.Tag
+	}
+	cmd = exec.Command("go", append([]string{name, tags, "-overlay=" + overlay}, args...)...)
 	cmd.Dir = root
 	return cmd, done, nil
 }

@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/peercache/peercache/tests/tools/replay"
 )
 
 const (
@@ -38,6 +40,13 @@ func write(root, dir string) (file string, err error) {
 	}
 	if err != nil {
 		return "", err
+	}
+	if *replays {
+		copies, err := replay.Overlay(dir)
+		if err != nil {
+			return "", err
+		}
+		maps.Copy(overlay.Replace, copies)
 	}
 	for i, name := range changed {
 		copied := filepath.Join(dir, fmt.Sprintf("%d-%s", i, path.Base(name)))

@@ -1,0 +1,35 @@
+//go:build replay && go1.26
+
+package replay
+
+import (
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"testing/cryptotest"
+	"testing/synctest"
+)
+
+// On says whether this build has the overlay.
+const On = true
+
+// Begin lets the seed decide all that happens in the next bubble. Only one bubble may run until end is called.
+func Begin(t *testing.T, seed uint64) (end func()) {
+	processors := runtime.GOMAXPROCS(1)
+	percent := debug.SetGCPercent(-1)
+	runtime.GC()
+	runtime.GC() // pools are empty after the second collection
+	cryptotest.SetGlobalRandom(t, seed)
+	runtime.Replay(true, seed)
+	return func() {
+		runtime.Replay(false, 0)
+		debug.SetGCPercent(percent)
+		runtime.GOMAXPROCS(processors)
+	}
+}
+
+// Collect frees memory while the rest of the bubble waits. After Begin, nothing else does.
+func Collect() {
+	synctest.Wait()
+	runtime.GC()
+}
