@@ -1,0 +1,248 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+const (
+	// tinyMemory is about the least that a store accepts.
+	tinyMemory = 18 << 10
+	// shortMemory has room for the reserves of locks and sessions, and for some hundred entries.
+	shortMemory = 64 << 10
+)
+
+// A draft is a plan while it is drawn.
+type draft struct {
+	r         *rand.Rand
+	head      []string // the settings
+	events    []event
+	members   []string // hosts so far, without those that deploys have replaced
+	clients   []string
+	named     int           // hosts of members so far
+	at        time.Duration // when the present fault begins
+	relocates bool          // Join may come to lead to no member
+}
+
+type event struct {
+	at   time.Duration
+	text string
+}
+
+// faults draw one fault each. A seed uses only some of them, so that some plans have many of one kind.
+var faults = []func(*draft){
+	func(d *draft) { d.restart("kill") },
+	func(d *draft) { d.restart("poweroff") },
+	func(d *draft) { d.restart("leave") },
+	func(d *draft) { d.add(0, "start", d.newHosts(1)) },
+	func(d *draft) { d.add(0, "start", d.newHosts(1+d.r.IntN(3))) },
+	func(d *draft) { d.add(0, "leave", d.side()) },
+	func(d *draft) { d.add(0, "roll", d.some(1+d.r.IntN(4))) },
+	(*draft).replace,
+	func(d *draft) { d.add(0, "reboot", d.between(10*time.Millisecond, 5*time.Second)) },
+
+	func(d *draft) { d.during("resume", "pause", d.victim()) },
+	func(d *draft) { d.during("resume", "pause", d.side()) },
+	func(d *draft) { d.during("resume", "starve", d.side(), d.between(200*time.Millisecond, 3*time.Second)) },
+	func(d *draft) { d.add(0, "clock", d.some(1), clockError(d.r)) },
+
+	func(d *draft) { d.during("heal", "partition", d.victim()) },
+	func(d *draft) { d.during("heal", "partition", d.side()) },
+	func(d *draft) {
+		d.during("heal", "partition", d.side(), oneOf(d.r, linkWords...), oneOf(d.r, "", "", "rejecting"))
+	},
+	func(d *draft) {
+		d.during("heal", "partition", d.side(), d.between(100*time.Millisecond, 5*time.Second), oneOf(d.r, "", "", "rejecting"))
+	},
+	func(d *draft) { d.during("heal", "cut", d.pair(), oneOf(d.r, "", "", "rejecting")) },
+	func(d *draft) {
+		d.during("heal", "slow", d.victim(), d.between(2*time.Millisecond, 300*time.Millisecond))
+	},
+	func(d *draft) { d.during("heal", "lose", d.some(1+d.r.IntN(9)), 1+d.r.IntN(1+d.r.IntN(30))) },
+	func(d *draft) { d.during("heal", "reset", d.pair(), d.between(20*time.Millisecond, time.Second)) },
+	func(d *draft) { d.add(0, "forget", d.pair()) },
+}
+
+// draw returns the plan of a seed.
+func draw(seed uint64) plan {
+	r := rand.New(rand.NewPCG(seed, 0))
+	d := &draft{r: r, head: []string{fmt.Sprint("seed ", seed)}}
+	size := cmp.Or(*harness.Nodes, oneOf(r, 1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 6+r.IntN(4)))
+	d.add(0, "start", d.newHosts(size))
+	if harness.OneIn(r, 3) {
+		d.clients = []string{"x1", "x2"}[:1+r.IntN(2)]
+		d.add(0, "client", strings.Join(d.clients, " "))
+	}
+	kinds := r.Perm(len(faults))[:2+r.IntN(5)]
+	for count := 2 + r.IntN(6); count > 0 || d.at < *harness.For; count-- {
+		if harness.OneIn(r, 4) {
+			d.at += d.between(time.Millisecond, 500*time.Millisecond)
+		} else {
+			d.at += d.between(500*time.Millisecond, 6*time.Second)
+		}
+		faults[oneOf(r, kinds...)](d)
+	}
+	d.drawSettings(size)
+
+	slices.SortStableFunc(d.events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
+	texts, now := d.head, time.Duration(0)
+	for _, e := range d.events {
+		if e.at > now {
+			texts = append(texts, (e.at - now).String())
+		}
+		texts, now = append(texts, e.text), e.at
+	}
+	return must(parse(strings.Join(texts, ";")))
+}
+
+func (d *draft) drawSettings(size int) {
+	r := d.r
+	set := func(oneIn int, words ...any) bool {
+		drawn := harness.OneIn(r, oneIn)
+		if drawn {
+			d.head = append(d.head, fmt.Sprintln(words...))
+		}
+		return drawn
+	}
+	set(2, "backups", oneOf(r, 0, 2, 2, cluster.MaxBackups))
+	set(2, "near", oneOf(r, "-1s", "100ms", "1s"))
+	set(4, "failover", cluster.MinFailover)
+	set(10, "patience -1s")
+	set(4, "zones", 2+r.IntN(2))
+	set(3, "switch", oneOf(r, "50ms", "100ms"))
+	if majority := d.named/2 + 1; majority > 1 && majority <= size {
+		set(3, "fence", majority)
+	}
+	set(4, "with uneven")
+	set(5, "with skew")
+	set(3, "with rush")
+	set(3, "with standby")
+	set(3, "with keytags")
+	set(3, "with fresh")
+	if d.relocates || len(d.clients) > 0 {
+		set(1, "with discover")
+	}
+
+	// These settings exclude each other, and some workloads need more memory or a newer protocol.
+	var unfit []string
+	switch {
+	case len(d.clients) == 0 && set(40, "older 0"):
+		unfit = []string{"change", "local", "messages", "locks"}
+	case set(14, "older", 2+r.IntN(2)):
+		unfit = []string{"change", "local", "messages"}
+	case set(20, "kib", tinyMemory>>10):
+		unfit = []string{"change", "local", "messages", "locks", "sessions"}
+	case set(12, "kib", shortMemory>>10):
+		unfit = []string{"change", "local", "messages"}
+	default:
+		set(5, oneOf(r, "with full", "with padding"))
+		set(8, "with secret")
+		set(4, "with disk")
+	}
+	fit := slices.DeleteFunc(workloadNames(), func(name string) bool { return slices.Contains(unfit, name) })
+	r.Shuffle(len(fit), func(i, j int) { fit[i], fit[j] = fit[j], fit[i] })
+	count := oneOf(r, 1, 2, 3, 3, 4, 4, 5, len(fit))
+	set(1, "run", strings.Join(fit[:count], " "))
+}
+
+func (d *draft) add(after time.Duration, words ...any) {
+	d.events = append(d.events, event{d.at + after, fmt.Sprintln(words...)})
+}
+
+// during adds a fault and the step that ends it. Some outlast Patience, and with -for they may last for minutes.
+func (d *draft) during(end, verb, hosts string, more ...any) {
+	d.add(0, append([]any{verb, hosts}, more...)...)
+	lasts := d.between(time.Second, briefly)
+	if harness.OneIn(d.r, 5) {
+		lasts = d.between(briefly, max(35*time.Second, *harness.For))
+	}
+	d.add(lasts, end, hosts)
+	if d.named < 9 && harness.OneIn(d.r, 4) { // an autoscaler answers the trouble
+		d.add(d.between(lasts/4, lasts), "start", d.newHosts(1))
+	}
+}
+
+// restart ends a process, and mostly starts it again.
+func (d *draft) restart(verb string) {
+	name := d.victim()
+	d.add(0, verb, name)
+	again := oneOf(d.r, "start", "start", "move")
+	if !harness.OneIn(d.r, 6) {
+		d.add(d.between(10*time.Millisecond, 20*time.Second), again, name)
+	}
+	d.relocates = d.relocates || again == "move"
+}
+
+func (d *draft) replace() {
+	var pairs []string
+	for old := range strings.FieldsSeq(d.some(1 + d.r.IntN(3))) {
+		d.members = slices.DeleteFunc(d.members, func(name string) bool { return name == old })
+		pairs = append(pairs, old, d.newHost())
+	}
+	d.relocates = true
+	d.add(0, "replace", strings.Join(pairs, " "))
+}
+
+func (d *draft) newHost() string {
+	name := fmt.Sprint("n", d.named)
+	if d.named < 26 {
+		name = string(rune('a' + d.named))
+	}
+	d.named++
+	d.members = append(d.members, name)
+	return name
+}
+
+// newHosts names old hosts instead once the cluster is large.
+func (d *draft) newHosts(count int) string {
+	if len(d.members) >= 8 {
+		return d.some(count)
+	}
+	var names []string
+	for range count {
+		names = append(names, d.newHost())
+	}
+	return strings.Join(names, " ")
+}
+
+// some returns up to so many members.
+func (d *draft) some(count int) string {
+	var names []string
+	for _, i := range d.r.Perm(len(d.members))[:min(count, len(d.members))] {
+		names = append(names, d.members[i])
+	}
+	return strings.Join(names, " ")
+}
+
+func (d *draft) side() string { return d.some(1 + d.r.IntN(max(len(d.members)-1, 1))) }
+
+func (d *draft) pair() string {
+	if len(d.members) < 2 || len(d.clients) > 0 && harness.OneIn(d.r, 4) {
+		return d.some(1) + " x1"
+	}
+	return d.some(2)
+}
+
+// victim returns a member or a client. Sometimes the fault first waits for its next commit.
+func (d *draft) victim() string {
+	name := oneOf(d.r, slices.Concat(d.members, d.clients)...)
+	if harness.OneIn(d.r, 3) {
+		d.add(0, "committed", name)
+	}
+	return name
+}
+
+func (d *draft) between(least, most time.Duration) time.Duration {
+	return harness.Between(d.r, least, most).Round(time.Millisecond)
+}
+
+func clockError(r *rand.Rand) time.Duration {
+	return oneOf[time.Duration](r, -1, 1) * harness.Between(r, time.Second, 5*time.Minute)
+}

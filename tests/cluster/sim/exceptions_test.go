@@ -1,0 +1,176 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// promise is a set of promises. A claim names all that it rests on.
+type promise uint16
+
+const (
+	always    promise = 1 << iota // whatever happens, as long as the caller lives
+	current                       // reads are current
+	merged                        // after a partition, the last write of each key has won
+	kept                          // no fault loses an entry
+	mostKept                      // a partition loses some entries at most
+	unevicted                     // entries without a reserve stay
+	reserved                      // entries within a reserve stay
+	announced                     // the members know the running changes of local caches
+	rightTime                     // ages are right, such as that of a deletion
+	served                        // calls succeed
+	timely                        // calls keep their deadlines
+	upgraded                      // no feature waits for the end of an upgrade
+	supported                     // no call returns ErrUnsupported
+
+	// intact is what a story needs whose entries must be there, and current.
+	intact = current | kept
+)
+
+// An exception is a time in which docs/guarantees.md does not make some promises.
+type exception struct {
+	harness.Span
+	lifts promise
+	only  *process // nil: it holds for the calls of all
+	why   string   // a section of that page, or a row of its table
+}
+
+const (
+	// noticedWithin is how long after its end a fault may still split the cluster.
+	noticedWithin = 5 * time.Second
+	// briefly is safely below the default Patience, even if connections return late.
+	briefly = 10 * time.Second
+)
+
+// exceptions says which exceptions apply, after all that has happened. Nothing else excuses a wrong result.
+func (w *world) exceptions() (list []exception) {
+	lift := func(p promise, in harness.Span, why string) { list = append(list, exception{in, p, nil, why}) }
+	ever := harness.Always[0]
+	if w.with("full") {
+		lift(unevicted, ever, "Full nodes")
+	}
+	if w.memory < ampleMemory {
+		lift(unevicted|reserved, ever, "Full nodes")
+	}
+	if w.memory <= tinyMemory {
+		lift(served, ever, "Full nodes: tombstones do not fit")
+	}
+	if w.older {
+		lift(upgraded, ever, "Upgrades")
+	}
+	if w.older && w.minor == 0 {
+		lift(supported|served, ever, "Upgrades: beside v0.1.0")
+	}
+
+	for _, i := range w.incidents {
+		beside := func(k kind) bool { return len(w.around(i, k)) > 0 }
+		if i.kind&(networkFault|memberFailed|clientCrash|pause|stopOfAll|noMember|noQuorum) != 0 {
+			lift(served, harness.Span{From: i.From, To: min(i.To+healsWithin, w.healedAt)}, "What each failure does")
+		}
+		switch i.kind {
+		case dead:
+			list = append(list, exception{i.Span, ^promise(0), i.of, "the caller is dead"})
+		case outOfService:
+			list = append(list, exception{i.Span, served, i.of, "the caller is not in service"})
+		case pause:
+			list = append(list, exception{i.Span, timely, i.of, "the caller is paused"})
+		case wrongClock:
+			lift(rightTime, ever, "Writes refused as a precaution: clock skew")
+		case tooManyFailed, failedLeave:
+			lift(kept|mostKept, i.Span, "two nodes fail at once; Trouble during a deploy")
+		case crash, powerLoss:
+			if beside(pause) {
+				lift(kept|mostKept, i.Span, "The promises: a crash during another node's pause")
+			}
+		case noMember:
+			saved := slices.ContainsFunc(w.around(i, stopOfAll), func(stop *incident) bool { return stop.saved })
+			if !saved || beside(networkFault|memberFailed|pause) {
+				lift(kept|mostKept|announced, i.Span, "all nodes stop")
+			}
+		case droppedInDoubt:
+			if beside(networkFault|pause|powerLoss) && !w.isBriefAbsence(i) {
+				lift(kept|mostKept, harness.Span{From: i.From - monitorEvery, To: i.To}, "With a quorum; Lost entries: dropped_in_doubt")
+			}
+		case split:
+			if !beside(networkFault | pause | noMember) {
+				continue // nothing explains it
+			}
+			// One side does not know the near copies that the other has lent.
+			in := harness.Span{From: i.From, To: i.To + harness.PlainLease(w.near)}
+			nodesWent := beside(memberFailed | departure)
+			if nodesWent || w.isImpatient() && beside(pause) {
+				lift(kept|mostKept, in, "nodes fail or restart during a partition; Upgrades: beside v0.4.0")
+			}
+			if w.fence > 0 {
+				continue
+			}
+			if nodesWent || beside(wrongClock) {
+				lift(current|merged|kept, in, "Stale reads: nodes crashed or restarted meanwhile, or the clocks differed")
+			}
+			if i.awake && beside(pause) {
+				lift(current|kept, in, "Stale reads: a paused node resumed just as the others declared it dead")
+			}
+			if w.isBriefAbsence(i) {
+				continue
+			}
+			lift(kept, in, "partition, no quorum set")
+			if beside(networkFault) {
+				lift(current, in, "partition, no quorum set")
+			}
+		}
+	}
+	return list
+}
+
+// around lists the incidents of some kinds that overlap i, or that have ended shortly before it.
+func (w *world) around(i *incident, k kind) (list []*incident) {
+	for _, o := range w.incidents {
+		if o.kind&k != 0 && o.From <= i.To && i.From <= o.To+noticedWithin {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+func (w *world) isImpatient() bool { return w.older || w.patience != 0 }
+
+// isBriefAbsence reports whether the only fault around i is that a minority was silent for less than Patience.
+func (w *world) isBriefAbsence(i *incident) bool {
+	faults := w.around(i, networkFault|pause|memberFailed|departure)
+	if len(faults) != 1 || w.isImpatient() {
+		return false
+	}
+	f := faults[0]
+	return f.kind&(partition|pause) != 0 && f.To-f.From < briefly && 2*len(f.hosts) < f.members
+}
+
+// excuse returns why a claim was not promised, or "".
+func excuse(exceptions []exception, c *claim) string {
+	for _, e := range exceptions {
+		if e.lifts&c.needs != 0 && e.From <= c.To && c.From <= e.To && (e.only == nil || slices.Contains(c.used, e.only)) {
+			return e.why
+		}
+	}
+	return ""
+}
+
+// promised returns the periods in which promises hold for all living callers.
+func promised(exceptions []exception, p promise) (periods []harness.Span) {
+	from := time.Duration(0)
+	for _, e := range slices.SortedFunc(slices.Values(exceptions), func(a, b exception) int { return cmp.Compare(a.From, b.From) }) {
+		if e.lifts&p == 0 || e.only != nil {
+			continue
+		}
+		if e.From > from {
+			periods = append(periods, harness.Span{From: from, To: e.From})
+		}
+		from = max(from, e.To)
+	}
+	if from < harness.ForEver {
+		periods = append(periods, harness.Span{From: from, To: harness.ForEver})
+	}
+	return periods
+}

@@ -1,0 +1,32 @@
+// Package sim plays plans of faults on whole clusters, while workloads use every feature and check its promises.
+//
+// A plan is a short text. A seed draws one, and you can write your own:
+//
+//	go test -v -run 'TestSim$' ./tests/cluster/sim -plan 'start a b c; partition c; 3s; start d; heal'
+//
+// "make sim" runs seeds so that they replay exactly, and shrinks a plan that fails. Once the fault is mended, keep
+// that plan as a file in testdata.
+//
+//	sim_test.go         runs seeds and plans, and shrinks them
+//	plan_test.go        the text of a plan, and its settings
+//	steps_test.go       what each step does
+//	draw_test.go        draws a plan from a seed
+//	world_test.go       one run, from its start to its verdict
+//	processes_test.go   starts, pauses and ends the nodes
+//	network_test.go     the faults of links
+//	monitor_test.go     notes when the cluster splits, and when it is whole again
+//	exceptions_test.go  says when docs/guarantees.md does not promise something
+//	heal_test.go        checks that the cluster heals
+//	workload_test.go    what a workload is, and the list of all
+//	history_test.go     checks that the calls on a key are linearizable
+//	source_test.go      a database, and its transactions
+//	work_*_test.go      one workload each
+package sim
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }

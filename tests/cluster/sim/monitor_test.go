@@ -1,0 +1,277 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/replay"
+)
+
+// An incident is a fault, or something that has followed from faults. world.mu guards it.
+type incident struct {
+	harness.Span
+	kind       kind
+	of         *process // nil unless it concerns one
+	hosts      []string // that a fault names
+	members    int      // that served at its beginning
+	untilWhole bool     // the monitor ends it when the cluster is whole
+	saved      bool     // of a stop of all: each host that was ever a member saves its entries
+	awake      bool     // of a split: a node was left out while it was not paused
+}
+
+// kind is a set of kinds of incident.
+type kind uint32
+
+const (
+	crash kind = 1 << iota
+	powerLoss
+	clientCrash
+	departure // a Leave
+	stopOfAll
+	pause
+	partition // packets vanish in both directions, without a break
+	firewall  // connections are rejected
+	badLinks  // any other fault of the network
+	wrongClock
+
+	split          // a running member has gone on without another one
+	failedLeave    // Leave has returned an error
+	tooManyFailed  // more members have failed than there were backups
+	noMember       // none serves
+	noQuorum       // too few run
+	droppedInDoubt // a node has reported that
+	outOfService   // a process joins or leaves, so a load balancer would send it nothing
+	dead           // a process is killed, although its goroutines run on here
+
+	networkFault = partition | firewall | badLinks
+	memberFailed = crash | powerLoss | failedLeave
+)
+
+func (w *world) begin(i incident) *incident {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.note(i)
+}
+
+// note is begin with mu held.
+func (w *world) note(i incident) *incident {
+	i.Span = harness.Span{From: w.now(), To: harness.ForEver}
+	i.members = w.countServing()
+	w.incidents = append(w.incidents, &i)
+	return &i
+}
+
+// countServing is called with mu held.
+func (w *world) countServing() (members int) {
+	for _, p := range w.processes {
+		if p.state == serving && !p.host.client {
+			members++
+		}
+	}
+	return members
+}
+
+func (w *world) noteEnd(p *process, how kind) {
+	w.begin(incident{kind: dead, of: p})
+	if p.host.client {
+		w.begin(incident{kind: clientCrash, untilWhole: true})
+		return
+	}
+	w.begin(incident{kind: how, untilWhole: true})
+	w.countDeparture(1)
+}
+
+// countDeparture notes what follows if a member goes, and takes so many copies of an entry with it.
+func (w *world) countDeparture(copies int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	remaining := w.countServing()
+	if copies > 0 && w.spareCopies < copies {
+		w.note(incident{kind: tooManyFailed, untilWhole: true})
+	}
+	w.spareCopies = min(w.spareCopies-copies, remaining-1)
+	if remaining == 0 {
+		w.note(incident{kind: noMember, untilWhole: true})
+	}
+	if remaining < w.fence {
+		w.note(incident{kind: noQuorum, untilWhole: true})
+	}
+}
+
+// noteSplit notes that one member goes on without another.
+func (w *world) noteSplit(p, without *process) {
+	w.say("%v goes on without %v", p, without)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.split == nil {
+		w.split = w.note(incident{kind: split})
+		w.split.From -= monitorEvery
+	}
+	w.split.awake = w.split.awake || !without.frozen
+}
+
+func (w *world) watchEvents(p *process, events <-chan cluster.Event) {
+	for e := range events {
+		if e.Kind != cluster.MemberFailed || e.Why == roster.Replaced || w.stateOf(p) > leaving {
+			continue
+		}
+		for _, o := range w.runningOn(e.Name) {
+			if o != p && o.PeerAddr() == e.Peer && o.inTable() {
+				w.noteSplit(p, o)
+			}
+		}
+	}
+}
+
+func (p *process) inTable() bool {
+	self := p.parts.Members.Self()
+	return self.InTable()
+}
+
+func (p *process) lists(o *process) bool {
+	return slices.Contains(p.parts.Members.View().Table.Members, o.parts.ID)
+}
+
+const monitorEvery = 20 * time.Millisecond
+
+// monitor looks at all members until the run is over.
+func (w *world) monitor() {
+	activeSince, drops := make(map[*process]time.Duration), make(map[*process]uint64)
+	for round := 1; w.life.Err() == nil; round++ {
+		time.Sleep(monitorEvery)
+		members := w.members()
+		for _, p := range members {
+			if count := p.parts.Slots.DroppedInDoubt(); count > drops[p] {
+				drops[p] = count
+				w.say("%v drops entries in doubt", p)
+				w.begin(incident{kind: droppedInDoubt, untilWhole: true})
+			}
+			if activeSince[p] > 0 || !p.inTable() {
+				continue
+			}
+			for _, o := range members {
+				if activeSince[o] > 0 && o.inTable() && !p.lists(o) && !sharesMember(p, o) {
+					w.noteSplit(p, o)
+				}
+			}
+			activeSince[p] = w.now()
+		}
+		w.noteRepairs(members)
+		if round%50 == 0 {
+			w.checkMemory(members)
+		}
+		if round%1000 == 0 {
+			replay.Collect()
+		}
+	}
+}
+
+// sharesMember tells two nodes that join one cluster together from those that have not found each other.
+func sharesMember(p, o *process) bool {
+	for _, id := range p.parts.Members.View().Table.Members {
+		if slices.Contains(o.parts.Members.View().Table.Members, id) {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *world) noteRepairs(members []*process) {
+	if !agree(members) {
+		return
+	}
+	whole := w.awaitsRepair() && w.isWhole()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.split != nil {
+		w.split.To = w.now()
+		w.split = nil
+	}
+	if !whole {
+		return
+	}
+	w.spareCopies = w.sureBackups(w.countServing())
+	for _, i := range w.incidents {
+		if i.untilWhole && i.From < w.now() {
+			i.To = min(i.To, w.now())
+		}
+	}
+}
+
+func (w *world) awaitsRepair() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	isOpen := func(i *incident) bool { return i.untilWhole && i.To == harness.ForEver }
+	return w.spareCopies != w.sureBackups(w.countServing()) || slices.ContainsFunc(w.incidents, isOpen)
+}
+
+// agree reports whether those that own slots have one table of just themselves, and serve every slot.
+func agree(members []*process) bool {
+	owners := slices.DeleteFunc(slices.Clone(members), func(p *process) bool { return !p.inTable() })
+	served := 0
+	for _, p := range owners {
+		table := p.parts.Members.View().Table
+		if table.Digest != owners[0].parts.Members.View().Table.Digest || len(table.Members) != len(owners) {
+			return false
+		}
+		served += p.parts.Slots.Served()
+	}
+	return served == cache.Slots
+}
+
+// isWhole reports whether all members serve and agree, and every slot has its backups.
+func (w *world) isWhole() bool {
+	unsettled := w.all(func(p *process) bool {
+		return !p.host.client && p.state <= leaving && (p.state != serving || p.pause != nil)
+	})
+	members := w.members()
+	if len(unsettled) > 0 || len(members) < w.fence || !agree(members) {
+		return false
+	}
+	backedUp := 0
+	for _, p := range members {
+		view := p.parts.Members.View()
+		if view.Ring.Backups() < w.sureBackups(len(members)) {
+			return false
+		}
+		backedUp += p.parts.Members.BackedUp(view)
+	}
+	return backedUp == cache.Slots
+}
+
+func (w *world) sureBackups(members int) int {
+	if w.older {
+		return min(w.backups, members-1, compat.OldMaxBackups)
+	}
+	return min(w.backups, members-1)
+}
+
+func (w *world) checkMemory(members []*process) {
+	const tombstone, entry = 24, 2 * smallValue // a slot keeps its last tombstones even in the least memory
+	for _, p := range members {
+		stats := p.parts.Store.Stats()
+		if stats.Bytes > max(p.parts.Config.Memory, int64(stats.Tombstones*tombstone+entry)) {
+			w.fail("memory has its limit", "%v holds %d bytes", p, stats.Bytes)
+		}
+	}
+}
+
+// describeTables says what each member knows of the others.
+func (w *world) describeTables() (text string) {
+	for _, p := range w.members() {
+		view := p.parts.Members.View()
+		var names []string
+		for _, h := range view.Holders {
+			names = append(names, h.Name)
+		}
+		text += fmt.Sprintf("\n  %v has the table %04x of %v; of its %d slots, %d are served and %d backed up; Ready returns %v",
+			p, view.Table.Digest&0xffff, names, view.Owned, p.parts.Slots.Served(), p.parts.Members.BackedUp(view), p.Ready())
+	}
+	return text
+}

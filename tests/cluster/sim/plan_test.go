@@ -1,0 +1,165 @@
+package sim
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A plan is a list of settings and steps. A step that finds nothing to do is skipped, such as the pause of a dead node.
+// So what remains of a plan after leaving steps out is a plan too.
+type plan []step
+
+// A step is a verb and its arguments, in any order. A duration alone is a wait.
+type step struct {
+	text   string
+	verb   string
+	hosts  []string // a letter, and perhaps a number
+	words  []string
+	time   time.Duration
+	number uint64
+}
+
+func (s step) has(word string) bool { return slices.Contains(s.words, word) }
+
+// settings hold for a whole run, wherever they stand in its plan.
+type settings struct {
+	seed                     uint64 // of the calls, the network and the scheduler
+	workloads                []string
+	backups, fence, zones    int
+	near, failover, patience time.Duration
+	switchTakes              time.Duration
+	memory                   int64
+	older                    bool // host a poses as a member of protocol 5.minor
+	minor                    byte
+	features                 []string
+}
+
+// features are the words of the setting "with".
+var features = []string{
+	"secret",
+	"uneven",   // some links are up to a hundred times slower than others
+	"skew",     // wall clocks are wrong, and drift
+	"rush",     // the first nodes start at the same instant
+	"full",     // loaded pages fill each node, see harness.Simulation.Full
+	"disk",     // each member has a data directory
+	"discover", // nodes find those that run, as through DNS; otherwise Join has the hosts so far
+	"padding",  // some values have up to 30 KiB
+	"standby",  // loaders read a database that lags
+	"keytags",  // lists have KeyTags instead of Tags
+	"fresh",    // loaded rows are refreshed
+}
+
+func (c *settings) with(feature string) bool { return slices.Contains(c.features, feature) }
+
+const ampleMemory = 64 << 20
+
+// setters have the form of each setting's arguments, as verbs have.
+var setters = map[string]struct {
+	form string
+	set  func(*settings, step)
+}{
+	"seed":     {"n", func(c *settings, s step) { c.seed = s.number }},
+	"run":      {"w+", func(c *settings, s step) { c.workloads = append(c.workloads, s.words...) }}, // without it, all run
+	"with":     {"w+", func(c *settings, s step) { c.features = append(c.features, s.words...) }},
+	"backups":  {"n", func(c *settings, s step) { c.backups = int(s.number) }},
+	"fence":    {"n", func(c *settings, s step) { c.fence = int(s.number) }},
+	"zones":    {"n", func(c *settings, s step) { c.zones = int(s.number) }},
+	"kib":      {"n", func(c *settings, s step) { c.memory = int64(s.number) << 10 }},
+	"older":    {"n", func(c *settings, s step) { c.older, c.minor = true, byte(s.number) }},
+	"near":     {"d", func(c *settings, s step) { c.near = s.time }},
+	"failover": {"d", func(c *settings, s step) { c.failover = s.time }},
+	"patience": {"d", func(c *settings, s step) { c.patience = s.time }},
+	"switch":   {"d", func(c *settings, s step) { c.switchTakes = s.time }},
+}
+
+func (p plan) settings() settings {
+	c := settings{backups: 1, memory: ampleMemory}
+	for _, s := range p {
+		if setter, ok := setters[s.verb]; ok {
+			setter.set(&c, s)
+		}
+	}
+	if c.workloads == nil {
+		c.workloads = workloadNames()
+	}
+	return c
+}
+
+func (p plan) String() string {
+	var texts []string
+	for _, s := range p {
+		texts = append(texts, s.text)
+	}
+	return strings.Join(texts, "; ")
+}
+
+// parse reads a plan. A semicolon or a line ends a step, and # begins a comment.
+func parse(text string) (plan, error) {
+	var p plan
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, "#")
+		for part := range strings.SplitSeq(line, ";") {
+			fields := strings.Fields(part)
+			if len(fields) == 0 {
+				continue
+			}
+			s, err := parseStep(fields)
+			if err != nil {
+				return nil, fmt.Errorf("sim: the step %q %w", s.text, err)
+			}
+			p = append(p, s)
+		}
+	}
+	first := slices.IndexFunc(p, func(s step) bool { return verbs[s.verb].do != nil })
+	if first < 0 || p[first].verb != "start" {
+		return nil, fmt.Errorf("sim: the first step after the settings of %q must be start", p)
+	}
+	return p, nil
+}
+
+var hostName = regexp.MustCompile(`^[a-z][0-9]*$`)
+
+func parseStep(fields []string) (step, error) {
+	s := step{text: strings.Join(fields, " "), verb: fields[0]}
+	arguments := fields[1:]
+	if _, err := time.ParseDuration(s.verb); err == nil {
+		s.verb, arguments = "wait", fields
+	}
+	known := linkWords
+	switch s.verb {
+	case "run":
+		known = workloadNames()
+	case "with":
+		known = features
+	}
+	var form []byte
+	for _, a := range arguments {
+		number, notNumber := strconv.ParseUint(a, 10, 64)
+		duration, notDuration := time.ParseDuration(a)
+		switch {
+		case notNumber == nil:
+			s.number, form = number, append(form, 'n')
+		case notDuration == nil:
+			s.time, form = duration, append(form, 'd')
+		case hostName.MatchString(a):
+			s.hosts, form = append(s.hosts, a), append(form, 'h')
+		case slices.Contains(known, a):
+			s.words, form = append(s.words, a), append(form, 'w')
+		default:
+			return s, fmt.Errorf("has the word %q, want one of %q", a, known)
+		}
+	}
+	want := verbs[s.verb].form + setters[s.verb].form
+	if want == "" {
+		return s, fmt.Errorf("has the unknown verb %q", s.verb)
+	}
+	slices.Sort(form)
+	if !regexp.MustCompile("^" + want + "$").Match(form) {
+		return s, fmt.Errorf("has the arguments %q, want %q (duration, host, number, word)", form, want)
+	}
+	return s, nil
+}

@@ -1,0 +1,400 @@
+package sim
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/simnet"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// A host runs one process at a time, whose node has the host's name.
+type host struct {
+	*simnet.Host
+	client bool
+
+	// world.mu guards what follows.
+	last      *process
+	unpowered bool
+}
+
+type state uint8
+
+const (
+	booting state = iota // it has no node yet
+	joining
+	serving
+	leaving
+	left
+	killed
+	failed // its start has failed
+)
+
+// A process is a node and its application, from their start to their end.
+type process struct {
+	host      *host
+	stall     harness.Stall
+	started   chan struct{} // closed when it serves, or never will
+	ended     chan struct{} // closed when the host is free for the next process
+	committed chan struct{} // gets a value just after a commit, if a step waits for that
+
+	// These are set while it boots.
+	*cluster.Node
+	parts *node.Parts
+	proc  *simnet.Process
+
+	// world.mu guards what follows.
+	state  state
+	pause  *incident // nil if it is neither paused nor starved
+	frozen bool
+}
+
+func (p *process) String() string { return p.host.Name() }
+
+// runs is called with world.mu held.
+func (p *process) runs() bool { return p.state >= joining && p.state <= leaving }
+
+// all lists the processes that meet a condition, which is called with mu held.
+func (w *world) all(meets func(*process) bool) (list []*process) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.processes {
+		if meets(p) {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+func (w *world) running() []*process { return w.all((*process).runs) }
+
+func (w *world) members() []*process {
+	return w.all(func(p *process) bool { return p.runs() && !p.host.client })
+}
+
+func (w *world) runningOn(hosts ...string) []*process {
+	return w.all(func(p *process) bool { return p.runs() && slices.Contains(hosts, p.host.Name()) })
+}
+
+func (w *world) stateOf(p *process) state {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return p.state
+}
+
+// advance changes a process's state if that is one of from, and reports whether it was.
+func (w *world) advance(p *process, to state, from ...state) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !slices.Contains(from, p.state) {
+		return false
+	}
+	p.state = to
+	return true
+}
+
+func (w *world) memberHosts() []*host {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.client })
+}
+
+// host returns the host of that name, and adds it if it is new.
+func (w *world) host(name string, client bool) *host {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, h := range w.hosts {
+		if h.Name() == name {
+			return h
+		}
+	}
+	h := &host{Host: w.Net.Host(name, w.newAddress()), client: client}
+	if r := w.randomFor(name); w.with("skew") && !harness.OneIn(r, 3) {
+		h.SetClock(clockError(r), (r.Float64()-0.5)/100)
+	}
+	w.hosts = append(w.hosts, h)
+	w.setLinks()
+	return h
+}
+
+// newAddress is called with mu held.
+func (w *world) newAddress() string {
+	w.addresses++
+	return fmt.Sprintf("127.1.%d.%d", w.addresses/250, w.addresses%250+1)
+}
+
+// start returns the process of a host. If that has ended or is leaving, it starts the next one.
+func (w *world) start(h *host, moves bool) *process {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	previous := h.last
+	if previous != nil && previous.state < leaving {
+		return previous
+	}
+	p := &process{host: h, started: make(chan struct{}), ended: make(chan struct{}), committed: make(chan struct{})}
+	h.last = p
+	w.processes = append(w.processes, p)
+	w.tasks.Go(func() {
+		defer close(p.started)
+		if previous != nil {
+			<-previous.ended
+		}
+		w.locked(func() {
+			if moves {
+				h.Restart(w.newAddress())
+			} else if h.unpowered {
+				h.Restart("")
+			}
+			h.unpowered = false
+		})
+		s := w.newStory()
+		err := w.boot(p)
+		if err != nil && w.advance(p, failed, booting, joining) {
+			w.say("%v has not started: %v", p, err)
+			s.failed("Start", err)
+			time.Sleep(time.Millisecond) // so that the failure is not its own excuse
+			w.noteEnd(p, crash)
+			w.bury(p)
+		}
+	})
+	return p
+}
+
+// boot returns when the node serves or has given up.
+func (w *world) boot(p *process) error {
+	absence := w.begin(incident{kind: outOfService, of: p})
+	p.proc = p.host.Process()
+	n, err := cluster.Start(context.Background(), w.configOf(p))
+	if err != nil {
+		return err
+	}
+	p.Node, p.parts = n, node.Of(n).Parts()
+	for _, x := range w.work {
+		x.open(p)
+	}
+	w.LoadPages(n, p.stall.Wait)
+	if !p.host.client {
+		events, _ := n.Events()
+		w.tasks.Go(func() { w.watchEvents(p, events) }) // ends with the node
+	}
+	w.advance(p, joining, booting)
+	select {
+	case <-harness.Joined(n):
+	case <-p.parts.Tasks.Context().Done():
+		return n.Ready()
+	case <-time.After(startsWithin):
+		return fmt.Errorf("it still joins: %w", n.Ready())
+	}
+	w.advance(p, serving, joining)
+	w.locked(func() { absence.To = w.now() })
+	w.say("%v serves", p)
+	return nil
+}
+
+const (
+	dataWait     = 8 * time.Second
+	startsWithin = 30*time.Second + dataWait
+	// smallValue is Config.MaxValue where memory is short.
+	smallValue = 256
+)
+
+func (w *world) configOf(p *process) cluster.Config {
+	h := p.host
+	c := w.Config(h.Name(), h.Host, p.proc, nil)
+	harness.Env(&c).Stall = p.stall.Wait
+	harness.Env(&c).JoinsLater = !h.client // so that faults can hit a member while it joins
+	harness.Backups(w.backups)(&c)
+	c.Client, c.Fence = h.client, w.fence
+	c.NearTTL, c.Failover, c.Patience = w.near, w.failover, w.patience
+	if w.with("discover") {
+		c.Discover = w.discover
+	} else {
+		for _, o := range w.memberHosts() {
+			c.Join = append(c.Join, o.Addr()+harness.SimPort)
+		}
+	}
+	if w.zones > 0 {
+		c.Zone = fmt.Sprint(int(h.Name()[0]) % w.zones)
+	}
+	if w.memory < ampleMemory {
+		c.Memory, c.MaxValue = w.memory, smallValue
+	}
+	if w.with("secret") {
+		c.Secret = fmt.Sprintf("%x", sha256.Sum256(nil))
+	}
+	if w.with("disk") && !h.client {
+		c.DataDir, c.DataWait = filepath.Join(w.dir, h.Name()), dataWait
+		harness.Env(&c).Disk = func(string) error {
+			if w.stateOf(p) == killed {
+				return errors.New("the process is killed")
+			}
+			return nil
+		}
+	}
+	if w.older {
+		w.poseAsOlder(h, &c)
+	}
+	return c
+}
+
+func (w *world) discover(context.Context, string) (addresses []string, _ error) {
+	for _, p := range w.all(func(p *process) bool { return p.state <= leaving && !p.host.client }) {
+		addresses = append(addresses, p.host.Addr()+harness.SimPort)
+	}
+	return addresses, nil
+}
+
+// poseAsOlder lets host a name an older version. Both ends of each of its connections take the other for that old.
+// It still runs today's code: make upgrade has the real releases.
+func (w *world) poseAsOlder(h *host, c *cluster.Config) {
+	old, env := w.host("a", false), harness.Env(c)
+	if h == old {
+		env.Speaks = wire.Version{Major: codec.Protocol.Major, Minor: w.minor}
+		c.Backups = min(c.Backups, compat.OldMaxBackups)
+	}
+	dial := env.Dial
+	harness.AsProtocol(w.minor)(c)
+	dialOld := env.Dial
+	env.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if h == old || strings.HasPrefix(addr, old.Addr()+":") {
+			return dialOld(ctx, network, addr)
+		}
+		return dial(ctx, network, addr)
+	}
+}
+
+func (w *world) kill(p *process, how kind) {
+	if !w.advance(p, killed, joining, serving, leaving) {
+		return
+	}
+	w.noteEnd(p, how)
+	if how == powerLoss {
+		w.locked(func() { p.host.unpowered = true })
+		p.host.Crash()
+	}
+	w.bury(p)
+}
+
+// bury ends a process, and frees its host.
+func (w *world) bury(p *process) {
+	p.proc.Kill()
+	w.resume(p)
+	closed := make(chan struct{})
+	w.tasks.Go(func() {
+		defer close(closed)
+		if p.Node != nil {
+			_ = p.Close() // only memory is left of it
+		}
+	})
+	w.tasks.Go(func() {
+		defer close(p.ended)
+		if w.with("disk") { // until then, the directory is locked
+			<-closed
+		}
+	})
+}
+
+// A node that cannot hand over in time closes all the same, which may take closesWithin.
+const (
+	leavesWithin = 20 * time.Second
+	closesWithin = 8 * time.Second
+)
+
+func (w *world) leave(p *process) {
+	if !w.advance(p, leaving, joining, serving) {
+		return
+	}
+	w.begin(incident{kind: outOfService, of: p})
+	w.tasks.Go(func() {
+		p.stall.Wait()
+		s := w.newStory()
+		going := w.begin(incident{kind: departure})
+		defer w.locked(func() { going.untilWhole = true })
+		if !p.host.client {
+			w.countDeparture(0)
+		}
+		ctx, cancel := within(leavesWithin)
+		defer cancel()
+		err := p.Leave(ctx)
+		if !w.advance(p, left, leaving) {
+			return
+		}
+		w.say("%v has left: %v", p, err)
+		if s.failed("Leave", err) && !p.host.client {
+			time.Sleep(time.Millisecond) // so that the failure is not its own excuse
+			w.begin(incident{kind: failedLeave, untilWhole: true})
+		}
+		s.used = []*process{p}
+		s.claimInTime("Leave", s.begun, leavesWithin+closesWithin)
+		w.revisit(p)
+		time.Sleep(w.roundTrip()) // a real host still sends what the process has written
+		w.bury(p)
+	})
+}
+
+func (w *world) pause(p *process) {
+	w.mu.Lock()
+	if p.pause == nil && p.runs() {
+		p.pause = w.note(incident{kind: pause, of: p, hosts: []string{p.host.Name()}})
+	}
+	current := p.pause
+	w.mu.Unlock()
+	w.setFrozen(p, current, true)
+}
+
+func (w *world) resume(p *process) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if p.pause != nil {
+		p.pause.To = w.now() + wakesWithin
+		p.pause = nil
+		w.thaw(p)
+	}
+}
+
+// setFrozen stops a process or lets it run during a pause. It returns false if that pause is over.
+func (w *world) setFrozen(p *process, during *incident, frozen bool) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if during == nil || p.pause != during {
+		return false
+	}
+	if frozen {
+		p.frozen = true
+		p.stall.Stop()
+		p.proc.Freeze()
+	} else {
+		w.thaw(p)
+	}
+	return true
+}
+
+// wakesWithin is how much later than its application and its connections the timers of a node may go on.
+const wakesWithin = 10 * time.Millisecond
+
+// thaw is called with mu held.
+func (w *world) thaw(p *process) {
+	p.frozen = false
+	p.proc.Thaw()
+	w.revisit(p)
+	w.tasks.Go(func() {
+		time.Sleep(harness.Between(w.random(), time.Microsecond, wakesWithin))
+		w.locked(func() {
+			if !p.frozen {
+				p.stall.Resume()
+			}
+		})
+	})
+}

@@ -1,0 +1,159 @@
+package sim
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/replay"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+var (
+	planText   = flag.String("plan", "", "the plan that TestSim plays; with -seed or -seeds, once for each seed")
+	shrinkRuns = flag.Int("shrink", 0, "how many runs may go into shrinking each plan that fails")
+)
+
+// eachSeed runs the seeds of the flags, one at a time, because only one bubble can replay.
+func eachSeed(t *testing.T, run func(*testing.T, plan)) {
+	for i := range cmp.Or(*harness.Seeds, 1) {
+		seed := cmp.Or(*harness.Seed, 1) + i
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			switch {
+			case *planText == "":
+				run(t, draw(seed))
+			case *harness.Seed == 0 && *harness.Seeds == 0:
+				run(t, read(t, *planText))
+			default:
+				run(t, read(t, fmt.Sprint(*planText, "; seed ", seed)))
+			}
+		})
+	}
+}
+
+func read(t *testing.T, text string) plan {
+	t.Helper()
+	p, err := parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestSim(t *testing.T) {
+	slow.NotShort(t)
+	eachSeed(t, expectPromises)
+}
+
+// The plans in testdata have once failed, or tell a story that seeds seldom draw.
+func TestSimPlans(t *testing.T) {
+	slow.Test(t)
+	files, err := filepath.Glob("testdata/*.txt")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("there are no plans: %v", err)
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) { expectPromises(t, read(t, string(must(os.ReadFile(file))))) })
+	}
+}
+
+func TestSimReplays(t *testing.T) {
+	if !replay.On {
+		t.Skip("needs the overlay: run make sim")
+	}
+	eachSeed(t, func(t *testing.T, p plan) {
+		first := play(t, p).traffic
+		second := play(t, p).traffic
+		if first != second {
+			t.Errorf("the traffic has the hash %x, and then %x: %v", first, second, p)
+		}
+	})
+}
+
+func expectPromises(t *testing.T, p plan) {
+	t.Log(p)
+	w := play(t, p)
+	t.Logf("%d results checked, %d excused; healed in %v; traffic %x", w.checked, w.excused, w.healing.Round(time.Millisecond), w.traffic)
+	if len(w.violations) == 0 {
+		return
+	}
+	for _, c := range w.violations[:min(len(w.violations), 3)] {
+		t.Error(c)
+	}
+	t.Logf("%d violations, after this:\n%s", len(w.violations), strings.Join(w.diary, "\n"))
+	if !replay.On {
+		t.Log("this run does not replay, so its plan may need several seeds to fail again")
+	}
+	p = shrink(p, *shrinkRuns, func(p plan) bool { return play(t, p).breaks(w.violations[0].what) })
+	t.Logf("to play it: make sim PLAN='%v'", p)
+}
+
+// shrink leaves out steps, and then single arguments, as long as the plan still fails and runs are left.
+func shrink(p plan, runs int, fails func(plan) bool) plan {
+	try := func(from, to int, with ...step) {
+		shorter, err := parse(slices.Concat(p[:from], with, p[to:]).String())
+		if err != nil || runs == 0 || len(shorter.settings().workloads) > len(p.settings().workloads) {
+			return
+		}
+		runs--
+		if fails(shorter) {
+			p = shorter
+		}
+	}
+	for before := ""; before != p.String(); {
+		before = p.String()
+		for size := max(len(p)/4, 1); size > 0; size /= 2 {
+			for end := len(p); end >= size; end -= size {
+				try(end-size, end)
+			}
+		}
+		for i := range p {
+			for at := len(strings.Fields(p[i].text)) - 1; at > 0; at-- {
+				fields := slices.Delete(strings.Fields(p[i].text), at, at+1)
+				try(i, i+1, step{text: strings.Join(fields, " ")})
+			}
+		}
+	}
+	return p
+}
+
+func TestShrink(t *testing.T) {
+	p := read(t, "backups 2; run locks local; start a b c; 1s; kill a; partition b c rejecting; 3s; start d; heal")
+	got := shrink(p, 100, func(p plan) bool {
+		cuts := slices.ContainsFunc(p, func(s step) bool { return s.verb == "partition" && slices.Contains(s.hosts, "c") })
+		return cuts && strings.Contains(p.String(), "start d") && slices.Contains(p.settings().workloads, "local")
+	})
+	if want := "run local; start a; partition c; start d"; got.String() != want {
+		t.Errorf("the plan shrinks to %q, want %q", got, want)
+	}
+}
+
+func TestWrongPlansAreRefused(t *testing.T) {
+	for _, text := range []string{"", "kill a", "start", "start a; explode a", "start a; cut a", "start a; 3", "run all; start a", "start a; slow a"} {
+		if _, err := parse(text); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}
+
+func TestSeedsDrawEveryStep(t *testing.T) {
+	drawn := map[string]bool{"settle": true} // only written plans wait for that
+	for seed := range uint64(200) {
+		for _, s := range draw(seed) {
+			drawn[s.verb] = true
+			for _, word := range s.words {
+				drawn[word] = true
+			}
+		}
+	}
+	if want := len(verbs) + len(setters) + len(features) + len(workloads) + len(linkWords); len(drawn) != want {
+		t.Errorf("only %d of %d words are drawn: %v", len(drawn), want, drawn)
+	}
+}

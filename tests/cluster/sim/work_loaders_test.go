@@ -1,0 +1,94 @@
+package sim
+
+import (
+	"context"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// loaders makes all calls on caches with a loader, each of whose loads returns a new value.
+//
+// A loaded value is stored only if nothing was written since its load began. So the history has it as a Set of unknown
+// outcome that depends on that moment. A caller that asked before may get a value that is not stored. Its read says
+// nothing about the cache, and is left out. So is a miss, which is the loader's answer.
+type loaders struct {
+	apps[[]*cluster.Cache[[]byte]]
+	w     *world
+	begun sync.Map // when the load of each value began
+}
+
+// loadsWithin is how long a read may take. Its loader takes 64 ms at most, but another may have to lose its lease first.
+const loadsWithin = 4 * time.Second
+
+func newLoaders(w *world) workload { return &loaders{w: w} }
+
+func (x *loaders) open(p *process) {
+	open := func(name string, fresh time.Duration) *cluster.Cache[[]byte] {
+		return openBytes(p, name, cluster.Options[[]byte]{
+			Fresh: fresh,
+			Load:  func(_ context.Context, key string) ([]byte, error) { return x.load(p, name+"/"+key) },
+			Tags:  func(_ string, value []byte) []string { return tagsOf(string(value)).Names() },
+		})
+	}
+	x.put(p, []*cluster.Cache[[]byte]{open("loaded", 0), open("refreshed", 300*time.Millisecond)})
+}
+
+func tagsOf(value string) harness.TagSet {
+	n, _ := strconv.Atoi(value)
+	return harness.TagSet(n % 8)
+}
+
+func (x *loaders) load(p *process, key string) ([]byte, error) {
+	s := x.w.newStory()
+	start := harness.CallRecord{Client: s.id, Node: p.Name(), Call: s.begun, Ret: s.begun}
+	set := start
+	set.Kind, set.Value, set.After, set.Pending = harness.CallSet, s.log.Next(), &start, true
+	set.Tags = tagsOf(set.Value)
+	s.log.Add(key, set)
+	x.begun.Store(set.Value, s.begun)
+	s.sleep(time.Millisecond, 64*time.Millisecond)
+	p.stall.Wait()
+	if s.oneIn(7) {
+		return nil, cluster.ErrNotFound
+	}
+	return []byte(set.Value), nil
+}
+
+func (x *loaders) callers() []caller { return []caller{{4, 100 * time.Millisecond, x.call}} }
+
+func (x *loaders) call(s *story) {
+	p, key := s.pick(), s.key()
+	in := oneOf(s.r, x.on(p)...)
+	c := s.logged(p, in.Name(), loadsWithin)
+	defer c.cancel()
+	end := func(key string, d harness.CallRecord, err error) {
+		begun, loaded := x.begun.Load(d.Value)
+		if d.Kind == harness.CallGet && (d.Value == "" && !d.Failed(err) || loaded && begun.(time.Duration) >= d.Call) {
+			s.claimInTime("a load", d.Call, c.limit)
+			return
+		}
+		if d.Kind == harness.CallSet {
+			d.Tags |= tagsOf(d.Value)
+		}
+		c.end(key, d, err)
+	}
+	switch s.r.IntN(10) {
+	case 0:
+		_ = in.Touch(c.ctx, key, time.Hour) // it changes no value, but its version must not bring an old one back
+	case 1:
+		d := c.record(harness.CallGet)
+		values, err := in.GetMany(c.ctx, []string{key, s.key()})
+		d.Value = string(values[key])
+		end(key, d, err)
+	default:
+		s.log.RandomCall(c.ctx, p.Name(), in, key, s.id, s.r, end)
+	}
+}
+
+func (x *loaders) probe(p *process) error { return x.w.probeOwners(p, x.on(p)[0]) }
+
+func (x *loaders) check(*story) {}

@@ -1,0 +1,130 @@
+package sim
+
+import (
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
+)
+
+// locals reads and changes a source through local caches.
+type locals struct {
+	apps[*localApp]
+	w     *world
+	db    *source
+	reads atomic.Int64
+}
+
+// localApp has three caches of the same rows. Writers name the keys of rows and views, and the tags of lists.
+// The loader of views reads the shared cache.
+type localApp struct {
+	rows, lists, views *local.Cache[string, int]
+	shared             *cluster.Cache[int]
+}
+
+func newLocals(w *world) workload { return &locals{w: w, db: newSource(w)} }
+
+func (x *locals) open(p *process) {
+	o := local.Options[string, int]{LoadMany: x.db.loadMany, ChangeTimeout: changeTimeout, SourceLag: x.db.lag}
+	a := &localApp{rows: must(local.New(p.Node, "local-rows", o))}
+	if x.w.with("keytags") {
+		o.KeyTags = func(key string) []string { return []string{tagOf(key)} }
+	} else {
+		o.Tags = func(key string, _ int) []string { return []string{tagOf(key)} }
+	}
+	a.lists = must(local.New(p.Node, "local-lists", o))
+	a.shared = must(cluster.NewCache(p.Node, "viewed", cluster.Options[int]{Load: x.db.load, ChangeTimeout: changeTimeout, SourceLag: x.db.lag}))
+	a.views = must(local.New(p.Node, "local-views", local.Options[string, int]{Load: a.shared.Get}))
+	x.put(p, a)
+}
+
+func (x *locals) callers() []caller {
+	return []caller{
+		{2, 2 * time.Second, x.change},
+		{5, 100 * time.Millisecond, func(s *story) { x.read(s, s.pick(), oneOf(s.r, rowKeys...)) }},
+		{1, 100 * time.Millisecond, x.readView},
+	}
+}
+
+func (x *locals) change(s *story) {
+	p := s.pick()
+	a, tag := x.on(p), tagOf(oneOf(s.r, rowKeys...))
+	keys := keysWithTag(rowKeys, tag)
+	targets := []cluster.Target{a.rows.ForKeys(keys...), a.lists.ForTags(tag)}
+	if s.oneIn(8) {
+		targets[0] = a.rows.ForAll()
+	}
+	if tag == viewedTag {
+		targets = append(targets, a.views.ForKeys(keys...), a.shared.ForKeys(keys...))
+	}
+	s.transact(p, func() { x.db.commit(s, keys...) }, targets...)
+}
+
+// viewedTag is that of the rows that have views. The changes of the others need no shared cache.
+const viewedTag = "tag0"
+
+// localReadTakes is the journal's limit for a wait, and two queries.
+const localReadTakes = 100*time.Millisecond + 4*queryTakes
+
+// read needs no other node, so no fault may make it fail or wait.
+func (x *locals) read(s *story, p *process, key string) {
+	ctx, cancel := within(time.Second)
+	defer cancel()
+	c := oneOf(s.r, x.on(p).rows, x.on(p).lists)
+	var got int
+	var err error
+	if s.oneIn(3) {
+		var rows map[string]int
+		rows, err = c.GetMany(ctx, []string{"key0", key})
+		got = rowIn(rows, key)
+	} else {
+		got, err = orAbsent(c.Get(ctx, key))
+	}
+	x.reads.Add(1)
+	s.claimInTime("a read of the "+c.Name(), s.begun, localReadTakes)
+	switch {
+	case err == nil:
+		x.db.claimNotBehind(s, current|announced|upgraded, "the "+c.Name(), key, got)
+	case errors.Is(err, cluster.ErrClosed):
+		s.failed("a local read", err)
+	default:
+		s.claim("local reads succeed", timely, false, "%v", err)
+	}
+}
+
+func (x *locals) readView(s *story) {
+	ctx, cancel := within(2 * time.Second)
+	defer cancel()
+	key := oneOf(s.r, keysWithTag(rowKeys, viewedTag)...)
+	got, err := orAbsent(x.on(s.pick()).views.Get(ctx, key))
+	x.reads.Add(1)
+	if !s.failed("a read of a view", err) {
+		x.db.claimNotBehind(s, marked|announced, "a view", key, got)
+	}
+}
+
+func (x *locals) revisit(s *story, p *process) {
+	for _, key := range rowKeys {
+		x.read(s.since(s.now(), p), p, key)
+	}
+}
+
+func (x *locals) probe(p *process) error {
+	a := x.on(p)
+	err := x.w.probeChange(p, a.rows.ForKeys("probe/"+p.Name()))
+	for _, c := range []*local.Cache[string, int]{a.rows, a.lists, a.views} {
+		x.reads.Add(2)
+		err = errors.Join(err, probeKeeping(c.Name(), c.Get, c.Stats))
+	}
+	return err
+}
+
+func (x *locals) check(s *story) {
+	for _, p := range s.running() {
+		x.revisit(s, p)
+	}
+	reads, queries := x.reads.Load(), x.db.queries.Load()
+	s.claim("a local cache saves queries", always, queries <= reads, "%d reads made %d", reads, queries)
+}

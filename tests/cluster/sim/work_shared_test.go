@@ -1,0 +1,186 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// shared makes the plain and the conditional calls of shared caches. checkHistory judges them.
+type shared struct {
+	apps[*sharedApp]
+	w *world
+}
+
+type sharedApp struct {
+	mixed   *cluster.Cache[[]byte] // gets all calls, with tags and clears
+	patient *cluster.Cache[[]byte] // the same, and its writes are sent again
+	steady  *cluster.Cache[[]byte] // is never cleared, so its values outlive faults
+}
+
+const (
+	writeTimeout = 8 * time.Second
+	steadyKeys   = 12
+	// clocksDiffer is more than two right clocks differ by.
+	clocksDiffer = 10 * time.Millisecond
+)
+
+func newShared(w *world) workload { return &shared{w: w} }
+
+func (x *shared) open(p *process) {
+	x.put(p, &sharedApp{
+		mixed:   openBytes(p, "mixed", cluster.Options[[]byte]{}),
+		patient: openBytes(p, "patient", cluster.Options[[]byte]{WriteTimeout: writeTimeout}),
+		steady:  openBytes(p, "steady", cluster.Options[[]byte]{}),
+	})
+}
+
+func (x *shared) callers() []caller {
+	const pause = 100 * time.Millisecond
+	return []caller{{3, pause, x.mix}, {2, pause, x.insist}, {3, pause, x.writeSteady}, {1, pause, x.readSteady}}
+}
+
+// hasNode also admits a process that joins.
+func hasNode(p *process) bool { return p.runs() && !p.frozen }
+
+func (x *shared) mix(s *story) {
+	p := s.pickAmong(hasNode)
+	c := s.logged(p, "mixed", cluster.DefaultRequestTimeout)
+	defer c.cancel()
+	fenced := p.parts.Authority.FencedOff()
+	s.log.RandomCall(c.ctx, p.Name(), x.on(p).mixed, s.key(), s.id, s.r, func(key string, d harness.CallRecord, err error) {
+		if fenced && d.After == nil && p.parts.Authority.FencedOff() && !errors.Is(err, cluster.ErrClosed) {
+			refused := errors.Is(err, cluster.ErrUnavailable) && s.now() == d.Call
+			s.claim("a node without a quorum refuses at once", timely, refused, "a %v returns %v", d.Kind, err)
+		}
+		c.end(key, d, err)
+	})
+}
+
+func (x *shared) insist(s *story) {
+	p, key := s.pick(), s.key()
+	c := s.logged(p, "patient", writeTimeout)
+	defer c.cancel()
+	if s.oneIn(3) {
+		d := c.record(harness.CallSet)
+		c.end(key, d, harness.SetEitherWay(c.ctx, x.on(p).patient, key, d.Value))
+		return
+	}
+	s.log.RandomCall(c.ctx, p.Name(), x.on(p).patient, key, s.id, s.r, c.end)
+}
+
+func steadyKey(s *story) string {
+	if s.oneIn(3) {
+		return s.key()
+	}
+	return fmt.Sprint("steady", s.r.IntN(steadyKeys))
+}
+
+// writeSteady writes a key, which another process reads at once.
+func (x *shared) writeSteady(s *story) {
+	key := steadyKey(s)
+	x.write(s, key)
+	x.glance(s, s.pickAmong(hasNode), key)
+}
+
+func (x *shared) write(s *story, key string) {
+	p := s.pick()
+	c := s.logged(p, "steady", cluster.DefaultRequestTimeout)
+	defer c.cancel()
+	if s.oneIn(4) {
+		d := c.record(harness.CallDelete)
+		c.end(key, d, x.on(p).steady.Delete(c.ctx, key))
+		return
+	}
+	d := c.record(harness.CallSet)
+	value := d.Value
+	if s.with("padding") && s.oneIn(4) {
+		value += ":" + strings.Repeat("x", s.r.IntN(30<<10))
+	}
+	c.end(key, d, x.on(p).steady.Set(c.ctx, key, []byte(value)))
+}
+
+// glance reads with a short deadline, because a stale answer comes from memory.
+func (x *shared) glance(s *story, p *process, key string) {
+	time.Sleep(time.Microsecond) // calls of one instant count as concurrent
+	c := s.logged(p, "steady", 0)
+	c.hurry(50 * time.Millisecond)
+	defer c.cancel()
+	c.get(x.on(p).steady, key)
+}
+
+func (x *shared) readSteady(s *story) {
+	p, keys := s.pickAmong(hasNode), slices.Compact([]string{steadyKey(s), steadyKey(s)})
+	c := s.logged(p, "steady", cluster.DefaultRequestTimeout)
+	defer c.cancel()
+	d := c.record(harness.CallGet)
+	values, err := x.on(p).steady.GetMany(c.ctx, keys)
+	for _, key := range keys {
+		d.Value = harness.Text(values[key], values[key] != nil)
+		c.end(key, d, err)
+	}
+}
+
+func (x *shared) revisit(_ *story, p *process) {
+	for i := range steadyKeys {
+		s, key := x.w.newStory().since(x.w.now(), p), fmt.Sprint("steady", i)
+		x.w.tasks.Go(func() {
+			for range 4 {
+				x.glance(s, p, key)
+				s.sleep(time.Millisecond, 300*time.Millisecond)
+				p.stall.Wait()
+			}
+		})
+	}
+}
+
+func (x *shared) probe(p *process) error { return x.w.probeOwners(p, x.on(p).mixed) }
+
+// check claims that all processes have the same values, and none that was overwritten.
+func (x *shared) check(s *story) {
+	for _, name := range []string{"mixed", "steady"} {
+		keys := s.keysOf(name)
+		var first map[string][]byte
+		for i, p := range s.running() {
+			c := x.on(p).mixed
+			if name == "steady" {
+				c = x.on(p).steady
+			}
+			values, err := c.GetMany(context.Background(), keys)
+			if s.failed("a GetMany", err) {
+				return
+			}
+			if i == 0 {
+				first = values
+			}
+			for _, key := range keys {
+				if !slices.Equal(values[key], first[key]) {
+					s.claim("all nodes answer the same", unevicted, false, "%v has %.9q for %s/%s, and another %.9q", p, values[key], name, key, first[key])
+				}
+				if name == "steady" && values[key] != nil {
+					claimLastWrite(s, "steady/"+key, harness.Text(values[key], true))
+				}
+			}
+		}
+	}
+}
+
+func claimLastWrite(s *story, key, value string) {
+	records := s.log.On(key)
+	at := slices.IndexFunc(records, func(d harness.CallRecord) bool { return d.Kind == harness.CallSet && d.Value == value })
+	if at < 0 || records[at].Pending {
+		return // it may have taken effect at any time
+	}
+	for _, d := range records {
+		if d.Kind != harness.CallGet && !d.Pending && d.Call > records[at].Ret+clocksDiffer {
+			s.since(records[at].Call).claim("the last write wins", merged, false, "%s has %s:\n%s", key, value, s.log.Tail(key, d.Ret, 12))
+			return
+		}
+	}
+}

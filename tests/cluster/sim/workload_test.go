@@ -1,0 +1,228 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// A workload uses one feature, and makes claims about the results. It knows nothing about faults: each claim names the
+// promises that it rests on, and world.exceptions says after the run when those have held.
+type workload interface {
+	// open prepares the application of a new process.
+	open(*process)
+	// callers run during the faults, and again when the cluster has healed.
+	callers() []caller
+	// probe returns nil if the feature works on a process as if there had been no fault. No caller runs meanwhile.
+	probe(*process) error
+	// check makes the claims about what the faults have left, when the cluster has healed.
+	check(*story)
+}
+
+// A revisitor is a workload that also calls a process at the moment when it is most likely to be out of date: after
+// a pause, and after it has left.
+type revisitor interface{ revisit(*story, *process) }
+
+var workloads = map[string]func(*world) workload{
+	"shared":   newShared,
+	"entries":  newEntries,
+	"updates":  newUpdates,
+	"waits":    newWaits,
+	"deleted":  newDeleted,
+	"loaders":  newLoaders,
+	"change":   newChanges,
+	"local":    newLocals,
+	"sessions": newSessions,
+	"locks":    newLocks,
+	"messages": newMessages,
+}
+
+func workloadNames() []string { return slices.Sorted(maps.Keys(workloads)) }
+
+// A caller is a number of goroutines that tell one story again and again.
+type caller struct {
+	count int
+	pause time.Duration // between two stories, at most; most pauses are much shorter
+	tell  func(*story)
+}
+
+// Callers are busy for so long after each step, which covers a failover. Then they slow down, to save CPU time.
+const busyFor = 3 * time.Second
+
+func (w *world) stir() { w.busyUntil.Store(int64(w.now() + busyFor)) }
+
+func (w *world) startCallers() (stop func()) {
+	w.stir()
+	ctx, cancel := context.WithCancel(w.life)
+	var running sync.WaitGroup
+	for _, x := range w.work {
+		for _, c := range x.callers() {
+			for range c.count {
+				first := w.newStory()
+				running.Go(func() { c.repeat(ctx, first) })
+			}
+		}
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+func (c caller) repeat(ctx context.Context, s *story) {
+	for ctx.Err() == nil {
+		if len(s.all(takesCalls)) > 0 {
+			c.tell(s.since(s.now()))
+		}
+		time.Sleep(harness.Between(s.r, c.pause/200, c.pause))
+		if s.now() > time.Duration(s.busyUntil.Load()) {
+			time.Sleep(400 * time.Millisecond)
+		}
+	}
+}
+
+func (w *world) revisit(p *process) {
+	for _, x := range w.work {
+		if x, ok := x.(revisitor); ok {
+			w.tasks.Go(func() { x.revisit(w.newStory().since(w.now(), p), p) })
+		}
+	}
+}
+
+// A story is a few calls that belong together, such as a login and a logout. One goroutine tells it.
+type story struct {
+	*world
+	r     *rand.Rand
+	id    int // of its caller
+	begun time.Duration
+	used  []*process
+}
+
+func (w *world) newStory() *story {
+	return &story{world: w, r: w.random(), id: int(w.sources.Add(1)), begun: w.now()}
+}
+
+// since returns a story of the same caller, whose claims rest on all that has happened since then.
+func (s *story) since(begun time.Duration, used ...*process) *story {
+	return &story{world: s.world, r: s.r, id: s.id, begun: begun, used: used}
+}
+
+func takesCalls(p *process) bool { return (p.state == serving || p.state == leaving) && !p.frozen }
+
+// pick returns a random process for the story's next call. It waits while there is none.
+func (s *story) pick() *process { return s.pickAmong(takesCalls) }
+
+func (s *story) pickAmong(fits func(*process) bool) *process {
+	var list []*process
+	await(time.Minute, func() bool {
+		list = s.all(fits)
+		return len(list) > 0
+	})
+	if len(list) == 0 { // the call fails then
+		list = s.all(func(p *process) bool { return p.state != booting && p.Node != nil })
+	}
+	p := oneOf(s.r, list...)
+	s.used = append(s.used, p)
+	return p
+}
+
+// key returns a hot, a warm or a cold key. They change with time, so that their histories stay short.
+func (s *story) key() string {
+	switch n := s.r.IntN(10); {
+	case n < 6:
+		return fmt.Sprintf("hot%d/%d", s.r.IntN(3), s.now()/(2*time.Second))
+	case n < 9:
+		return fmt.Sprintf("warm%d/%d", s.r.IntN(8), s.now()/(20*time.Second))
+	}
+	return fmt.Sprint("cold", s.r.IntN(100))
+}
+
+func (s *story) oneIn(n int) bool { return harness.OneIn(s.r, n) }
+
+func (s *story) sleep(least, most time.Duration) { time.Sleep(harness.Between(s.r, least, most)) }
+
+func oneOf[T any](r *rand.Rand, list ...T) T { return list[r.IntN(len(list))] }
+
+// A claim says that the results of a story were right or wrong.
+type claim struct {
+	harness.Span
+	what  string
+	needs promise
+	used  []*process
+	wrong string // "" if they were right
+}
+
+func (c claim) String() string {
+	if c.To == 0 {
+		return fmt.Sprintf("not true that %s: %s", c.what, c.wrong)
+	}
+	return fmt.Sprintf("not true that %s, %v on %v: %s", c.what, c.Span, c.used, c.wrong)
+}
+
+// claim notes whether the story's results until now are right. The format describes them if they are not.
+func (s *story) claim(what string, needs promise, right bool, format string, args ...any) {
+	c := claim{Span: harness.Span{From: s.begun, To: s.now()}, what: what, needs: needs, used: slices.Clip(s.used)}
+	if !right {
+		c.wrong = fmt.Sprintf(format, args...)
+	}
+	s.addClaim(c)
+}
+
+// failed reports whether a call has failed, and claims that it should not have.
+func (s *story) failed(call string, err error) bool {
+	switch {
+	case err == nil:
+		return false
+	case errors.Is(err, errors.ErrUnsupported):
+		s.claim("calls are supported", supported, false, "%s: %v", call, err)
+	case errors.Is(err, cluster.ErrMaybeDeleted):
+		s.since(0, s.used...).claim("no new key is refused", kept|reserved|upgraded|served, false, "%s: %v", call, err)
+	default:
+		s.claim("calls succeed", served, false, "%s: %v", call, err)
+	}
+	return true
+}
+
+func (s *story) claimInTime(call string, begun, limit time.Duration) {
+	if took := s.now() - begun; took > limit+harness.Slack {
+		s.claim("calls keep their deadlines", timely, false, "%s took %v, want %v at most", call, took, limit)
+	}
+}
+
+// apps has what a workload has opened on each process.
+type apps[T any] struct{ byProcess sync.Map }
+
+func (a *apps[T]) put(p *process, app T) { a.byProcess.Store(p, app) }
+
+func (a *apps[T]) on(p *process) T {
+	app, _ := a.byProcess.Load(p)
+	return app.(T)
+}
+
+// must is for what only a mistake in the plan or in the workload can break.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// whenStarted runs a part of a process's application, which must end with the node or with life.
+func (w *world) whenStarted(p *process, run func()) {
+	w.tasks.Go(func() {
+		<-p.started
+		run()
+	})
+}
+
+func openBytes(p *process, name string, o cluster.Options[[]byte]) *cluster.Cache[[]byte] {
+	return must(cluster.NewCache(p.Node, name, o))
+}
