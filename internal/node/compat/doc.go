@@ -40,4 +40,6 @@
 // old values may come back, and newer nodes may drop their copies without need.
 //
 // Before 5.9, a node takes no announcements of changes. Beside it, the local caches of newer nodes keep no values.
+//
+// Before 5.10, a node names no companions. If it joins while a member is away, or the reverse, all local values are dropped.
 package compat

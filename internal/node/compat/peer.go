@@ -8,7 +8,7 @@ import (
 )
 
 // Minor is the newest minor version of the protocol.
-const Minor = 9
+const Minor = 10
 
 // Peer says which features a member knows. A node uses a feature only with members that know it.
 type Peer struct{ minor uint8 }
@@ -91,6 +91,10 @@ func (p Peer) HasDrops() bool       { return p.minor >= 7 } // Tags.DropUpTo
 func (p Peer) HasCutOffTime() bool { return p.minor >= 8 } // a node's terms say how long it has had no quorum
 func (p Peer) HasKeyTags() bool    { return p.minor >= 8 } // Want.Tags, which older owners cannot read; they give every tag to a miss
 
-// Protocol 5.9.
+// Protocol 5.9, of v0.9.0.
 
 func (p Peer) HasAnnouncements() bool { return p.minor >= 9 } // KindChanges; older nodes keep the changes of local caches in an entry
+
+// Protocol 5.10.
+
+func (p Peer) HasCompanions() bool { return p.minor >= 10 } // a node's terms name members that it has never dropped

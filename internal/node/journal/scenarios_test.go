@@ -23,6 +23,12 @@ var (
 	three = []protocol.Member{nodeA, nodeB, nodeC}
 )
 
+// B and C never drop A. So their own gaps must suffice, and nobody ends A's values.
+var joinWhileAway = []event{
+	both(drop(nodeA, nodeB), join(nodeC, nodeA)), learn(nodeA, nodeC), both(readmit(nodeA, nodeB), meet(nodeB, nodeA)),
+	meetStranger(nodeB, nodeC), meetStranger(nodeC, nodeB),
+}
+
 var scenarios = []scenario{
 	{"the writer dies", 2, three, 3, [2]script{changeAt(nodeA, "id")}, []event{crash(nodeA), dropDead(nodeB, nodeA), dropDead(nodeC, nodeA)}},
 	{"the keys have another shape", 1, two, 3, [2]script{changeAt(nodeA, "other")}, nil},
@@ -37,6 +43,8 @@ var scenarios = []scenario{
 		join(nodeC, nodeB), learn(nodeB, nodeC), crash(nodeA), dropDead(nodeB, nodeA), dropDead(nodeC, nodeA),
 	}},
 	{"a node joins during a Delete", 1, one, 0, [2]script{deleteAt(nodeA)}, []event{join(nodeB, nodeA), learn(nodeA, nodeB)}},
+	{"a node joins while a member is away", 2, two, 1, [2]script{deleteAt(nodeC)}, joinWhileAway},
+	{"a node joins while the writer is away", 2, two, 1, [2]script{deleteAt(nodeB)}, joinWhileAway},
 	{"the others are replaced", 2, three, 1, [2]script{deleteAt(nodeA)}, []event{
 		both(drop(nodeA, nodeC), drop(nodeB, nodeC)), both(crash(nodeA), crash(nodeB)), both(drop(nodeC, nodeA), drop(nodeC, nodeB)),
 		replace(nodeD, nodeC), learn(nodeC, nodeD),
@@ -129,6 +137,14 @@ func replace(id, sponsor protocol.Member) event {
 func learn(id, other protocol.Member) event {
 	e := readmit(id, other)
 	return event{nameOf(id) + " lists " + nameOf(other), func(w *world) bool { return w.nodes[other] != nil && e.do(w) }}
+}
+
+// meetStranger lets a node list one that has served without it.
+func meetStranger(id, other protocol.Member) event {
+	return both(learn(id, other), event{"counts a gap", func(w *world) bool {
+		w.edit(id).table.gaps.Count++
+		return true
+	}})
 }
 
 // script is what one caller does. A step that makes a call is followed by the next when that call is over.

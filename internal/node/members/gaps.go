@@ -25,14 +25,13 @@ const (
 
 // gapsAfter returns a node's gaps under its next table.
 func gapsAfter(old *View, t *roster.Table, self protocol.Member, hasAuthority bool) Gaps {
-	isNew := func(id protocol.Member) bool { return !old.Has(id) }
 	g := old.Gaps
-	if t.Merge == roster.WroteApart && slices.ContainsFunc(t.Members, isNew) { // it could confirm nothing without those that it listed
+	if t.Merge == roster.WroteApart {
 		g.Splits++
 	}
 	// Members may have gone on without this node, and then have been replaced by nodes that know nothing of that.
 	changedInDoubt := !hasAuthority && !slices.Equal(t.Members, old.Table.Members)
-	entersTable := isNew(self) && slices.Contains(t.Members, self)
+	entersTable := !old.Has(self) && slices.Contains(t.Members, self)
 	switch {
 	case t.Compat.WithoutAnnouncements() != "":
 		g.BesideOlder++

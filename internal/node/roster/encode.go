@@ -150,11 +150,18 @@ func decodeFields(d *codec.Decoder) Record {
 
 // Append encodes terms.
 func (t Terms) Append(b []byte) []byte {
-	b = append(b, codec.Flags(t.Known, t.Served, t.Behind, t.CutOffFor > 0, t.Unlisted))
+	hasCompanions := t.companions != companions{}
+	b = append(b, codec.Flags(t.Known, t.Served, t.Behind, t.CutOffFor > 0, t.Unlisted, hasCompanions))
 	b = binary.AppendUvarint(b, t.Drops)
 	if t.CutOffFor > 0 {
 		b = codec.AppendDuration(b, t.CutOffFor)
 		b = codec.AppendDuration(b, t.OlderBy)
+	}
+	if hasCompanions {
+		for i := range t.companions.known {
+			b = codec.AppendMember(b, t.companions.known[i])
+			b = codec.AppendMember(b, t.companions.later[i])
+		}
 	}
 	return b
 }
@@ -166,6 +173,12 @@ func DecodeTerms(d *codec.Decoder) Terms {
 	if flags&8 != 0 {
 		t.CutOffFor = d.Duration()
 		t.OlderBy = d.Duration()
+	}
+	if flags&32 != 0 {
+		for i := range t.companions.known {
+			t.companions.known[i] = d.Member()
+			t.companions.later[i] = d.Member()
+		}
 	}
 	return t
 }

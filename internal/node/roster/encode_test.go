@@ -85,6 +85,7 @@ func TestTermsAreEncoded(t *testing.T) {
 	for _, want := range []Terms{
 		{Known: true, Served: true, Behind: true, Unlisted: true, Drops: 3},
 		{Behind: true, CutOffFor: time.Minute, OlderBy: time.Hour},
+		{CutOffFor: time.Minute, companions: companions{known: fewMembers{'b'}, later: fewMembers{'c', 'd', 'e'}}},
 	} {
 		b := want.Append(nil)
 		d := codec.NewDecoder(b)

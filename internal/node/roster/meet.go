@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
@@ -31,6 +32,8 @@ type Terms struct {
 	CutOffFor time.Duration
 	// OlderBy is how much longer my copies have had none, because I have got them from a node that was cut off.
 	OlderBy time.Duration
+
+	companions companions // members before protocol 5.10 are not told
 }
 
 // servedApart reports whether two members have served slots without each other's grants.
@@ -43,6 +46,7 @@ func (r *Roster) Terms(id protocol.Member, served, behind bool) Terms {
 	if t.CutOffFor > 0 {
 		t.OlderBy = max(r.Pause.heirAt-r.Pause.sureAt, 0)
 	}
+	t.companions = r.Members.companionsFor(o)
 	t.Unlisted = o == nil && r.Members.self.Fence > 0
 	if o != nil {
 		t.Known, t.Drops = o.known, o.byUs
@@ -102,10 +106,8 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 		r.admit(o)
 		r.changed()
 	}
-	if wentOnAlone := droppedUs || apart && o.merge != mergeDue; wentOnAlone && behind {
-		r.next.missed = max(r.next.missed, MissedWrites)
-	} else if wentOnAlone {
-		r.next.missed = WroteApart
+	if wentOnAlone := droppedUs || apart && o.merge != mergeDue; wentOnAlone {
+		r.next.missed = max(r.next.missed, r.mergeWith(o, theirs, behind))
 	}
 	if o.merge == mergeDue || droppedUs || apart {
 		o.on(retook)
@@ -113,6 +115,16 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 		r.next.wanted, r.next.anew = true, true
 	}
 	return mine
+}
+
+// mergeWith returns Table.Merge for a member that went on without this node.
+func (r *Roster) mergeWith(o *other, theirs Terms, behind bool) Merge {
+	wasListed := slices.Contains(r.Members.table.Members, o.ID) // so this node could confirm nothing without it
+	wereOneSide := o.merge != mergeDue && r.Members.sharesCompanion(theirs.companions)
+	if behind || wasListed || wereOneSide {
+		return MissedWrites
+	}
+	return WroteApart
 }
 
 // admit lets a member into the next table.

@@ -16,6 +16,7 @@ import (
 var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"absent-member-is-heir", "three", "pp.32 ..p32", oldValue},
 	{"absent-members-cannot-report", "five", "xxp..9 xx.p.9", needlessDrop},
+	{"any-member-is-companion", "three and a joiner", "c..c32", missedSplit},
 	{"awaited-member-does-not-count", "three", "p..10 .s.10", "the quorum is less than half"},
 	{"awaiting-ends-while-late", "three", "p..10 .s.32", staleRead},
 	{"awaiting-never-restarts", "four", ".pp.18 p...5", falseMiss},

@@ -36,6 +36,7 @@ type lease struct {
 	confirmedVersion uint64        // with the fence, the highest version that this node has let it use
 	expectedVersion  uint64        // without the fence, the highest version that it has announced
 	lastPing         codec.Ping
+	isCompanion      bool // see companions.go
 }
 
 // halfOf returns the least number that is half of so many members.
@@ -126,6 +127,7 @@ func (q *Quorum) Answered(id protocol.Member, sent time.Duration) bool {
 		return false
 	}
 	o.lease.answeredAt = max(o.lease.answeredAt, sent)
+	q.noteCompanion(o)
 	for _, newcomer := range q.members.others {
 		if newcomer.standing == nonvoter && newcomer.lease.answeredAt > 0 && q.allAnsweredSince(newcomer.lease.admittedAt) {
 			newcomer.on(promoted)

@@ -32,6 +32,7 @@ func allRules() map[string]func() bool {
 	addRules(all, listRules, newRoster)
 	addRules(all, recordRules, newRoster)
 	addRules(all, meetRules, newRoster)
+	addRules(all, companionRules, newRoster)
 	addRules(all, cutOffRules, newRoster)
 	addRules(all, ageRules, newRoster)
 	return all

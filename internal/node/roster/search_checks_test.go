@@ -18,6 +18,7 @@ const (
 	endlessWait  = "the survivors do not go on after the patience"
 	needlessWait = "a node awaits a member after the faults"
 	hastyDrop    = "a living member is dropped within the patience, and less than half of the nodes are healthy"
+	missedSplit  = "two nodes have confirmed changes apart, and take each other for one side"
 	noAgreement  = "the nodes do not agree and serve after the faults"
 
 	failoverBeats = int(timing.Default / beat)

@@ -67,7 +67,7 @@ var searches = []bounds{
 	{name: "five fenced", founders: 5, backups: 1, fence: 3, conditions: ".pcx", crashes: 2, phases: 2, lengths: []int{6, 11, 32}},
 	{name: "five fenced and cut", founders: 5, backups: 1, fence: 3, conditions: ".c", phases: 3, lengths: []int{2, 6, 11, 32}},
 	{name: "three and a joiner", founders: 3, joiners: 1, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
-	{name: "three and a joiner, by hearsay", founders: 3, joiners: 1, hearsay: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{10}},
+	{name: "three and a joiner, by hearsay", founders: 3, joiners: 1, hearsay: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{10, 32}},
 	{name: "three and a wave", founders: 3, joiners: 2, wave: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
 	{name: "four", founders: 4, backups: 1, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10}},
 	{name: "five", founders: 5, backups: 1, conditions: ".pcx", crashes: 2, phases: 2, lengths: []int{9}},

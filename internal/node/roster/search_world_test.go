@@ -57,6 +57,7 @@ type process struct {
 	members   nodeSet // of its table
 	active    nodeSet
 	anewAt    time.Duration
+	told      changesKnown
 
 	needs       int           // Effects.Quorum
 	awaitsSince time.Duration // 0 unless Effects.Awaits
@@ -242,6 +243,9 @@ func (w *world) step() {
 	w.now += beat
 	w.noteHistory()
 	stages := []func(int){w.wake, w.dial, w.talk, w.inquire, w.ping, w.countSilence, w.writeSlots, w.readSlots}
+	if w.joiners > 0 {
+		stages = append(stages, w.announce)
+	}
 	if w.farewell != "" {
 		stages = append(stages, w.gossip, w.deploy)
 	}
@@ -363,6 +367,7 @@ func (w *world) tellState(i, j int) {
 func (w *world) meet(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
 	question := from.Terms(idOf(j), from.served, from.suspended)
+	w.checkCompanions(i, j, question)
 	answer := to.Met(w.now, from.Self(), question, to.served, to.suspended)
 	self := to.Self()
 	w.apply(j)

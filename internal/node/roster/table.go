@@ -51,7 +51,7 @@ type Merge uint8
 
 const (
 	NoMerge Merge = iota
-	// MissedWrites: members may have written without this node, which was paused, or is a client.
+	// MissedWrites: members may have written without this node, or it is a client.
 	MissedWrites
 	// WroteApart: this node may also have written without them.
 	WroteApart

@@ -63,4 +63,7 @@ func (x *localStory) joinDuringAbsence(goAway, comeBack func()) {
 			x.Errorf("a change on %s took %v", n.Name(), took)
 		}
 	}
+	if queries := x.queriesFor("b", rows[:3]...); queries > 0 {
+		x.Errorf("%d other replicas have dropped their values", queries)
+	}
 }
