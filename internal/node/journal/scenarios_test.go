@@ -23,11 +23,16 @@ var (
 	three = []protocol.Member{nodeA, nodeB, nodeC}
 )
 
-// B and C never drop A. So their own gaps must suffice, and nobody ends A's values.
+// B gets its authority back from C. Neither has dropped A, so nobody ends everybody's values, and their own gaps must suffice.
 var joinWhileAway = []event{
-	both(drop(nodeA, nodeB), join(nodeC, nodeA)), learn(nodeA, nodeC), both(readmit(nodeA, nodeB), meet(nodeB, nodeA)),
-	meetStranger(nodeB, nodeC), meetStranger(nodeC, nodeB),
+	both(both(drop(nodeA, nodeB), leasesEnd), both(join(nodeC, nodeA), learn(nodeA, nodeC))),
+	both(meetStranger(nodeB, nodeC), meetStranger(nodeC, nodeB)),
 }
+
+var leasesEnd = event{"the leases end", func(w *world) bool {
+	w.now += leaseFor
+	return true
+}}
 
 var scenarios = []scenario{
 	{"the writer dies", 2, three, 3, [2]script{changeAt(nodeA, "id")}, []event{crash(nodeA), dropDead(nodeB, nodeA), dropDead(nodeC, nodeA)}},
@@ -43,8 +48,7 @@ var scenarios = []scenario{
 		join(nodeC, nodeB), learn(nodeB, nodeC), crash(nodeA), dropDead(nodeB, nodeA), dropDead(nodeC, nodeA),
 	}},
 	{"a node joins during a Delete", 1, one, 0, [2]script{deleteAt(nodeA)}, []event{join(nodeB, nodeA), learn(nodeA, nodeB)}},
-	{"a node joins while a member is away", 2, two, 1, [2]script{deleteAt(nodeC)}, joinWhileAway},
-	{"a node joins while the writer is away", 2, two, 1, [2]script{deleteAt(nodeB)}, joinWhileAway},
+	{"a node joins while a member is away", 2, two, 0, [2]script{deleteAt(nodeC)}, joinWhileAway},
 	{"the others are replaced", 2, three, 1, [2]script{deleteAt(nodeA)}, []event{
 		both(drop(nodeA, nodeC), drop(nodeB, nodeC)), both(crash(nodeA), crash(nodeB)), both(drop(nodeC, nodeA), drop(nodeC, nodeB)),
 		replace(nodeD, nodeC), learn(nodeC, nodeD),

@@ -18,6 +18,10 @@ import (
 //  2. D has always listed A. C may have confirmed changes before it listed A, but A had not gone on without C by then.
 //  3. So C has confirmed nothing while A had dropped it or listed D, and has no change that D's side was not told.
 //
+// Without the fence, C may still have written to shared caches, which needs no answer from A. But such a write ends a local
+// value only through the announcement that goes with it. C confirms that one only when A and D list it, so after their slots
+// have the table of the merge. A relies on the same when C returns and nobody has joined.
+//
 // A member that has joined both of them proves nothing, because they may have served apart before it came.
 // Each of the two judges by its present companions, so terms that come late cannot make both of them skip the drop.
 
