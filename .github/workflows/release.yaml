@@ -29,7 +29,7 @@ jobs:
       - uses: actions/setup-go@v5
         with: { go-version: stable, cache: false }
       - uses: actions/setup-node@v4
-        with: { node-version: '^24.5' } # trusted publishing needs npm 11.5.1
+        with: { node-version: 22 }
       - uses: goreleaser/goreleaser-action@v6
         with: { install-only: true, version: '~> v2' }
 
@@ -57,6 +57,7 @@ jobs:
       # The plugin comes last, because it depends on the others. A second run of the job skips what is published.
       - name: Publish the npm packages
         run: |
+          npm install --global 'npm@^11.5.1' # the first with trusted publishing
           if "$IS_FINAL"; then tag=latest; else tag=next; fi
           for file in ./dist/peercache-vendure-{linux,darwin,win32}-*.tgz ./dist/registry/*.tgz; do
             name=$(tar -xOzf "$file" package/package.json | jq -r .name)
