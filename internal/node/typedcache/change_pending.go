@@ -26,7 +26,11 @@ func BeginChange(ctx context.Context, all *Caches, targets ...Target) (*PendingC
 	if err := x.addTargets(ctx, targets); err != nil {
 		return nil, x.notRun(err)
 	}
-	if _, err := x.mark(ctx); err != nil {
+	_, err := x.mark(ctx)
+	if err == nil && x.mayHaveLostMarks() { // or all that have waited for a failover would mark again under their locks
+		_, err = x.mark(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
 	p := new(PendingChange)
@@ -64,11 +68,13 @@ func (x *change) isMarkedForACommit() bool {
 	if x.local != nil && !x.local.RunsFor(x.timeout) {
 		return false
 	}
-	if len(x.caches) == 0 {
-		return true
-	}
-	// Marks in shared caches are lost with their holders. A node that was away gets its new table before its authority.
-	return x.parts.Authority.MayAnswer() && x.parts.Members.View() == x.markedUnder
+	// A node that was away gets its new table before its authority.
+	return x.parts.Authority.MayAnswer() && !x.mayHaveLostMarks()
+}
+
+// mayHaveLostMarks reports whether the holders of the marks in shared caches may have changed.
+func (x *change) mayHaveLostMarks() bool {
+	return len(x.caches) > 0 && x.parts.Members.View() != x.markedUnder
 }
 
 // lacks reports whether a target names a value that the change does not.

@@ -23,7 +23,9 @@ func TestSimNeedsRulesOfPendingChanges(t *testing.T) {
 		{"pending/marks-spare-nothing", false, longWaitIsSafe, behind},
 		{"pending/ignores-new-targets", true, furtherTargetsAreMarked, behind},
 		{"pending/ignores-the-table", false, lostMarksAreSetAgain, behind},
-		{"pending/ignores-the-journal", true, cutOffWriterDoesNotCommit, "the function has run"},
+		{"pending/ignores-the-journal", true, olderMemberIsTold, "has trusted its marks"},
+		{"pending/needs-no-authority", false, cutOffWriterDoesNotCommit, "the function has run"},
+		{"pending/marks-late-after-failover", false, failoverIsOverBeforeCommit, "has waited"},
 		{"pending/forgets-its-first-mark", false, commitWaitsForNobody, "after the commit, cached is false"},
 	} {
 		t.Run(c.mistake, func(t *testing.T) {

@@ -36,6 +36,9 @@ type pendingStory struct {
 
 var pendingStories = map[string]func(*pendingStory){
 	"Commit waits for nobody":           commitWaitsForNobody,
+	"a failover is over before Commit":  failoverIsOverBeforeCommit,
+	"SourceLag is no lifetime":          lagIsNoLifetime,
+	"an older member is told":           olderMemberIsTold,
 	"a long wait is safe":               longWaitIsSafe,
 	"further targets are marked":        furtherTargetsAreMarked,
 	"the shortest timeout counts":       shortestTimeoutCounts,
@@ -75,7 +78,7 @@ func (x *pendingStory) open(n *harness.SimNode, name string, timeout time.Durati
 	if !x.isLocal {
 		return harness.OpenEach(x.T, []*cluster.Node{n.Node}, name, o)[0]
 	}
-	c, err := local.New(n.Node, name, local.Options[string, int]{Load: x.db.load, KeyTags: o.KeyTags, ChangeTimeout: timeout})
+	c, err := local.New(n.Node, name, local.Options[string, int]{Load: x.db.load, KeyTags: o.KeyTags, ChangeTimeout: timeout, SourceLag: o.SourceLag})
 	if err != nil {
 		x.T.Fatal(err)
 	}
@@ -152,6 +155,45 @@ func commitWaitsForNobody(x *pendingStory) {
 	}
 }
 
+func failoverIsOverBeforeCommit(x *pendingStory) {
+	x.useCache("patient", time.Minute)
+	x.nodes[4].Freeze()
+	defer x.nodes[4].Thaw()
+	keys := numberedKeys(20)
+	if waited := x.commit(x.begin(x.rows.ForKeys(keys...)), keys); waited > 0 {
+		x.Errorf("Commit has waited for %v", waited)
+	}
+}
+
+func (x *pendingStory) expectSecondRound(change *cluster.PendingChange) {
+	begun := time.Now()
+	err := change.Commit(context.Background(), func(context.Context) error {
+		if time.Since(begun) == 0 {
+			return errors.New("it has trusted its marks")
+		}
+		return nil
+	})
+	if err != nil {
+		x.Errorf("Commit: %v", err)
+	}
+}
+
+func lagIsNoLifetime(x *pendingStory) {
+	x.db.lag = time.Minute
+	x.useCache("lagging", changeTimeout)
+	change := x.begin(x.rows.ForKeys("a"))
+	time.Sleep(changeTimeout)
+	x.expectSecondRound(change)
+}
+
+func olderMemberIsTold(x *pendingStory) {
+	x.useCache("patient", time.Minute)
+	change := x.begin(x.rows.ForKeys("a"))
+	x.JoinWith(x.Host(), "older", asOlder)
+	x.Agreed()
+	x.expectSecondRound(change)
+}
+
 func longWaitIsSafe(x *pendingStory) {
 	for _, wait := range []time.Duration{changeTimeout * 3 / 2, 3 * changeTimeout} {
 		change := x.begin(x.rows.ForKeys("a"))
@@ -198,9 +240,10 @@ func lostMarksAreSetAgain(x *pendingStory) {
 
 func cutOffWriterDoesNotCommit(x *pendingStory) {
 	x.useCache("patient", time.Minute)
-	change := x.begin(x.rows.ForKeys("a"))
+	early, change := x.begin(x.rows.ForKeys("a")), x.begin(x.rows.ForKeys("a"))
 	x.Isolate(x.nodes[0])
-	time.Sleep(8 * time.Second)
+	time.Sleep(1500 * time.Millisecond) // its lease is over, and it still has its table
+	x.expectRefusal(context.Background(), early, "")
 	begun := time.Now()
 	x.expectRefusal(context.Background(), change, "")
 	if took := time.Since(begun); took > 0 {
@@ -212,9 +255,7 @@ func clientMarksAgain(x *pendingStory) {
 	client := x.StartClient("client", x.Addrs())
 	x.nodes = slices.Concat([]*harness.SimNode{client}, x.nodes[1:])
 	x.rows = x.open(client, "rows", changeTimeout)
-	if x.commit(x.begin(x.rows.ForKeys("a")), []string{"a"}) == 0 {
-		x.Errorf("a client has trusted its marks")
-	}
+	x.expectSecondRound(x.begin(x.rows.ForKeys("a")))
 	x.begin(x.rows.ForKeys("a")).Rollback()
 	x.expectCached(true, "after Rollback", "a")
 }
