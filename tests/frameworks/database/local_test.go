@@ -22,6 +22,7 @@ import (
 
 const (
 	lastWithEntry = "614dbeec" // v0.8.0
+	lastRelease   = "338b518b" // v0.9.0
 	localProducts = 4          // the first changes only when the test says so
 )
 
@@ -80,7 +81,13 @@ func TestNoLocalReadIsBehindUnderFaults(t *testing.T) {
 }
 
 func TestNoLocalReadIsBehindInAnUpgrade(t *testing.T) {
-	older, present := buildLocalReplica(t, lastWithEntry), buildLocalReplica(t, "")
+	for _, commit := range []string{lastWithEntry, lastRelease} {
+		t.Run(commit, func(t *testing.T) { upgradeAndRollBack(t, commit) })
+	}
+}
+
+func upgradeAndRollBack(t *testing.T, commit string) {
+	older, present := buildLocalReplica(t, commit), buildLocalReplica(t, "")
 	s := startLocalSite(t, older)
 	replace := func(program string, indexes ...int) {
 		for _, i := range indexes {
@@ -95,7 +102,11 @@ func TestNoLocalReadIsBehindInAnUpgrade(t *testing.T) {
 	}
 	t.Log("the members are upgraded, and then the client")
 	replace(present, 0, 0, 0)
-	s.await("the members name the older client", func() bool { return s.statsOf(s.replica(1)).Local.OlderNode != "" })
+	if commit == lastWithEntry {
+		s.await("the members name the older client", func() bool { return s.statsOf(s.replica(1)).Local.OlderNode != "" })
+	} else {
+		s.awaitHits(*s.live.Load()...)
+	}
 	replace(present, 0)
 	s.awaitHits(*s.live.Load()...)
 
@@ -121,6 +132,9 @@ func buildLocalReplica(t *testing.T, commit string) string {
 		}
 		run(top, "git", "archive", "-o", filepath.Join(dir, "tar"), commit)
 		run(dir, "tar", "-xf", "tar")
+		if err := os.RemoveAll(filepath.Join(dir, source)); err != nil {
+			t.Fatal(err)
+		}
 		if err := os.CopyFS(filepath.Join(dir, source), os.DirFS(filepath.Join(top, source))); err != nil {
 			t.Fatal(err)
 		}

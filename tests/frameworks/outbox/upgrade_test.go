@@ -12,7 +12,7 @@ import (
 	"github.com/peercache/peercache/outbox"
 )
 
-var releases = map[string]string{"v0.7.0": "daa9a544", "v0.8.0": "614dbeec"}
+var releases = map[string]string{"v0.7.0": "daa9a544", "v0.8.0": "614dbeec", "v0.9.0": "338b518b"}
 
 // printsMigration makes the released test program print its migration for a Config.
 const printsMigration = `package outbox_test
@@ -88,8 +88,12 @@ func testUpgrade(t *testing.T, version, program string) {
 	db.run(`CREATE ROLE app LOGIN; GRANT SELECT ON products TO app; GRANT USAGE ON SCHEMA peercache_outbox TO app;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA peercache_outbox TO app`)
 	app := db.Address + " user=app" // it gets no rights for a later table
+	warnings := "[{products old_migration}]"
+	if version == "v0.9.0" { // it has the present SQL
+		warnings = "[]"
+	}
 
-	db.expectStart(rowsOnly, "<nil>", "[{products old_migration}]")
+	db.expectStart(rowsOnly, "<nil>", warnings)
 
 	t.Log("both followers work with the released tables and triggers")
 	old := startProgram(t, program, app, nil)
@@ -139,7 +143,7 @@ func testUpgrade(t *testing.T, version, program string) {
 	t.Log("a follower warns when the released migration has run after the new one")
 	db.expectStart(rowsOnly, "<nil>", "[]")
 	db.migrateWith(program, shopConfig)
-	db.expectStart(rowsOnly, "<nil>", "[{products old_migration}]")
+	db.expectStart(rowsOnly, "<nil>", warnings)
 
 	if version == "v0.7.0" {
 		t.Log("a released rule for citext starts, and is reported until the new migration")
