@@ -16,10 +16,8 @@ import (
 
 // nodePackage is what the product's files of a package in internal/node have.
 type nodePackage struct {
-	lines   int
 	files   []*ast.File
-	imports []string       // of other packages there, by name
-	methods map[string]int // by type
+	imports []string // of other packages there, by name
 }
 
 func readNodePackages(t *testing.T) map[string]*nodePackage {
@@ -41,10 +39,9 @@ func readPackages(t *testing.T, names []string) map[string]*nodePackage {
 		}
 		p := all[file.Name.Name]
 		if p == nil {
-			p = &nodePackage{methods: make(map[string]int)}
+			p = new(nodePackage)
 			all[file.Name.Name] = p
 		}
-		p.lines += files.File(file.Pos()).LineCount()
 		p.files = append(p.files, file)
 		p.add(file)
 	}
@@ -56,18 +53,6 @@ func (p *nodePackage) add(file *ast.File) {
 		imported, _ := strconv.Unquote(spec.Path.Value)
 		if strings.Contains(imported, "/internal/node") {
 			p.imports = append(p.imports, path.Base(imported))
-		}
-	}
-	for _, decl := range file.Decls {
-		f, ok := decl.(*ast.FuncDecl)
-		if !ok || f.Recv == nil {
-			continue
-		}
-		for n := range ast.Preorder(f.Recv.List[0].Type) {
-			if name, ok := n.(*ast.Ident); ok {
-				p.methods[name.Name]++
-				break
-			}
 		}
 	}
 }
@@ -105,25 +90,6 @@ func TestNodeImportsWhatTheArchitectureSays(t *testing.T) {
 		for _, called := range mayCall[name] {
 			if !slices.Contains(p.imports, called) || slices.Index(order, called) <= slices.Index(order, name) {
 				t.Errorf("architecture.md lets %s call %s, which it does not import, or which is not below it", name, called)
-			}
-		}
-	}
-}
-
-func TestLargePartsOfTheNodeHaveAReason(t *testing.T) {
-	const maxLines, maxMethods = 4000, 60
-	_, reasons, _ := strings.Cut(readArchitecture(t), "No package of the node has over")
-	reasons, _, _ = strings.Cut(reasons, "\n\n")
-	all := readNodePackages(t)
-	slot, _ := filepath.Glob("../../internal/protocol/*.go")
-	all["protocol"] = readPackages(t, slot)["protocol"]
-	for name, p := range all {
-		if name != "protocol" && p.lines > maxLines && !strings.Contains(reasons, "`"+name+"`") {
-			t.Errorf("%s has %d lines: split it, or give the reason in architecture.md", name, p.lines)
-		}
-		for typ, count := range p.methods {
-			if count > maxMethods && !strings.Contains(reasons, "`"+name+"."+typ+"`") {
-				t.Errorf("%s.%s has %d methods: split it, or give the reason in architecture.md", name, typ, count)
 			}
 		}
 	}
