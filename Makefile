@@ -17,8 +17,10 @@ FEWSLOTS = -overlay testdata/fewslots.json
 .PHONY: $(shell grep -oE '^[a-z-]+:' Makefile | tr -d :)
 .DEFAULT_GOAL = test
 
-help: ## this list
-	@awk -F ':.* ## ' '/^##/ { print "\n" substr($$0, 4) } /^[a-z-]+:.* ## / { printf "  %-22s%s\n", $$1, $$2 }' Makefile
+EVERYDAY = demo|up|quick|test|test-long|test-nightly|test-vendure|test-clients|sim|chaos|dist|deb|vendure-packages
+help:
+	@awk -F ':.* ## ' '/^($(if $(ALL),[a-z-]+,$(EVERYDAY))):.* ## / { printf "  %-22s%s\n", $$1, $$2 }' Makefile
+	@$(if $(ALL),true,echo 'With ALL=1, this lists the rarer targets too.')
 
 ## See it work
 
@@ -35,20 +37,36 @@ quick: vet ## all code builds and passes vet, and the documents' examples and li
 
 # Many tests only wait, so more packages run at a time than there are processors.
 PACKAGES_AT_ONCE ?= $(shell expr $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)
-test: ## every layer in a short form
-	$(GO) test -count=1 -p $(PACKAGES_AT_ONCE) ./...
+test: ## every layer in a short form; a second run repeats only what has changed
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) $(ARGS) ./...
 
-test-long: test ## make test, and the long tests below
+test-long: test ## make test, and the long tests
 	$(MAKE) -j2 virtual-time vet
 	$(MAKE) real-time
 
-test-nightly: test-next-go ## what takes too long for each change; docs/internals/evidence.md lists it
+NIGHTLY = clusters seeds search mistakes race upgrade fuzz others
+test-nightly: $(NIGHTLY:%=nightly-%) ## what takes too long for each change; each job, such as nightly-fuzz, also runs alone
+
+nightly-clusters:
 	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
-	$(MAKE) -j2 sim-long search-long sim-seeds sim-mistakes sim-race FIXED_SEEDS=100 RACE_SEEDS=4
-	$(MAKE) real-mistakes race upgrade RACE_SKIP=
+	$(MAKE) sim-long
+
+nightly-seeds: sim
+
+nightly-search: search-long
+
+nightly-mistakes: sim-mistakes real-mistakes
+
+nightly-race:
+	$(MAKE) sim-race race RACE_SEEDS=4 RACE_SKIP=
+
+nightly-upgrade: upgrade
+
+nightly-fuzz: fuzz
+
+nightly-others: test-next-go vet-systems
 	$(MAKE) -C bench vet
-	$(MAKE) vet-systems
-	cd tests/frameworks/others && $(TEST) -tags nomsgpack,nightly -count=1 .
+	cd tests/frameworks/others && $(TEST) -tags nomsgpack,nightly .
 
 test-vendure: test-vendure-package ## the plugin's lint and tests, and a real shop; needs Node and PostgreSQL
 	$(MAKE) test-vendure-shop
@@ -60,8 +78,8 @@ test-clients: ## other people's Redis clients use two nodes, and random commands
 
 # The tag leaves out a part of Gin that takes long to compile. RACE says why there is one thread.
 test-frameworks: ## services on Gin, Fiber and other frameworks, under the race detector
-	cd tests/frameworks && $(RACE) -tags nomsgpack -count=1 ./... $(ARGS)
-	cd tests/frameworks/others && $(TEST) -tags nomsgpack -count=1 .
+	cd tests/frameworks && $(RACE) -tags nomsgpack ./... $(ARGS)
+	cd tests/frameworks/others && $(TEST) -tags nomsgpack .
 
 # Since 1.27, encoding/json runs on encoding/json/v2. The go command fetches that version from the module proxy.
 NEXT_GO ?= go1.27.3
@@ -81,8 +99,8 @@ upgrade: ## processes of each of RELEASED change to this version: one by one and
 # take a sixth less time. With "-cpu 1" a simulation takes a fifth less, so two parts run at a time.
 race race-core sim-seeds sim-mistakes real-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
 sim-once sim-long search-long clusters-long sim-race long sim: export PEERCACHE_TESTS = long
-test test-long test-nightly test-next-go: export GOGC = 400
-TEST = $(GO) test -vet=off -timeout 1h
+test test-long test-next-go $(NIGHTLY:%=nightly-%): export GOGC = 400
+TEST = $(GO) test -vet=off -count=1 -timeout 1h
 
 # The parts find their tests by what the files contain, so a new test needs no line here.
 files = $(shell grep -rlE '$(1)' --include='*_test.go' --exclude-dir=bench --exclude-dir=clients --exclude-dir=examples --exclude-dir=frameworks .)
@@ -144,7 +162,7 @@ search-short: ## the model checker, for 30,000 states of each case
 	$(MISTAKES) test -vet=off -timeout 1h -run $(call tests,internal/protocol/*mistakes_test.go) ./internal/protocol
 
 search-long: ## the smaller model checkers, at full size
-	$(TEST) -count=1 -v -run '^TestSearch$$' ./internal/node/roster ./internal/node/restart ./pubsub/internal/rules
+	$(TEST) -v -run '^TestSearch$$' ./internal/node/roster ./internal/node/restart ./pubsub/internal/rules
 
 vet: ## go vet, also on the example shop
 	$(GO) vet ./...
@@ -158,8 +176,8 @@ shop: vet
 
 # -v: these tests say what they skip, and why.
 long: ## the other long tests, a package at a time: real processes, browsers, network namespaces
-	GOGC=100 $(TEST) -count=1 -v -p 1 -run $(call tests,$(LONG)) -skip '^TestSearch$$' $(sort $(dir $(LONG)))
-	cd examples/shop && $(TEST) -count=1 -v
+	GOGC=100 $(TEST) -v -p 1 -run $(call tests,$(LONG)) -skip '^TestSearch$$' $(sort $(dir $(LONG)))
+	cd examples/shop && $(TEST) -v
 
 ## Run as long as you like
 
@@ -186,10 +204,10 @@ coherence: ## checked random calls on nodes that come and go, for COHERENCE_FOR
 
 FUZZTIME ?= 30s
 fuzz: ## every fuzz target for FUZZTIME
-	@set -e; for pkg in $$($(GO) list ./...); do \
-		for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
+	@set -e; for pkg in $(sort $(dir $(call files,^func Fuzz))); do \
+		for f in $$(grep -ho '^func Fuzz[A-Za-z0-9]*' $$pkg*_test.go | cut -c6-); do \
 			echo "$$pkg $$f"; \
-			$(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$pkg; \
+			$(GO) test -vet=off -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$pkg; \
 		done; \
 	done
 
@@ -223,7 +241,7 @@ $(VENDURE)/node_modules/.package-lock.json: $(VENDURE)/package-lock.json
 vendure-build: $(VENDURE)/node_modules/.package-lock.json ## compiles the plugin
 	cd $(VENDURE) && npm run build
 
-vendure-packages: vendure-build ## its npm packages in OUT, with binaries for all PLATFORMS or a list like "linux-x64 darwin-arm64"
+vendure-packages: vendure-build ## the Vendure plugin's npm packages in OUT, with binaries for all PLATFORMS or a list like "linux-x64 darwin-arm64"
 	GO="$(GO)" node $(VENDURE)/build/scripts/pack.js "$(or $(OUT),$(VENDURE)/packages)" $(PLATFORMS)
 
 test-vendure-package: vendure-build ## its lint and tests

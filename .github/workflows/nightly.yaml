@@ -11,6 +11,10 @@ permissions:
 
 jobs:
   nightly:
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [clusters, seeds, search, mistakes, race, upgrade, fuzz, others]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container: golang:1-bookworm
@@ -18,7 +22,14 @@ jobs:
       - uses: actions/checkout@v4
         with: { fetch-depth: 0, persist-credentials: false } # the upgrades need the released commits
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make test-nightly
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/go-build
+            /go/pkg/mod
+          key: nightly-${{ matrix.job }}-${{ github.sha }}
+          restore-keys: nightly-${{ matrix.job }}-
+      - run: make nightly-${{ matrix.job }}
 
   # The README's commands for a machine without make.
   other-systems:

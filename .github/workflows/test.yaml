@@ -12,8 +12,12 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [checks, test, virtual-time, upgrade, real-time, frameworks, vendure, clients, dist]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     # .ci/run installs Debian's packages. Its tests create network namespaces, and build an image with Podman.
     container:
       image: golang:1-bookworm
@@ -29,4 +33,11 @@ jobs:
         with: { node-version: 22 }
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
-      - run: .ci/run
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/go-build
+            /go/pkg/mod
+          key: test-${{ matrix.job }}-${{ github.sha }}
+          restore-keys: test-${{ matrix.job }}-
+      - run: .ci/run ${{ matrix.job }}

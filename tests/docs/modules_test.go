@@ -7,11 +7,14 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // An application that imports only this package gets these modules into its go.mod, and none for
 // Prometheus, OpenTelemetry, sessions or tests. Think twice before you add one.
 func TestModulesOfApplications(t *testing.T) {
+	slow.UsesSources(t)
 	want := []string{
 		"github.com/cespare/xxhash/v2",
 		"github.com/google/btree",

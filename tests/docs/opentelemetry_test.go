@@ -53,6 +53,7 @@ func main() {
 // The first version here is the one that we require, and tests/frameworks/tracing has the newest.
 func TestApplicationsKeepTheirOpenTelemetry(t *testing.T) {
 	slow.Long(t)
+	slow.Programs(t)
 	top, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

@@ -32,13 +32,14 @@ func Test(t testing.TB) {
 }
 
 // Programs is NotShort for a test that starts other programs. The race detector does not see into
-// those, so a build with it skips the test too.
+// those, so a build with it skips the test too. It calls UsesSources.
 func Programs(t testing.TB) {
 	t.Helper()
 	NotShort(t)
 	if race {
 		t.Skip("starts programs: run it without -race")
 	}
+	UsesSources(t)
 }
 
 // Long skips a test that takes many seconds, unless the switch is long.
