@@ -3,7 +3,6 @@ package local
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,6 +27,7 @@ type Cache[K comparable, V any] struct {
 	keys    *keyFormat[K]
 	shape   string // of the keys; never empty
 	records records[K, V]
+	sweeper func(part int) // see startSweeping
 
 	followsHits bool               // it has Fresh, TTLOf or Verify
 	refreshes   *loading.Refreshes // nil without Fresh
@@ -61,7 +61,7 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 	if err != nil {
 		return nil, err
 	}
-	o.warnOfUnits(parts.Log, name)
+	warnOfUnits(o.durations(), parts.Log, name)
 	counts := parts.Namespace.Counts
 	counts.Local.Options.Store(&registry.LocalOptions{Size: int64(o.Size), KeyShape: keys.fields.shape(), CanHaveKey: keys.fields.canHave})
 	c := &Cache[K, V]{
@@ -76,7 +76,8 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 	if o.Fresh > 0 {
 		c.refreshes = parts.Loads.NewRefreshes(o.Fresh, 0)
 	}
-	c.startSweeping()
+	c.sweeper = c.sweep
+	startSweeping(parts.Tasks, &c.sweeper, c.records.held)
 	return c, nil
 }
 
@@ -156,22 +157,23 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 	c.followUp(ctx, got, view.Now)
 	var failed []string
 	var errs []error
-	load := func(keys []K) {
-		for batch := range slices.Chunk(keys, c.batchSize()) {
-			for _, read := range c.load(ctx, batch, view) {
-				if read.err == nil {
-					add(read.key, read.record)
-					continue
-				}
-				text, _ := c.keys.text(read.key)
-				failed, errs = append(failed, text), append(errs, read.err)
+	mayExpire := c.o.TTLOf != nil // values that expire during the queries are loaded once more
+	for len(lacking) > 0 {
+		batch := lacking[:min(len(lacking), c.batchSize())]
+		lacking = lacking[len(batch):]
+		for _, read := range c.load(ctx, batch, view) {
+			if read.err == nil {
+				add(read.key, read.record)
+				continue
 			}
+			text, _ := c.keys.text(read.key)
+			failed, errs = append(failed, text), append(errs, read.err)
 		}
-	}
-	load(lacking)
-	if c.o.TTLOf != nil && len(lacking) > 0 { // values may have expired during the queries
-		view.Now = c.parts.Clock.Uptime()
-		load(removeExpired(values, got, view.Now))
+		if len(lacking) == 0 && mayExpire {
+			mayExpire = false
+			view.Now = c.parts.Clock.Uptime()
+			lacking = removeExpired(values, got, view.Now)
+		}
 	}
 	return values, c.parts.Errors.KeysError(failed, errs)
 }

@@ -176,8 +176,7 @@ func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View, nestin
 		}
 		r.flight = c.flights[r.key]
 		joins := r.flight != nil && !c.isOutdated(r.flight)
-		isAncestor := func(outer *query[K, V]) bool { return outer.cache == c && outer.isLoading(r.key) }
-		if (joins || c.ofKey.IsFull(r.key)) && callback.HasQuery(nesting, isAncestor) {
+		if (joins || c.ofKey.IsFull(r.key)) && c.isLoading(nesting, r.key) {
 			r.err = callback.ErrSelfWait
 			continue
 		}
@@ -188,6 +187,22 @@ func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View, nestin
 		r.isOwn, r.isEarly = r.flight.query == q, !r.flight.query.hasBegun
 	}
 	return q
+}
+
+// isLoading reports whether one of the loaders of a nesting is still loading a key. The caller holds mu.
+func (c *Cache[K, V]) isLoading(nesting callback.Nesting, key K) bool {
+	return nesting.HasQuery(func(outer any) bool {
+		q, ok := outer.(*query[K, V])
+		if !ok || q.cache != c {
+			return false
+		}
+		for _, f := range q.flights {
+			if f.key == key {
+				return !f.hasEnded()
+			}
+		}
+		return false
+	})
 }
 
 // isOutdated reports whether it is already known that no new caller may take the result of a flight.

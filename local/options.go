@@ -129,8 +129,8 @@ func (o Options[K, V]) durations() []duration {
 }
 
 // warnOfUnits logs the durations that seem to lack their unit.
-func (o Options[K, V]) warnOfUnits(log *slog.Logger, name string) {
-	for _, d := range o.durations() {
+func warnOfUnits(durations []duration, log *slog.Logger, name string) {
+	for _, d := range durations {
 		timing.WarnOfUnit(log, "local.Options."+d.name, d.value, "cache", name)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -39,11 +38,6 @@ func (q *query[K, V]) addFlight(key K) *flight[K, V] {
 	f := &flight[K, V]{key: key, query: q, done: make(chan struct{})}
 	q.flights = append(q.flights, f)
 	return f
-}
-
-// isLoading reports whether the query has a flight of the key that has not ended. The caller holds Cache.mu.
-func (q *query[K, V]) isLoading(key K) bool {
-	return slices.ContainsFunc(q.flights, func(f *flight[K, V]) bool { return f.key == key && !f.hasEnded() })
 }
 
 // origin is what a query keeps of the call that has caused it.

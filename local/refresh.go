@@ -2,7 +2,6 @@ package local
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/callback"
@@ -15,7 +14,11 @@ import (
 // refresh reloads the values of a call if one of them is due. It includes those that are due soon, which would each need
 // a query of their own.
 func (c *Cache[K, V]) refresh(ctx context.Context, hits []hit[K, V], now time.Duration) {
-	if !slices.ContainsFunc(hits, func(h hit[K, V]) bool { return h.record.isDue(now) }) {
+	isDue := false
+	for _, h := range hits {
+		isDue = isDue || h.record.isDue(now)
+	}
+	if !isDue {
 		return
 	}
 	var claimed []hit[K, V]
@@ -28,7 +31,9 @@ func (c *Cache[K, V]) refresh(ctx context.Context, hits []hit[K, V], now time.Du
 		return
 	}
 	from := c.originOf(ctx, callback.Nesting{})
-	for batch := range slices.Chunk(claimed, c.keysPerQuery()) {
+	for len(claimed) > 0 {
+		batch := claimed[:min(len(claimed), c.keysPerQuery())]
+		claimed = claimed[len(batch):]
 		c.refreshes.Go(func() { c.runRefresh(from, batch) })
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 	"weak"
+
+	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // Each step of a sweep looks at one part of the index, so an ended value is released within about two minutes.
@@ -12,24 +14,24 @@ const (
 	sweepParts = 24
 )
 
-// startSweeping releases ended values in the background. That does not keep the cache from being collected.
-func (c *Cache[K, V]) startSweeping() {
-	ref, group, held := weak.Make(c), c.parts.Tasks, c.records.held
+// startSweeping calls a function that is a field of its cache. That does not keep the cache from being collected.
+func startSweeping(group *tasks.Group, field *func(part int), held *holding) {
+	ref := weak.Make(field)
 	group.Go(func(ending context.Context) { // ends with the node, or when the cache has been collected
 		part := 0
 		for range group.Ticks(ending, sweepEvery) {
-			cache := ref.Value()
-			if cache == nil {
+			sweep := ref.Value()
+			if sweep == nil {
 				held.add(-held.entries.Load(), -held.weight.Load())
 				return
 			}
-			cache.sweep(part)
+			(*sweep)(part)
 			part = (part + 1) % sweepParts
 		}
 	})
 }
 
-// sweep holds the lock for only one record at a time.
+// sweep releases the ended values of one part. It holds the lock for only one record at a time.
 func (c *Cache[K, V]) sweep(part int) {
 	c.records.index.visitPart(part, sweepParts, func(key K, r *record[V]) {
 		if !c.isAlive(r) {

@@ -35,10 +35,10 @@ func (n Nesting) Enter(query any) Nesting {
 	return Nesting{Depth: n.Depth + 1, query: query, outer: &n}
 }
 
-// HasQuery reports whether one of the loaders runs a query of type Q that matches.
-func HasQuery[Q any](n Nesting, matches func(Q) bool) bool {
+// HasQuery reports whether one of the loaders runs a query that matches.
+func (n Nesting) HasQuery(matches func(query any) bool) bool {
 	for ; n.outer != nil; n = *n.outer {
-		if query, ok := n.query.(Q); ok && matches(query) {
+		if matches(n.query) {
 			return true
 		}
 	}

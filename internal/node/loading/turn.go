@@ -89,7 +89,10 @@ func WaitsForItself(ctx context.Context, o *calls.Op) bool {
 		}
 		return t.Number == 0 || t.Want.Over == o.Want.Over // a miss does not wait for a refresh that has a lease
 	}
-	return callback.HasQuery(callback.NestingOf(ctx), func(q Query) bool { return slices.ContainsFunc(q, isAwaited) })
+	return callback.NestingOf(ctx).HasQuery(func(outer any) bool {
+		turns, _ := outer.(Query)
+		return slices.ContainsFunc(turns, isAwaited)
+	})
 }
 
 // asked is the result of a read with a loader, or else the turn that will have it.
