@@ -62,18 +62,20 @@ func (x *index[K, V]) visitPart(part, parts int, f func(K, *record[V])) {
 	}
 }
 
-// add adds a key that the index lacks.
+// add gives a key its record. A reader finds the old one until it finds the new one.
 func (x *index[K, V]) add(key K, r *record[V]) {
-	x.addTo(*x.buckets.Load(), key, r)
+	old, from := x.find(*x.buckets.Load(), key)
+	l := &link[K, V]{key: key, record: r}
+	if old != nil {
+		l.next.Store(old.next.Load())
+		from.Store(l)
+		return
+	}
+	from.Store(l)
 	x.count++
 	if 2*x.count > len(*x.buckets.Load()) {
 		x.grow()
 	}
-}
-
-func (x *index[K, V]) addTo(in buckets[K, V], key K, r *record[V]) {
-	_, end := x.find(in, key)
-	end.Store(&link[K, V]{key: key, record: r})
 }
 
 // grow makes new links, because readers may still follow the old ones.
@@ -82,7 +84,8 @@ func (x *index[K, V]) grow() {
 	larger := make(buckets[K, V], 2*len(old))
 	for i := range old {
 		for l := old[i].Load(); l != nil; l = l.next.Load() {
-			x.addTo(larger, l.key, l.record)
+			_, end := x.find(larger, l.key)
+			end.Store(&link[K, V]{key: l.key, record: l.record})
 		}
 	}
 	x.buckets.Store(&larger)

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 // Readers find the keys that stay, while the writer adds and removes others in their chains, and the table grows.
@@ -38,5 +40,22 @@ func TestIndexIsReadWhileItChanges(t *testing.T) {
 		if (r == nil) != isRemoved || r != nil && r.value != staying+i {
 			t.Fatalf("key %d has the record %v", staying+i, r)
 		}
+	}
+}
+
+// A hit that found no record during a refresh would wait for a place.
+func TestKeyHasARecordWhileThatIsReplaced(t *testing.T) {
+	var all records[int, int]
+	var meanwhile *record[int]
+	all = newRecords[int](2, &holding{isWeighed: true, usage: new(registry.LocalUsage)}, func(*record[int]) bool {
+		meanwhile = all.get(1)
+		return true
+	})
+	old, larger := new(record[int]), &record[int]{weight: 2}
+	all.add(1, 0, old)
+	all.add(2, 0, new(record[int]))
+	all.add(1, 0, larger)
+	if meanwhile != old || all.get(1) != larger || all.index.count != 1 || all.held.entries.Load() != 1 {
+		t.Errorf("the key had %v, and has %v among %d records", meanwhile, all.get(1), all.index.count)
 	}
 }

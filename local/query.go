@@ -73,7 +73,9 @@ func (q *query[K, V]) start(from origin) {
 	err := from.err
 	if err == nil {
 		err = c.parts.Callbacks.SpawnOneOf(c.running.At(depth), &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
-			q.watch(callback.WithNesting(values, from.nesting.Enter(q)), ending, r)
+			nested, leave := from.nesting.Enter(values, q)
+			defer leave()
+			q.watch(nested, ending, r)
 			c.freePlace(depth)
 			end.With(q.failure)
 		})
@@ -220,7 +222,7 @@ func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) 
 		r.expires = q.expiryOf(key, v)
 	}
 	if !missing && o.Fresh > 0 {
-		r.due = q.began + spread(o.Fresh)
+		r.due = q.cache.parts.Clock.Uptime() + spread(o.Fresh)
 	}
 	if !missing && o.Weigher != nil {
 		r.weight = o.Weigher(v)

@@ -87,13 +87,18 @@ func (all *records[K, V]) get(key K) *record[V] {
 
 // add replaces the record of a key, whose strings have keyBytes. It returns false if the record alone is too large.
 func (all *records[K, V]) add(key K, keyBytes int, r *record[V]) bool {
-	hadGhost := all.ghosts.Remove(all.index.hash(key))
-	r.isNew = !hadGhost && all.index.get(key) == nil
-	all.remove(key)
 	r.weight = all.weigh(keyBytes, r)
 	if r.weight > all.size {
+		all.remove(key)
 		return false
 	}
+	old := all.index.get(key)
+	if old != nil { // it stays in the index for hits
+		all.dequeue(old)
+		all.held.add(-1, -old.weight)
+	}
+	hadGhost := all.ghosts.Remove(all.index.hash(key))
+	r.isNew = !hadGhost && old == nil
 	all.makeRoom(r.weight)
 	all.enqueue(key, r)
 	all.index.add(key, r)

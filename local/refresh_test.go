@@ -3,13 +3,16 @@ package local_test
 import (
 	"context"
 	"math"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 )
 
 // wantAtOnce checks that a read returns a value without a wait. Then it lets the background go as far as it can.
@@ -39,7 +42,7 @@ func TestOldValuesAreServedDuringTheirRefresh(t *testing.T) {
 		for _, step := range []struct {
 			sleep         time.Duration
 			want, queries int
-		}{{7 * time.Second, 0, rows}, {2 * time.Second, 0, rows + atOnce}, {0, 0, rows + atOnce}, {4 * time.Second, 1, 2 * rows}} {
+		}{{8 * time.Second, 0, rows}, {2 * time.Second, 0, rows + atOnce}, {0, 0, rows + atOnce}, {4 * time.Second, 1, 2 * rows}} {
 			time.Sleep(step.sleep)
 			for key := range rows {
 				wantAtOnce(t, c, key, step.want)
@@ -121,6 +124,39 @@ func TestRefreshOfManyIsOneQuery(t *testing.T) {
 		}
 		synctest.Wait()
 		db.wantQueries(t, 3)
+	})
+}
+
+func TestDueHitMakesOneQuery(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		db.takes = 2 * time.Second
+		c := open(t, n, options{Load: db.load, Fresh: time.Second, Verify: isSame})
+		db.reloaded(t, c, 1)
+		for range 10 {
+			time.Sleep(4 * time.Second)
+			wantAtOnce(t, c, 1, 0)
+		}
+		db.wantQueries(t, 11)
+	})
+}
+
+func TestValueThatKeepsItsContextKeepsNoOlderValue(t *testing.T) {
+	type client struct{ ctx context.Context }
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		load := func(ctx context.Context, _ int) (*client, error) { return &client{ctx}, nil }
+		c := open(t, n, local.Options[int, *client]{Load: load, Fresh: time.Second})
+		first, _ := c.Get(t.Context(), 1)
+		old := weak.Make(first)
+		for range 3 {
+			time.Sleep(2 * time.Second)
+			_, _ = c.Get(t.Context(), 1)
+		}
+		time.Sleep(time.Minute)
+		runtime.GC()
+		if old.Value() != nil {
+			t.Error("the first value is still in memory")
+		}
+		runtime.KeepAlive(c)
 	})
 }
 

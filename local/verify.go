@@ -30,6 +30,9 @@ func (c *Cache[K, V]) verifyOne(ctx context.Context, hits []hit[K, V], now time.
 		return
 	}
 	h := hits[rand.N(len(hits))]
+	if h.record.isDue(now + c.o.Fresh/10) { // it may get a refresh, and a hit must not cost two queries
+		return
+	}
 	if h.record.isVerifying.Load() || !c.verifier.next.CompareAndSwap(next, int64(now+verifyEvery)) {
 		return
 	}

@@ -53,7 +53,9 @@ func (l *Limit) Do(ctx context.Context, query any, f func(context.Context) error
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(ReturnWithin, free) })()
-	return f(WithNesting(ctx, nesting.Enter(query)))
+	ctx, leave := nesting.Enter(ctx, query)
+	defer leave()
+	return f(ctx)
 }
 
 // MaxOfKey is how many queries of one key a node runs at a time. With two, a caller need not wait for one that is outdated.

@@ -121,6 +121,7 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 	keeping.Go(func() { // ends when all turns have ended
 		if !ls.keepTurns(turns, r.Returned, r.Overdue.C) && slices.ContainsFunc(turns, func(t *Turn) bool { return !t.ending.Load() }) {
 			ls.cfg.Log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.Timeout)
+			ns.Hung.Add(1)
 			failAll(errHung)
 		}
 		ls.keepTurns(turns, settled, nil)

@@ -33,10 +33,8 @@ const (
 	partOfTime   = 4
 	// stillLoadingEvery is how often a loader says that it still runs.
 	stillLoadingEvery = 250 * time.Millisecond
-	// maxHung is for how many runs of other readers' loaders a reader waits before it gives up.
+	// maxHung is for how many runs of hung loaders a reader waits before it gives up.
 	maxHung = 2
-	// leastRun is how long such a run may take with any LoadTimeout, because the turn of a paused node lasts that long.
-	leastRun = time.Second
 )
 
 // These errors end a turn without a value for the readers that wait. The owner passes on only the
@@ -152,6 +150,9 @@ func (t *Turn) over() bool {
 //
 // If the loader of another reader hangs, it starts over, but not for ever. It goes by the time,
 // because a reader that waits in Turns for another request does not hear how a run has ended.
+//
+// While tags change, not all readers can share a miss or a failure, so they take turns. A reader that has waited
+// for longer than a run, although none has hung, therefore loads without a turn.
 func (ls *Loads) Load(ctx context.Context, o *calls.Op, l *Loader) (calls.Found, error) {
 	by := &caller{Loader: l, loads: ls}
 	defer by.leave()
@@ -159,22 +160,24 @@ func (ls *Loads) Load(ctx context.Context, o *calls.Op, l *Loader) (calls.Found,
 }
 
 func (ls *Loads) loadFor(ctx context.Context, o *calls.Op, by *caller) (calls.Found, error) {
-	begun := ls.cfg.Clock.Uptime()
-	hasOutwaited := func(run time.Duration) bool {
-		return (ls.cfg.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= run
+	begun, hung := ls.cfg.Clock.Uptime(), o.Namespace.Hung.Load()
+	givesUp := func() bool {
+		return o.Namespace.Hung.Load() != hung && (ls.cfg.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= by.Timeout
 	}
-	givesUp := func() bool { return hasOutwaited(max(by.Timeout, leastRun)) }
+	isPassedOver := func() bool {
+		return o.Namespace.Hung.Load() == hung && ls.cfg.Clock.Uptime()-begun-callback.ReturnWithin-ownerTimeout >= by.Timeout
+	}
 	for {
-		f, err := ls.loadOnce(ctx, o, by, givesUp)
+		f, err := ls.loadOnce(ctx, o, by, givesUp, isPassedOver)
 		returned := f.Source == calls.SourceLoaded // by a loader, which may pass on the error of another cache
-		if returned || !ls.cfg.Errors.EndedWith(err, errHung) || hasOutwaited(by.Timeout) {
+		if returned || !ls.cfg.Errors.EndedWith(err, errHung) || givesUp() {
 			return f, err
 		}
 	}
 }
 
 // loadOnce is load until one run of a loader has ended.
-func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp func() bool) (calls.Found, error) {
+func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp, isPassedOver func() bool) (calls.Found, error) {
 	if ctx.Err() != nil { // it may have waited too long for its turn
 		return calls.Found{}, ls.cfg.Gate.Ended(ctx)
 	}
@@ -194,6 +197,9 @@ func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp 
 			return calls.Found{}, callback.ErrSelfWait
 		case givesUp():
 			return calls.Found{}, ls.cfg.Errors.NewLoad(errHung.Error())
+		case isPassedOver():
+			f, err = ls.loadAlone(ctx, o.NextWait(), by)
+			continue
 		case o.Want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, pause.Next())
 		}
@@ -245,6 +251,9 @@ func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, er
 		return ls.loadAlone(ctx, o, by)
 	}
 	f, err := ls.askOwner(ctx, &o, by)
+	if ls.cfg.Errors.EndedWith(err, errHung) {
+		o.Namespace.Hung.Add(1)
+	}
 	alone := errors.Is(err, failure.ErrUnavailable) || ls.cfg.Errors.EndedWith(err, errUnfit)
 	if !alone || ctx.Err() != nil || ls.cfg.Tasks.Context().Err() != nil {
 		return f, err

@@ -101,32 +101,35 @@ func TestSimFailingKeyChangesOften(t *testing.T) {
 	})
 }
 
-// After the change of any tag, the readers of a shared cache cannot all share a failure. Their wait still has its limit.
-func TestSimFailingKeyWhileOtherTagsChange(t *testing.T) {
-	eachKind(t, 1, func(db *source, k kind) {
-		nodes := db.Cluster(3)
-		db.Settled()
-		const timeout = 2 * time.Second
-		end := after(10 * timeout)
-		timeOut := func(ctx context.Context, _ string) (int, error) {
-			<-ctx.Done()
-			return 0, ctx.Err()
-		}
-		var c cache
-		for _, n := range nodes {
-			own := db.openWith(n.Node, k, "rows", cluster.Options[int]{Load: timeOut, LoadTimeout: timeout})
-			db.repeat(10, end, func(int) {
-				begun := time.Now()
-				_, err := own.Get(context.Background(), slowKey)
-				if waited := time.Since(begun); err == nil || waited > 3*timeout+time.Second {
-					db.report("after %v, a read has returned %v", waited, err)
-				}
-			})
-			c = own
-		}
-		db.repeat(10, end, func(int) { db.change("other", c.InvalidateTags) })
-		db.callers.Wait()
-	})
+// After the change of any tag, the readers of a shared cache cannot all share a failure or a miss. Each still gets one in time.
+func TestSimNoValueWhileOtherTagsChange(t *testing.T) {
+	for _, result := range []error{errors.New("statement timeout"), cluster.ErrNotFound} {
+		eachKind(t, 1, func(db *source, k kind) {
+			nodes := db.Cluster(3)
+			db.Settled()
+			const timeout = 2 * time.Second
+			end := after(10 * timeout)
+			load := func(ctx context.Context, _ string) (int, error) {
+				<-ctx.Done()
+				return 0, result
+			}
+			var c cache
+			for _, n := range nodes {
+				own := db.openWith(n.Node, k, "rows", cluster.Options[int]{Load: load, LoadTimeout: timeout})
+				db.repeat(10, end, func(int) {
+					begun := time.Now()
+					_, err := own.Get(context.Background(), slowKey)
+					waited := time.Since(begun)
+					if !strings.Contains(fmt.Sprint(err), result.Error()) || waited > 3*timeout+time.Second {
+						db.report("after %v, a read has returned %v", waited, err)
+					}
+				})
+				c = own
+			}
+			db.repeat(10, end, func(int) { db.change("other", c.InvalidateTags) })
+			db.callers.Wait()
+		})
+	}
 }
 
 func TestSimGetManyWithOnlyLoad(t *testing.T) {

@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"context"
 	"errors"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -22,13 +24,24 @@ type locals struct {
 type localApp struct {
 	rows, lists, views *local.Cache[string, int]
 	shared             *cluster.Cache[int]
+
+	// These are only there with the feature fresh.
+	forgotten *local.Cache[string, int]           // its writer names nothing
+	tokens    *local.Cache[string, time.Duration] // a value is the time of its end
 }
 
 func newLocals(w *world) workload { return &locals{w: w, db: newSource(w)} }
 
 func (x *locals) open(p *process) {
 	o := local.Options[string, int]{LoadMany: x.db.loadMany, ChangeTimeout: changeTimeout, SourceLag: x.db.lag}
-	a := &localApp{rows: must(local.New(p.Node, "local-rows", o))}
+	a := new(localApp)
+	if x.w.with("fresh") {
+		o.Verify = func(_ string, cached, loaded int) bool { return cached == loaded }
+		a.forgotten = must(local.New(p.Node, "local-forgotten", o))
+		a.tokens = x.openTokens(p)
+		o.Fresh = 300 * time.Millisecond
+	}
+	a.rows = must(local.New(p.Node, "local-rows", o))
 	if x.w.with("keytags") {
 		o.KeyTags = func(key string) []string { return []string{tagOf(key)} }
 	} else {
@@ -40,12 +53,36 @@ func (x *locals) open(p *process) {
 	x.put(p, a)
 }
 
+// openTokens opens a cache whose source often fails.
+func (x *locals) openTokens(p *process) *local.Cache[string, time.Duration] {
+	return must(local.New(p.Node, "local-tokens", local.Options[string, time.Duration]{
+		Fresh: 200 * time.Millisecond,
+		TTLOf: func(_ string, end time.Duration) time.Duration { return end - x.w.now() },
+		Load: func(context.Context, string) (time.Duration, error) {
+			time.Sleep(rand.N(queryTakes))
+			if rand.N(2) == 0 {
+				return 0, errConnection
+			}
+			return x.w.now() + rand.N(time.Second), nil
+		},
+	}))
+}
+
+func (x *locals) readToken(s *story) {
+	end, err := x.on(s.pick()).tokens.Get(context.Background(), "token")
+	s.claim("no value is served after its end", always, err != nil || end >= s.begun, "it has ended at %v", end)
+}
+
 func (x *locals) callers() []caller {
-	return []caller{
+	list := []caller{
 		{2, 2 * time.Second, x.change},
 		{5, 100 * time.Millisecond, func(s *story) { x.read(s, s.pick(), oneOf(s.r, rowKeys...)) }},
 		{1, 100 * time.Millisecond, x.readView},
 	}
+	if x.w.with("fresh") {
+		list = append(list, caller{1, 200 * time.Millisecond, x.readToken})
+	}
+	return list
 }
 
 func (x *locals) change(s *story) {
@@ -127,4 +164,28 @@ func (x *locals) check(s *story) {
 	}
 	reads, queries := x.reads.Load(), x.db.queries.Load()
 	s.claim("a local cache saves queries", always, queries <= reads, "%d reads made %d", reads, queries)
+	if x.w.with("fresh") {
+		x.claimNoAlarm(s.since(0))
+		x.forgetInvalidation(s.since(s.now()))
+	}
+}
+
+func (x *locals) claimNoAlarm(s *story) {
+	for _, p := range s.running() {
+		differed := x.on(p).rows.Stats().Differed + x.on(p).lists.Stats().Differed
+		s.claim("Verify raises no false alarm", current|announced|upgraded, differed == 0, "%d values have differed on %v", differed, p)
+	}
+}
+
+func (x *locals) forgetInvalidation(s *story) {
+	const key = "forgotten0"
+	c := x.on(s.pick()).forgotten
+	old, _ := c.Get(context.Background(), key)
+	x.db.commit(s, key)
+	mended := await(3*time.Second, func() bool {
+		row, _ := c.Get(context.Background(), key)
+		return row > old
+	})
+	differed := c.Stats().Differed
+	s.claim("Verify finds a forgotten invalidation", upgraded, mended && differed == 1, "%d values have differed", differed)
 }
