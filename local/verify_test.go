@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func isSame(_, cached, loaded int) bool { return cached == loaded }
@@ -102,6 +103,24 @@ func TestVerifyHonoursSourceLag(t *testing.T) {
 		wantAtOnce(t, c, 1, 1)
 		wantAtOnce(t, c, 1, 1)
 		db.wantQueries(t, 2)
+	})
+}
+
+func TestSimCutOffReplicaTrustsNoValue(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes, db := s.Cluster(3), new(table)
+		s.Settled()
+		c, _ := local.New(nodes[0].Node, "products", options{Load: db.load, Verify: isSame, Fresh: time.Second})
+		_, _ = c.Get(context.Background(), 1)
+		db.version.Add(1) // its Delete does not reach this replica
+		_, _ = c.Get(context.Background(), 1)
+		s.Isolate(nodes[0])
+		time.Sleep(local.DefaultChangeTimeout + time.Second)
+		db.isDown.Store(true)
+		_, err := c.Get(context.Background(), 1)
+		if stats := c.Stats(); err == nil || stats.Verified != 0 || stats.Loads != 3 {
+			s.Errorf("got %v after %d loads and %d comparisons", err, stats.Loads, stats.Verified)
+		}
 	})
 }
 
