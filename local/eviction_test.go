@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 	"weak"
 
@@ -63,6 +64,7 @@ func TestDroppedCacheIsCollected(t *testing.T) {
 		db.reloaded(t, kept, 1)
 		db.reloaded(t, c, 1, 2)
 		time.Sleep(15 * time.Second)
+		synctest.Wait() // a step of the sweep is due now, and holds the cache
 		dropped := weak.Make(c)
 		runtime.GC()
 		time.Sleep(15 * time.Second)
