@@ -205,9 +205,12 @@ func (c *Cache[K, V]) isLoading(nesting callback.Nesting, key K) bool {
 	})
 }
 
-// isOutdated reports whether it is already known that no new caller may take the result of a flight.
+// isOutdated reports whether a change has ended that keeps new callers from taking the result of a flight.
 func (c *Cache[K, V]) isOutdated(f *flight[K, V]) bool {
 	names := f.names.Load()
+	if names != nil && f.replaces != nil { // the result probably has the old value's tags too
+		names = &f.replaces.names
+	}
 	return names != nil && c.parts.Journal.EndedSince(f.query.since, *names)
 }
 

@@ -246,7 +246,7 @@ func (q *query[K, V]) expiryOf(key K, v V) time.Duration {
 	}
 	now := c.parts.Clock.Uptime()
 	life := c.o.TTLOf(key, v)
-	if life <= 0 {
+	if life <= 0 || latest <= now {
 		return 0
 	}
 	return now + min(life, latest-now)

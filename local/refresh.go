@@ -64,7 +64,7 @@ func (c *Cache[K, V]) queryAgain(from origin, hits []hit[K, V], replace bool) []
 	q := &query[K, V]{cache: c, mayStore: true, isProbe: !replace}
 	c.mu.Lock()
 	for i, h := range hits {
-		if c.current(h.key, view) != h.record || c.flights[h.key] != nil || c.ofKey.IsFull(h.key) {
+		if c.current(h.key, view) != h.record || c.flights[h.key] != nil || c.ofKey.IsUsed(h.key) {
 			continue
 		}
 		flights[i] = q.addFlight(h.key)

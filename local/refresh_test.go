@@ -196,3 +196,43 @@ func TestGetManyReplacesWhatExpiresDuringItsQuery(t *testing.T) {
 		}
 	})
 }
+
+func TestHangingBackgroundQueriesHoldUpNoReadAfterAChange(t *testing.T) {
+	for _, verifies := range []bool{false, true} {
+		onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+			var hangs atomic.Bool
+			o := options{Fresh: 2 * time.Second, Tags: func(int, int) []string { return []string{"tag"} }}
+			o.Load = func(ctx context.Context, key int) (int, error) {
+				if hangs.Load() {
+					<-ctx.Done()
+					return 0, ctx.Err()
+				}
+				return db.load(ctx, key)
+			}
+			if verifies {
+				o.Verify = func(int, int, int) bool { return true }
+			}
+			c := open(t, n, o)
+			wantAtOnce(t, c, 1, 0)
+			hangs.Store(true)
+			for range 3 {
+				time.Sleep(time.Second)
+				wantAtOnce(t, c, 1, 0)
+			}
+			hangs.Store(false)
+			_ = n.Change(t.Context(), db.commit, c.ForTags("tag"))
+			wantAtOnce(t, c, 1, 1)
+		})
+	}
+}
+
+func TestQueryThatOutlastsTheTTLRunsOnce(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		db.takes = 2 * time.Second
+		c := open(t, n, options{Load: db.load, TTL: time.Second, TTLOf: func(int, int) time.Duration { return time.Hour }})
+		if rows, err := c.GetMany(t.Context(), numbers(8)); len(rows) != 8 || err != nil {
+			t.Errorf("got %v, %v", rows, err)
+		}
+		db.wantQueries(t, 8)
+	})
+}

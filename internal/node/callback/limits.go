@@ -102,6 +102,13 @@ func (l *KeyLimit[K]) IsFull(key K) bool {
 	return p != nil && p.users >= MaxOfKey
 }
 
+// IsUsed reports whether any place of a key is taken.
+func (l *KeyLimit[K]) IsUsed(key K) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.byKey[key] != nil
+}
+
 // Free gives a place back.
 func (l *KeyLimit[K]) Free(key K) {
 	l.mu.Lock()
