@@ -158,7 +158,7 @@ func (b *Bus) unserved(f frame) error {
 		return fmt.Errorf("pubsub: for sharded channels, a client needs a member that is newer than v0.3.0: %w", errors.ErrUnsupported)
 	}
 	for _, p := range b.peers {
-		if !p.idle() {
+		if p.state != absent { // one that has left had a bus, and so will its successor
 			return fmt.Errorf("pubsub: no member has answered: %w", cluster.ErrUnavailable)
 		}
 	}
