@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -32,7 +33,13 @@ type workload struct {
 	nodes    []*cluster.Node
 	cache    []*cluster.Cache[[]byte]
 	all      []*cluster.Node // with those that have left
-	refusals []error         // of calls that have found the cluster unavailable
+	refusals []refusal
+}
+
+// refusal is a call that has found the cluster unavailable.
+type refusal struct {
+	harness.Span
+	err error
 }
 
 func (w *workload) add(n *cluster.Node) {
@@ -109,35 +116,62 @@ func (w *workload) clearer(ctx context.Context, id int) {
 func (w *workload) end(key string, d harness.CallRecord, err error) {
 	w.history.End("c/"+key, d, err)
 	if d.Failed(err) && !d.MayFail(err) {
-		w.failed(d.Kind.String(), err)
+		w.failed(d.Kind.String(), d.Call, err)
 	}
 }
 
 // failed reports a call that should not have failed. A node that has left
 // refuses.
-func (w *workload) failed(what string, err error) {
+func (w *workload) failed(what string, begun time.Duration, err error) {
 	switch {
 	case err == nil || errors.Is(err, cluster.ErrClosed) || w.quiet:
 	case errors.Is(err, cluster.ErrUnavailable):
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.refusals = append(w.refusals, fmt.Errorf("%s: %w", what, err))
+		w.refusals = append(w.refusals, refusal{harness.Span{From: begun, To: w.history.Now()}, fmt.Errorf("%s: %w", what, err)})
 	default:
 		w.t.Errorf("%s: %v", what, err)
 	}
 }
 
-// checkRefusals reports them, unless a node has noticed a pause. A paused node must refuse the calls that it has in
-// flight, and on a busy machine the race detector can hold one up for over a second.
-func (w *workload) checkRefusals() {
+// watchPauses returns the pauses that nodes have noticed until done is closed, each until its node has caught up.
+func (w *workload) watchPauses(done <-chan struct{}) (pauses []harness.Span) {
+	const shortest = time.Second // a node notices no shorter one
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	caughtUp, previous := make(map[*cluster.Node]uint64), w.history.Now()
+	for isLast := false; !isLast; {
+		select {
+		case <-done:
+			isLast = true
+		case <-tick.C:
+		}
+		begun := w.history.Now()
+		w.mu.RLock()
+		for _, n := range w.all {
+			count, isBehind := node.Of(n).Parts().Authority.Stops()
+			if count > caughtUp[n] {
+				pauses = append(pauses, harness.Span{From: previous - shortest, To: w.history.Now()})
+			}
+			if !isBehind || node.Of(n).Gate.IsShut() {
+				caughtUp[n] = count
+			}
+		}
+		w.mu.RUnlock()
+		previous = begun
+	}
+	return pauses
+}
+
+// checkRefusals reports those that overlap no pause. A paused node must refuse the calls that it has in flight, and on
+// a busy machine the race detector can hold one up for over a second.
+func (w *workload) checkRefusals(pauses []harness.Span) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
-	report := w.t.Errorf
-	if slices.ContainsFunc(w.all, func(n *cluster.Node) bool { return n.Stats().Pauses > 0 }) {
-		report = w.t.Logf
-	}
-	for _, err := range w.refusals {
-		report("%v", err)
+	for _, r := range w.refusals {
+		if !slices.ContainsFunc(pauses, func(p harness.Span) bool { return p.From <= r.To && r.From <= p.To }) {
+			w.t.Errorf("%v: %v; the pauses were %v", r.Span, r.err, pauses)
+		}
 	}
 }
 
@@ -153,7 +187,7 @@ func (w *workload) churn(ctx context.Context, least, most int) {
 			continue
 		}
 		n := w.remove(r)
-		w.failed("Leave", n.Leave(context.Background()))
+		w.failed("Leave", w.history.Now(), n.Leave(context.Background()))
 	}
 }
 
@@ -179,8 +213,12 @@ func (w *workload) run(clients int, lasts time.Duration, least, most int) []stri
 			}
 		}
 	})
-	wg.Wait()
-	w.checkRefusals()
+	done := make(chan struct{})
+	go func() { // ends with the calls
+		wg.Wait()
+		close(done)
+	}()
+	w.checkRefusals(w.watchPauses(done))
 	wrong := slices.Collect(maps.Keys(w.history.Stale(w.t, harness.Always)))
 	for _, r := range w.history.Revivals(harness.Always) {
 		wrong = append(wrong, r.Key)
