@@ -51,7 +51,7 @@ nightly-clusters:
 	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
 	$(MAKE) sim-long
 
-nightly-seeds: sim
+nightly-seeds: sim sim-others
 
 nightly-search: search-long
 
@@ -98,7 +98,7 @@ upgrade: ## processes of each of RELEASED change to this version: one by one and
 # PEERCACHE_TESTS is the switch, see tests/tools/slow. With fewer collections, compiling and simulating
 # take a sixth less time. With "-cpu 1" a simulation takes a fifth less, so two parts run at a time.
 race race-core sim-seeds sim-mistakes real-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
-sim-once sim-long search-long clusters-long sim-race long sim: export PEERCACHE_TESTS = long
+sim-once sim-long search-long clusters-long sim-race long sim-others: export PEERCACHE_TESTS = long
 test test-long test-next-go $(NIGHTLY:%=nightly-%): export GOGC = 400
 TEST = $(GO) test -vet=off -count=1 -timeout 1h
 
@@ -127,7 +127,7 @@ clusters-long: ## the other long tests of whole clusters
 
 FIXED_SEEDS ?= 20
 sim-seeds: ## the first FIXED_SEEDS (20) seeds of the simulations that make up their own faults
-	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim(Stops)?$$' ./internal/node ./tests/cluster/failures -seeds $(FIXED_SEEDS)
+	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim(Stops)?$$' ./tests/cluster/sim ./tests/cluster/failures -seeds $(FIXED_SEEDS)
 
 sim-mistakes: ## simulations and the dashboard find their deliberate mistakes
 	$(MISTAKES) test -vet=off -timeout 1h -cpu 1 -run $(call tests,$(MUTATING)) -skip '^TestCoherence' $(sort $(dir $(MUTATING)))
@@ -155,7 +155,7 @@ race-core: ## the race detector, on the store, the wire, local caches, and the c
 
 RACE_SEEDS ?= 1
 sim-race: ## the race detector, on the simulations with the most calls
-	$(RACE) $(FEWSLOTS) -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' ./internal/node ./tests/cluster/coherence ./tests/cluster/failures -seeds $(RACE_SEEDS)
+	$(RACE) $(FEWSLOTS) -run '^TestSim(|Orderly|SplitClears|CrashesAndRestarts)$$' ./internal/node ./tests/cluster/coherence ./tests/cluster/sim ./tests/cluster/failures -seeds $(RACE_SEEDS)
 
 search-short: ## the model checker, for 30,000 states of each case
 	$(TEST) -run 'TestSearch$$|TestReductionsChangeNothing|TestFenceIsNeeded' ./internal/protocol -search.max 30000
@@ -184,7 +184,16 @@ long: ## the other long tests, a package at a time: real processes, browsers, ne
 SEEDS ?= 100
 SEED ?= $(shell date +%s)
 MINUTES ?= 0
-sim: ## SEEDS (100) seeds of each simulation from SEED on, with MINUTES virtual minutes of faults (0: as the seed says)
+REPLAY = $(GO) run ./tests/tools/replay/go test -vet=off -count=1 -timeout 24h -v ./tests/cluster/sim
+sim: ## the simulator plays SEEDS (100) seeds from SEED on, with at least MINUTES virtual minutes of faults, or one PLAN
+ifdef PLAN
+	$(REPLAY) -run '^TestSim$$' -plan '$(PLAN)' $(ARGS)
+else
+	$(REPLAY) -run '^TestSim$$' -seed $(SEED) -seeds $(SEEDS) -for $(MINUTES)m -shrink 100 $(ARGS)
+	$(REPLAY) -run '^TestSimReplays$$' -seed $(SEED)
+endif
+
+sim-others: ## the same seeds of each simulation, without replay
 	$(GO) test $(FEWSLOTS) -count=1 -timeout 24h -v -run TestSim $(CLUSTERS) -seed $(SEED) -seeds $(SEEDS) -for $(MINUTES)m
 
 chaos: ## real processes are killed, paused, restarted and partitioned for MINUTES (0: every trial once)

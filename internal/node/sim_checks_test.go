@@ -141,10 +141,6 @@ func (s *faultSim) checkCluster() {
 	s.checkNoneIsLost(living)
 	s.checkNoneIsRefused(living[0])
 	s.checkMemory(living)
-	s.checkWatchers(s.withGuests(living))
-	if s.plan.stories {
-		s.tellAfterFaults()
-	}
 }
 
 // someKeys lists up to 300 keys of the cache c.
@@ -345,7 +341,6 @@ func (s *faultSim) checkReads(t *testing.T) {
 	}
 	s.checkRevivals(periods)
 	s.checkDeletions(periods)
-	s.checkClaims(periods)
 	for key, d := range s.log.Invented() {
 		s.broken("P1", "%s: at %v %s returned %s, which nobody had set:\n%s", key, d.Call, d.Node, d.Value, s.log.Tail(key, d.Ret, 20))
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -16,13 +15,11 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/wire"
-	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // extras are what TestSim adds to a plan. The tests that repeat chosen seeds do without them.
 type extras struct {
-	stories  bool
 	guests   int  // nodes with Config.Client
 	old      bool // the replica n1 speaks an older protocol
 	oldMinor byte
@@ -30,17 +27,17 @@ type extras struct {
 	patience time.Duration // 0: the default
 }
 
-// fullMemory has room for the reserves of locks and sessions, and for some hundred entries.
+// fullMemory has room for some hundred entries.
 const fullMemory = 64 << 10
 
 // drawExtras adds the extras. The seed's remainder chooses the main one, so that a few seeds have them all.
 func (s *faultSim) drawExtras() {
 	p, r := s.plan, rand.New(rand.NewPCG(s.Seed, 20))
 	defer p.drawBackups(rand.New(rand.NewPCG(s.Seed, 21))) // when the nodes are known
-	if p.nodes > 9 {                                       // its stories would take too long
+	if p.nodes > 9 {                                       // the extras would take too long
 		return
 	}
-	p.stories, p.guests = true, r.IntN(3)
+	p.guests = r.IntN(3)
 	p.failover = harness.FailoverOf(s.Seed)
 	switch s.Seed % 5 {
 	case 0:
@@ -48,7 +45,7 @@ func (s *faultSim) drawExtras() {
 			s.Full, p.memory, p.padded = true, harness.FullMemory, false
 		}
 	case 2:
-		if p.memory > smallMemory { // with right clocks, so that logouts are checked
+		if p.memory > smallMemory { // with right clocks, so that deletions are checked
 			p.memory, p.padded, p.skewed = fullMemory, false, false
 			p.faults = slices.DeleteFunc(p.faults, func(k fault) bool { return k.kind == faultClock })
 		}
@@ -105,13 +102,6 @@ func (e extras) hasOld(minor byte) bool { return e.old && e.oldMinor == minor }
 
 func (p *plan) evicts() bool { return p.memory < 64<<20 }
 
-// spares reports whether no fault is near a span, which counts from the beginning of the faults.
-func (p *plan) spares(in harness.Span) bool {
-	return len(p.faults) == 0 || p.faults[0].at > in.To || !slices.ContainsFunc(p.faults, func(k fault) bool {
-		return k.at <= in.To && (in.From < k.at+k.lasts+agreeWithin || k.never)
-	})
-}
-
 // speakAsPlanned lets the older replica name its version in its record. Both ends of each of its connections
 // take the other for that old. It still runs today's code: make upgrade has the real releases.
 func (s *faultSim) speakAsPlanned(p *replica, c *cluster.Config) {
@@ -130,59 +120,13 @@ func (s *faultSim) speakAsPlanned(p *replica, c *cluster.Config) {
 	}
 }
 
-// oldMemberAnswers reports whether a member of that minor version lives, and is another node than a.
-func (s *faultSim) oldMemberAnswers(minor byte, a *nodeRun) bool {
-	old := s.currentRun(s.replica(0))
-	return s.plan.hasOld(minor) && old != a && s.isUp(old)
-}
-
-// storyCaches are what the stories call on a node.
-type storyCaches struct {
-	changed       *cluster.Cache[[]byte]
-	filled, brief *cluster.Cache[string]
-	locks         *lock.Locker    // nil with smallMemory
-	stores        []*sessionStore // the same
-}
-
-func (s *faultSim) openForStories(a *nodeRun) {
-	a.changed = openWith(s, a, "changed", cluster.Options[[]byte]{})
-	a.filled = openWith(s, a, "filled", cluster.Options[string]{})
-	a.brief = openWith(s, a, "brief", cluster.Options[string]{KeepDeleted: briefKeep})
-	if s.plan.memory == smallMemory {
-		return
-	}
-	var err error
-	if a.locks, err = lock.New(a.Node, lock.Options{TTL: lockTTL, Reserve: 1.0 / 8, Logger: slog.New(slog.DiscardHandler)}); err == nil {
-		a.stores, err = openStores(a.Node)
-	}
-	if err != nil {
-		s.T.Error(err)
-	}
-}
-
-// startExtras starts the clients, fills nodes that are to be full, and begins to tell stories.
-func (s *faultSim) startExtras(running *sync.WaitGroup, bursts []burst) {
-	s.told.holder = make(map[string]*holding)
+// startGuests starts the nodes that are clients.
+func (s *faultSim) startGuests(running *sync.WaitGroup) {
 	for i := range s.plan.guests {
 		p := s.addGuest(i)
 		s.launch(p)
 		running.Go(func() { s.restartGuest(p, rand.New(rand.NewPCG(s.Seed, 30+uint64(i)))) })
 	}
-	if s.plan.evicts() {
-		running.Go(func() {
-			for r, i := rand.New(rand.NewPCG(s.Seed, 23)), 0; i < 20*min(s.plan.nodes, 9); i++ {
-				(&story{faultSim: s, r: r}).fill()
-			}
-		})
-	}
-	var some []burst // of a long plan only every second or third, to save time
-	for i := 0; i < len(bursts); i += 1 + len(bursts)/30 {
-		some = append(some, bursts[i])
-	}
-	for i := range tellers {
-		running.Go(func() { s.calls(600+i, some, s.tell) })
-	}
-	running.Go(s.keepOutlasting)
 }
 
 // addGuest adds a host for a client. In a partition it is on the side that is not cut off.
@@ -226,10 +170,4 @@ func (s *faultSim) withGuests(members []*nodeRun) []*nodeRun {
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
 	return slices.Concat(members, s.guestRuns())
-}
-
-func (s *faultSim) wasKilled(a *nodeRun) bool {
-	s.stateMu.Lock()
-	defer s.stateMu.Unlock()
-	return a.killed != harness.ForEver
 }

@@ -29,8 +29,6 @@ type nodeRun struct {
 	deleting *cluster.Cache[[]byte] // it keeps deletions
 	patient  *cluster.Cache[[]byte] // it has a WriteTimeout
 	counts   *cluster.Cache[int64]
-	watchers []*watcher
-	storyCaches
 
 	// faultSim.stateMu guards what follows.
 	killed  time.Duration // ForEver: it was not
@@ -137,10 +135,6 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 		}
 	})
 	s.openMixed(a)
-	if s.plan.stories {
-		s.openForStories(a)
-	}
-	s.startWatchers(a)
 	s.Use(a.SimNode)
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()

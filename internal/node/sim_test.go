@@ -15,7 +15,8 @@ import (
 )
 
 // Most simulations tell one story. TestSim makes up its own story from a seed:
-// the cluster, the calls, and the faults.
+// the cluster, the calls, and the faults. New checks belong into the simulator in tests/cluster/sim, which finds all
+// of this test's mutations except cluster/late-events.
 //
 //	sim_test.go           runs it
 //	sim_plan_test.go      chooses the cluster and its faults
@@ -24,12 +25,6 @@ import (
 //	sim_faults_test.go    makes the faults happen
 //	sim_calls_test.go     makes the calls
 //	sim_mix_test.go       makes calls that depend on others, in caches of all kinds
-//	sim_stories_test.go   tells short stories of several calls, and checks their claims
-//	sim_changes_test.go   has those of Update, Edit, Remove and Wait
-//	sim_keys_test.go      those of listings and evictions
-//	sim_locks_test.go     that of locks
-//	sim_sessions_test.go  that of the session stores
-//	sim_watch_test.go     watches keys through all faults
 //	sim_splits_test.go    finds out when the nodes disagree about the members
 //	sim_drops_test.go     notes the entries that a rejecting firewall costs
 //	sim_checks_test.go    checks the first four promises (P1 to P4) of docs/guarantees.md
@@ -43,7 +38,6 @@ type faultSim struct {
 	staleAllowed periods // when P1 is not promised
 	kept         durability
 	loads        loaders
-	told         storyState
 	over         chan struct{}  // closed when the clients have to stop
 	ending       sync.WaitGroup // goroutines that end with a node
 
@@ -148,9 +142,7 @@ func (s *faultSim) run() {
 		}
 	}
 	clients.Go(func() { s.keepWriting(rand.New(rand.NewPCG(s.Seed, 13))) })
-	if s.plan.stories {
-		s.startExtras(&clients, bursts)
-	}
+	s.startGuests(&clients)
 	var faults sync.WaitGroup
 	for i := range s.plan.faults {
 		faults.Go(func() { s.inject(&s.plan.faults[i]) })

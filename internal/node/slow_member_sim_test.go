@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -40,7 +41,7 @@ func TestSimWritesWaitForTheLeaseOfALostHost(t *testing.T) {
 	simulateHang(t, nil, func(h *hang) {
 		backedUp, other := h.heldBy(1, 0, 1)[0], h.heldBy(1, 2, 1)[0]
 		set := func(key string) error {
-			ctx, cancel := within(100 * time.Millisecond)
+			ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 			defer cancel()
 			return h.caches[1].Set(ctx, key, "v")
 		}

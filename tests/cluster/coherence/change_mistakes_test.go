@@ -14,24 +14,6 @@ import (
 func TestSimNeedsRulesOfChanges(t *testing.T) {
 	defer mistakes.Make("")
 	const behind = `the source ha[sd] .*(returns|returned|stays at)`
-	// With these, random calls and faults lead to a read that is behind.
-	for _, mistake := range []string{
-		"change/no-marks", "change/no-first-delete", "change/removes-all-marks", "change/unmarks-after-failure",
-		"change/ignores-marks", "change/answers-waiters", "change/stores-marked-result",
-		"change/no-cache-marks", "change/no-first-invalidation", "change/no-first-clear", "change/ignores-everything",
-		"change/ignores-marked-tags", "change/miss-is-unmarked", "protocol/miss-outlives-tags",
-	} {
-		t.Run(mistake, func(t *testing.T) {
-			mistakes.Make(mistake)
-			for seed := range uint64(20) {
-				if found.Has(harness.ErrorsOf(t, seed+2, sim.LAN(), changeUnderFaults), behind) {
-					return
-				}
-			}
-			t.Error("no read is behind")
-		})
-	}
-
 	// Each of these rules is for one case.
 	for _, c := range []struct {
 		mistake   string

@@ -14,22 +14,6 @@ import (
 func TestSimNeedsRulesOfLocalCaches(t *testing.T) {
 	defer mistakes.Make("")
 	const behind = `the source ha[sd] .*(returns|returned)`
-	// With these, random calls and faults lead to a read that is behind.
-	for _, mistake := range []string{
-		"local/no-begin", "local/ignores-running", "local/ignores-ended", "local/shares-named-query",
-		"local/ends-after-failure", "local/miss-lacks-tags", "local/ignores-lag",
-	} {
-		t.Run(mistake, func(t *testing.T) {
-			mistakes.Make(mistake)
-			for seed := range uint64(10) {
-				if found.Has(harness.ErrorsOf(t, 6*seed, sim.LAN(), localUnderFaults), behind) {
-					return
-				}
-			}
-			t.Error("no read is behind")
-		})
-	}
-
 	// Each of these rules is for one case.
 	for _, c := range []struct {
 		mistake   string

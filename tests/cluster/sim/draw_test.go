@@ -46,6 +46,7 @@ var faults = []func(*draft){
 	func(d *draft) { d.add(0, "leave", d.side()) },
 	func(d *draft) { d.add(0, "roll", d.some(1+d.r.IntN(4))) },
 	(*draft).replace,
+	(*draft).churn,
 	func(d *draft) { d.add(0, "reboot", d.between(10*time.Millisecond, 5*time.Second)) },
 
 	func(d *draft) { d.during("resume", "pause", d.victim()) },
@@ -123,6 +124,7 @@ func (d *draft) drawSettings(size int) {
 	set(4, "with uneven")
 	set(5, "with skew")
 	set(3, "with rush")
+	set(4, "with expiry")
 	set(3, "with standby")
 	set(3, "with keytags")
 	set(3, "with fresh")
@@ -142,13 +144,16 @@ func (d *draft) drawSettings(size int) {
 	case set(12, "kib", shortMemory>>10):
 		unfit = []string{"change", "local", "messages"}
 	default:
-		set(5, oneOf(r, "with full", "with padding"))
+		set(7, oneOf(r, "with full", "with padding"))
 		set(8, "with secret")
 		set(4, "with disk")
 	}
 	fit := slices.DeleteFunc(workloadNames(), func(name string) bool { return slices.Contains(unfit, name) })
 	r.Shuffle(len(fit), func(i, j int) { fit[i], fit[j] = fit[j], fit[i] })
-	count := oneOf(r, 1, 2, 3, 3, 4, 4, 5, len(fit))
+	count := 1 + r.IntN(5)
+	if harness.OneIn(r, 20) {
+		count = len(fit)
+	}
 	set(1, "run", strings.Join(fit[:count], " "))
 }
 
@@ -178,6 +183,19 @@ func (d *draft) restart(verb string) {
 		d.add(d.between(10*time.Millisecond, 20*time.Second), again, name)
 	}
 	d.relocates = d.relocates || again == "move"
+}
+
+// churn changes the members within milliseconds, so that they hear of the changes in different orders.
+func (d *draft) churn() {
+	for _, i := range d.r.Perm(5)[:2+d.r.IntN(4)] {
+		if verb := []string{"start", "start", "leave", "leave", "kill"}[i]; verb == "start" {
+			d.add(0, verb, d.newHosts(1))
+		} else {
+			d.add(0, verb, d.some(1))
+		}
+		d.at += d.between(time.Millisecond, 100*time.Millisecond)
+	}
+	d.relocates = true
 }
 
 func (d *draft) replace() {

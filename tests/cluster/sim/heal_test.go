@@ -83,6 +83,11 @@ func (w *world) probe() error {
 		return err
 	}
 	for _, p := range w.running() {
+		for _, m := range p.Members() {
+			if m.State != "dead" && w.runningOn(m.Name) == nil {
+				return fmt.Errorf("%v still lists %s as %s", p, m.Name, m.State)
+			}
+		}
 		stats := p.Stats()
 		for _, caches := range []map[string]cluster.CacheStats{stats.Caches, stats.Unwritten} {
 			for name, c := range caches {

@@ -48,6 +48,7 @@ var features = []string{
 	"disk",     // each member has a data directory
 	"discover", // nodes find those that run, as through DNS; otherwise Join has the hosts so far
 	"padding",  // some values have up to 30 KiB
+	"expiry",   // some values expire within milliseconds
 	"standby",  // loaders read a database that lags
 	"keytags",  // lists have KeyTags instead of Tags
 	"fresh",    // loaded rows are refreshed

@@ -64,6 +64,15 @@ func TestSimPlans(t *testing.T) {
 	}
 }
 
+// Without the quorum, a partition leads to stale reads, which only an exception allows.
+func TestSimQuorumIsNeeded(t *testing.T) {
+	slow.Test(t)
+	w := play(t, read(t, "run shared; start a b c; partition a rejecting; 3s"))
+	if stale := w.log.Stale(t, harness.Always); len(stale) == 0 || len(w.violations) > 0 {
+		t.Errorf("%d keys have stale reads, and the violations are %v", len(stale), w.violations)
+	}
+}
+
 func TestSimReplays(t *testing.T) {
 	if !replay.On {
 		t.Skip("needs the overlay: run make sim")

@@ -24,7 +24,8 @@ const (
 	longKeep  = 20 * time.Second
 	briefKeep = time.Second
 	clearKeep = 5 * time.Second
-	// After a member has gone, versions may be that far ahead of the clocks, and a deletion is kept that much longer.
+	// After a member has gone or a tag's invalidation had no answer, versions run ahead of the clocks. A deletion is
+	// kept that much longer.
 	fenceMargin = 5 * time.Second
 )
 

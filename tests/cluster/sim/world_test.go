@@ -91,6 +91,7 @@ func (w *world) simulate(t *testing.T, p plan) {
 	harness.Simulate(t, w.seed, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet, s.Full, s.SwitchTakes = true, w.with("full"), w.switchTakes
 		w.Simulation, w.log = s, harness.NewCallLog()
+		w.log.Expires = w.with("expiry")
 		w.run(p)
 		w.traffic = s.Net.Digest()
 	})

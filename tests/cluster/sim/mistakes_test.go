@@ -1,0 +1,112 @@
+//go:build mistakes
+
+package sim
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/mistakes"
+)
+
+func init() {
+	flag.Func("mistake", "a mutation for TestSim, to find a plan that shows it", func(name string) error {
+		mistakes.Make(name)
+		return nil
+	})
+}
+
+const (
+	stale  = "reads are current"
+	lost   = "no entry is lost"
+	late   = "calls keep their deadlines"
+	behind = "no read is behind the database"
+	heals  = "the cluster heals"
+)
+
+// findings has mutations, the claim that each one breaks, and a plan that shows it.
+var findings = []struct{ mistakes, breaks, plan string }{
+	{
+		"local/no-begin local/ignores-running local/ignores-ended local/shares-named-query local/ends-after-failure local/miss-lacks-tags",
+		behind, "run local; start a b c; 3s; committed a; kill a; 3s",
+	},
+	{"roster/returned-member-stays-missing", heals, "run local; start a b c; partition c; 3s; start d; 2s; heal"},
+	{"local/ignores-lag", behind, "run local; with standby; start a b"},
+	{
+		"change/no-marks change/no-first-delete change/removes-all-marks change/unmarks-after-failure change/ignores-marks " +
+			"change/answers-waiters change/stores-marked-result change/no-cache-marks change/no-first-invalidation change/no-first-clear " +
+			"change/ignores-everything change/ignores-marked-tags change/miss-is-unmarked protocol/miss-outlives-tags",
+		behind, "run change; start a b c; 3s; committed a; kill a; 3s",
+	},
+
+	{"stories/update-blindly", stale, "run updates; start a b"},
+	{"stories/update-loops", "Update ends", "run updates; start a b"},
+	{"stories/remove-always-finds stories/client-removes-nothing", "no two Removes find a value", "run updates; start a b; client x y"},
+	{"stories/keys-are-lost", "Keys lists every key", "run entries; start a b"},
+	{"stories/needs-newest-protocol", "calls are supported", "run entries; older 2; start a b"},
+	{"node/lists-only-owners", "no node serves an unlisted key", "run entries; kib 64; start a b c; 3s; 3s; 3s"},
+	{"stories/wait-sleeps-on", "Wait wakes", "run waits; start a b"},
+	{"stories/wait-returns-at-once", "Wait waits", "run waits; start a b"},
+	{"stories/lock-is-taken-over", "a lock has one holder", "run locks; start a b"},
+	{"stories/session-comes-back", "a user stays logged out", "run sessions; start a b"},
+	{"members/headroom-from-versions", "KeepDeleted ends", "run deleted; fence 2; start a b c; roll a; 3s; roll b; 3s; roll c; 3s; roll a; 3s; roll b"},
+
+	{
+		"cluster/keeps-revoked cluster/forgets-clear cluster/ignores-condition cluster/hits-tagged " +
+			"protocol/writes-without-revoking protocol/lends-during-write protocol/clear-does-not-wait",
+		stale, "run shared updates; with uneven; start a b c d; 3s; 3s",
+	},
+	{"cluster/stores-late-load cluster/refreshes-blindly", stale, "run loaders; start a b; 3s"},
+	{"cluster/reuses-numbers cluster/sends-again", stale, "run shared entries; start a b c; slow a 80ms; 3s; 3s"},
+	{"cluster/answers-closed", stale, "run shared; start a b c; leave a"},
+	{"cluster/serves-staged", stale, "run shared; with uneven; start a b; start c; 1s; start d; 1s; leave a"},
+	{"cluster/lease-from-answer", stale, "run shared; near 100ms; backups 0; start a b c; slow a 100ms; 3s; 3s"},
+	{"cluster/wakes-blindly", stale, "run shared; patience -1s; start a b c; pause a; 3s; 3s; resume a"},
+	{"cluster/accepts-late-set", "a late Set is refused", "run deleted; start a"},
+	{"cluster/drops-writes cluster/loses-replica", lost, "run entries; start a b c; 2s; kill a"},
+	{"cluster/frees-early cluster/leaves-early", lost, "run entries; backups 0; with uneven; start a b; 3s; start c; 1s; leave a; 1s; leave b"},
+	{"cluster/cuts-grant", "a partition loses few entries", "run entries; backups 0; with uneven; patience -1s; start a b c; 1s; partition a; 3s; heal; 3s; start d"},
+	{"cluster/meets-carelessly", heals, "run entries; patience -1s; start a b c; 1s; partition a incoming; 3s; 3s; heal; 3s; partition b rejecting; 3s; heal"},
+	{"protocol/takes-from-one", heals, "run entries; backups 0; start a; start b; 1s; start c; 1s; start d"},
+	{"protocol/shows-before-validate", stale, "run shared; backups 2; with uneven; start a b c; 3s"},
+	{"cluster/wall-clock cluster/coarse-clock cluster/deadline-again", late, "run shared; start a b c; pause a; 500ms; clock b -1m; 3s"},
+	{"cluster/over-budget", "memory has its limit", "run entries; kib 18; start a b"},
+	{"cluster/repeats-grant", heals, "run locks; backups 0; with uneven; patience -1s; start a b c d; partition c rejecting; 2s; heal; 3s; kill d"},
+	{"cluster/same-incarnation", heals, "run entries; start a b c; kill a; 1s; start a; 2s; roll b"},
+	{"cluster/drops-failures", heals, "run entries; older 3; start a b c d; poweroff b; partition c; 10s; heal"},
+}
+
+// Each mutation breaks its claim with one of the first seeds, and the plans pass without one.
+func TestSimFindsMistakes(t *testing.T) {
+	listed := []string{"cluster/late-events"} // only TestSimFindsFaults in internal/node finds it
+	for _, f := range findings {
+		for mistake := range strings.FieldsSeq(f.mistakes) {
+			listed = append(listed, mistake)
+			t.Run(mistake, func(t *testing.T) {
+				defer mistakes.Make("")
+				mistakes.Make(mistake)
+				for seed := uint64(1); seed <= cmp.Or(*harness.Seeds, 60); seed++ {
+					if play(t, read(t, fmt.Sprint(f.plan, "; seed ", seed))).breaks(f.breaks) {
+						t.Log("found with seed", seed)
+						return
+					}
+				}
+				t.Errorf("it stays true that %s", f.breaks)
+			})
+		}
+		t.Run("none", func(t *testing.T) { expectPromises(t, read(t, f.plan)) })
+	}
+	for _, dir := range []string{"cluster", "stories"} {
+		for _, file := range must(filepath.Glob("../../../testdata/mistakes/" + dir + "/*.txt")) {
+			if name := dir + "/" + strings.TrimSuffix(filepath.Base(file), ".txt"); !slices.Contains(listed, name) {
+				t.Errorf("%s has no plan", name)
+			}
+		}
+	}
+}
