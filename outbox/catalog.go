@@ -134,11 +134,11 @@ type inspection struct {
 	warnings []Warning
 }
 
-func (p *postgres) inspect(ctx context.Context) (inspection, error) {
+func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, error) {
 	if err := p.fillUptime(ctx); err != nil {
 		return inspection{}, err
 	}
-	if err := p.chooseScan(ctx); err != nil {
+	if err := p.chooseScan(ctx, isNeeded); err != nil {
 		return inspection{}, err
 	}
 	var rules []map[string]any

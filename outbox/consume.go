@@ -16,7 +16,7 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 	views := f.peers.survey(ctx, followers...)
 	earlier := f.loop.applied
 	if !maps.Equal(views, f.loop.views) {
-		earlier = nil
+		earlier, f.loop.provisional = nil, nil
 	}
 	f.loop.views, f.loop.applied = views, make(map[identity]bool)
 	pending := maps.Clone(records)
@@ -36,7 +36,7 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 		}
 	}
 	if !maps.Equal(views, f.peers.survey(ctx, followers...)) {
-		f.loop.applied = nil // the removals may have missed a follower
+		f.loop.applied, f.loop.provisional = nil, nil // the removals may have missed a follower
 		return err
 	}
 	var reached []int64
@@ -61,23 +61,47 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 
 // apply removes what the records name, and notes those that are done.
 func (f *Follower) apply(ctx context.Context, records map[string][]record) (err error) {
+	earlier := f.loop.provisional
+	f.loop.provisional = make(map[identity]bool)
 	local := make(map[string][]record)
 	for _, name := range f.order {
 		list := records[name]
 		if isLocal(f.caches[name]) {
 			local[name] = list
-		} else {
-			err = errors.Join(err, f.applyShared(ctx, name, list, err == nil))
+			continue
+		}
+		if err != nil {
+			list = f.skipProvisional(list, earlier)
+		}
+		err = errors.Join(err, f.applyShared(ctx, name, list, err == nil))
+	}
+	if err != nil {
+		for name, list := range local {
+			local[name] = f.skipProvisional(list, earlier)
 		}
 	}
-	err = errors.Join(err, f.removeLocal(ctx, local))
-	if err != nil { // a local cache may load an old value from the shared one that has failed
-		return err
+	if localErr := f.removeLocal(ctx, local); localErr != nil {
+		return errors.Join(err, localErr)
 	}
 	for _, list := range local {
-		f.markApplied(list)
+		f.markRemoved(list, err == nil)
 	}
-	return nil
+	return err
+}
+
+// skipProvisional returns the records that no earlier round has removed. The others stay provisional.
+func (f *Follower) skipProvisional(records []record, earlier map[identity]bool) (due []record) {
+	if len(records) > maxBacklog { // as in consume
+		return records
+	}
+	for _, r := range records {
+		if earlier[r.identity] {
+			f.loop.provisional[r.identity] = true
+		} else {
+			due = append(due, r)
+		}
+	}
+	return due
 }
 
 // A removal is final if no earlier cache has failed. Otherwise this cache may load an old value from that one.
@@ -89,9 +113,7 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 		if err := f.clearCache(ctx, name); err != nil {
 			return err
 		}
-		if isFinal {
-			f.markApplied(records)
-		}
+		f.markRemoved(records, isFinal)
 		return nil
 	}
 	for batch := range slices.Chunk(records, maxRemoval) {
@@ -102,9 +124,7 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 		if err != nil {
 			return fmt.Errorf("outbox: removing from the cache %q: %w", name, err)
 		}
-		if isFinal {
-			f.markApplied(batch)
-		}
+		f.markRemoved(batch, isFinal)
 	}
 	return nil
 }
@@ -159,8 +179,12 @@ func (r record) isImpossible() bool {
 	return r.Kind == kindTag && r.Name == ""
 }
 
-func (f *Follower) markApplied(records []record) {
+func (f *Follower) markRemoved(records []record, isFinal bool) {
 	for _, r := range records {
+		if !isFinal {
+			f.loop.provisional[r.identity] = true
+			continue
+		}
 		f.loop.applied[r.identity] = true
 		if r.isImpossible() {
 			f.loop.stats.Dropped++

@@ -39,7 +39,7 @@
 //     Triggers that may miss writes make Wait fail. A write that names a partition without triggers is only warned of.
 //   - Nesting. A cache may load from another. The records of a commit become visible together. So the follower removes from
 //     the shared caches in the order of Follow's arguments, and then from all local ones at once. A record is applied
-//     only if no earlier cache has failed.
+//     only if no earlier cache has failed, and a witness saves a Clear only if no earlier cache needs one.
 //
 // Which follower polls plays no part in this. The argument does rely on the cluster: when a member returns that has
 // no registration, the merge must keep deleted entries deleted. docs/guarantees.md has the rare cases where it does not.

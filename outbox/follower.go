@@ -157,7 +157,7 @@ func withHint(err error) error {
 }
 
 func start(ctx context.Context, node *cluster.Node, database store, id string, caches []Cache, log *slog.Logger) (*Follower, error) {
-	found, err := database.inspect(ctx) // first, because it chooses how to read records
+	found, err := database.inspect(ctx, true) // first, because it chooses how to read records
 	if err != nil || found.missing != nil {
 		return nil, cmp.Or(withHint(err), found.missing)
 	}

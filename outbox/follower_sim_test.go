@@ -446,6 +446,46 @@ var stories = map[string]func(*world){
 		a.db.hooks.Store("Clear", func() { _, _ = a.caches[1].Get(w.T.Context(), "0") })
 		w.expectCurrent(w.follow(a))
 	},
+	"later caches are cleared once while removals fail": func(w *world) {
+		w.db.hasLocal = true
+		a := w.join()
+		before := w.clears()
+		a.refuses.Store(true)
+		w.db.locked(func() {
+			w.db.add("rows", kindKey, "0")
+			w.db.add("lists", kindAll, "")
+			w.db.add("copies", kindAll, "")
+		})
+		time.Sleep(10 * pollEvery)
+		w.expect("clears during the failure", w.clears()-before, 2)
+		a.refuses.Store(false)
+		w.expectCurrentAfterWait(a)
+		w.expect("clears after it", w.clears()-before, 4)
+	},
+	"only the outer cache has a witness": func(w *world) {
+		w.db.isNested = true
+		a := w.open(w.Join("a"))
+		a.db.self.Caches = []string{"lists"}
+		w.expectCurrent(w.follow(a))
+		b := w.open(w.Join("b"))
+		w.Settled()
+		w.db.locked(func() { w.db.rows["0"]++ })
+		w.expectCurrent(w.follow(b))
+	},
+	"a lone replica has used only the inner cache": func(w *world) {
+		w.join()
+		b := w.alone("b")
+		_, _ = b.caches[0].Get(w.T.Context(), "0")
+		w.expect("clears", w.follow(b).follower.Stats().Clears, 1)
+	},
+	"a confirmation fails after the Clears": func(w *world) {
+		a := w.open(w.Join("a"))
+		a.db.hooks.Store("confirm", func() {
+			a.db.down.Store(true)
+			time.AfterFunc(time.Second, func() { a.db.down.Store(false) })
+		})
+		w.expect("clears", w.follow(a).follower.Stats().Clears, 2)
+	},
 	"the status": func(w *world) {
 		a := w.join()
 		monitor := health.Watch(a.Node)
@@ -519,6 +559,14 @@ func restartWithFolders(w *world, meanwhile func()) []*replica {
 	together.Wait()
 	meanwhile()
 	return startAll()
+}
+
+func TestOverflowIsNeverSkipped(t *testing.T) {
+	f := Follower{loop: loopState{provisional: make(map[identity]bool)}}
+	due := f.skipProvisional(make([]record, maxBacklog+1), map[identity]bool{{}: true})
+	if len(due) <= maxBacklog {
+		t.Errorf("%d records are due, which no longer stand for the unread ones", len(due))
+	}
 }
 
 func TestSimStories(t *testing.T) {

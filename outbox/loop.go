@@ -29,10 +29,17 @@ type loopState struct {
 	postponed map[string]Cache
 	// postponing is the ID of the registration that stays unconfirmed only because of those caches, or 0.
 	postponing int64
+	// cleared is not repeated if a later step of catching up fails.
+	cleared clearing
+
+	// wasAwaited says that a call has waited since the last inspection.
+	wasAwaited bool
 
 	// applied has the records that are still in the table, and were applied while the followers had these views.
 	applied map[identity]bool
 	views   map[int64]string
+	// provisional likewise has those that were removed while an earlier cache failed. They are due again when it succeeds.
+	provisional map[identity]bool
 
 	epoch                      uint64 // when the last round began
 	renewed, inspected, warned time.Time
@@ -115,6 +122,7 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 	f.loop.isIdle = f.loop.isIdle && epoch == f.loop.epoch
 	f.loop.epoch = epoch
 	f.loop.oddKey = nil
+	f.loop.wasAwaited = f.loop.wasAwaited || awaited != nil
 	err := f.inspect(ctx) // first, because it may add a record
 	err = errors.Join(err, f.runRound(ctx, renew, awaited != nil))
 	if err != nil {
@@ -136,7 +144,7 @@ func (f *Follower) inspect(ctx context.Context) error {
 	if time.Since(f.loop.inspected) < inspectEvery {
 		return f.loop.found.missing
 	}
-	found, err := f.store.inspect(ctx)
+	found, err := f.store.inspect(ctx, f.loop.stats.Working || f.loop.wasAwaited)
 	if err != nil {
 		return err
 	}
@@ -146,6 +154,7 @@ func (f *Follower) inspect(ctx context.Context) error {
 		}
 	}
 	f.loop.found = found
+	f.loop.wasAwaited = false
 	f.loop.inspected = time.Now()
 	return errors.Join(f.countUnfollowed(ctx), f.loop.found.missing)
 }

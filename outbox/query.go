@@ -46,7 +46,7 @@ func (p *postgres) readWith(ctx context.Context, settings, what string, result a
 
 // readQuickly is read for a cheap query. It saves the transaction's three round trips, unless the database's default is serializable.
 func (p *postgres) readQuickly(ctx context.Context, what string, result any, query string, args ...any) error {
-	guarded := `SELECT CASE current_setting('transaction_isolation') WHEN 'serializable' THEN 'false' ELSE (` + query + `) END`
+	guarded := `SELECT CASE current_setting('transaction_isolation') WHEN 'serializable' THEN '"serializable"' ELSE (` + query + `) END`
 	guarded = strings.ReplaceAll(guarded, "{schema}", p.config.quotedSchema())
 	var answer []byte
 	err := p.awaitDriver(ctx, func(ctx context.Context) error {
@@ -55,7 +55,7 @@ func (p *postgres) readQuickly(ctx context.Context, what string, result any, que
 	if err != nil {
 		return fmt.Errorf("outbox: %s: %w", what, err)
 	}
-	if string(answer) == "false" {
+	if string(answer) == `"serializable"` {
 		return p.read(ctx, what, result, query, args...)
 	}
 	return decode(what, answer, result)

@@ -72,7 +72,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	if reads {
 		f.loop.stats.Outside, f.loop.unapplied = 0, nil
 		if len(records) == 0 {
-			f.loop.applied = nil
+			f.loop.applied, f.loop.provisional = nil, nil
 		} else if f.loop.stats.Working || awaited {
 			f.loop.unapplied = f.consume(ctx, records, followers)
 		}

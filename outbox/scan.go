@@ -8,26 +8,43 @@ import (
 // A statement normally finds records with an index scan. That stops at its limit, and marks dead entries so that the
 // next scan skips them. But it cannot mark those that an old snapshot may still see, and visits a page for each of
 // them, because the IDs are random. A bitmap scan visits each page once, but reads all entries and marks none.
-// So it is used only while a snapshot keeps many dead records. The choice changes only the cost of a statement.
+// So it is used only while a snapshot keeps many dead records, or an index scan takes too long.
+// The choice changes only the cost of a statement.
 
 // pageOrderSQL follows settingsSQL. A query with these settings needs a text of its own, because a connection keeps its plans.
 const pageOrderSQL = `SET LOCAL enable_indexscan = off; SET LOCAL enable_bitmapscan = on;`
 
 const (
-	fewDead     = 1000    // records that cost little in any order
-	bitmapGain  = 10      // a bitmap scan takes this many entries in the time in which an index scan takes one
-	maxUnmarked = 500_000 // dead records that an index scan can visit well within stepTimeout
+	fewDead    = 1000 // records that cost little in any order
+	bitmapGain = 10   // a bitmap scan takes this many entries in the time in which an index scan takes one
 )
 
-// scanState says how to find records.
-type scanState struct {
-	inPageOrder bool
-	isMarking   bool   // index scans have run since the last choice, and none has failed
-	nextXID     string // the server's next transaction at the last choice
+// scan says how to find records.
+type scan int
+
+const (
+	untried scan = iota // at the start and after a failed poll; like byPage, until the next inspection
+	byIndex
+	byPage
+	tooSlow // like byPage, after a failed trial
+)
+
+// next returns the scan until the next inspection. The statistics are zero after a crash, so only a trial leads to byIndex.
+func (s scan) next(isNeeded, hasManyDead bool, hasOldSnapshot, passesTrial func() bool) scan {
+	if s == tooSlow && !isNeeded {
+		return tooSlow // trials of all followers would burden the server
+	}
+	if (hasManyDead || s == byPage || s == tooSlow) && hasOldSnapshot() {
+		return byPage // a trial would mark nothing
+	}
+	if s == byIndex || passesTrial() {
+		return byIndex
+	}
+	return tooSlow
 }
 
 // chooseScan estimates the dead records from the server's statistics.
-func (p *postgres) chooseScan(ctx context.Context) error {
+func (p *postgres) chooseScan(ctx context.Context, isNeeded bool) error {
 	var table struct {
 		Live, Dead int64
 		NextXID    string
@@ -40,18 +57,28 @@ func (p *postgres) chooseScan(ctx context.Context) error {
 		return err
 	}
 	hasMany := table.Dead > fewDead+table.Live/bitmapGain
-	awaitsVacuum := table.Dead > maxUnmarked && !p.scan.isMarking // as after the end of a long backup
-	inPageOrder := hasMany && (awaitsVacuum || p.mayHaveSnapshotBefore(ctx, cmp.Or(p.scan.nextXID, table.NextXID)))
-	p.scan = scanState{inPageOrder: inPageOrder, isMarking: !inPageOrder, nextXID: table.NextXID}
+	hasOldSnapshot := func() bool {
+		exists, err := p.hasSnapshotBefore(ctx, cmp.Or(p.nextXID, table.NextXID))
+		return exists || err != nil && hasMany // the role may lack the right to see snapshots
+	}
+	p.scan = p.scan.next(isNeeded, hasMany, hasOldSnapshot, func() bool { return p.tryIndexScan(ctx) == nil })
+	p.nextXID = table.NextXID
 	return nil
 }
 
-// mayHaveSnapshotBefore counts standbys too, but not autovacuum, which has no user.
-func (p *postgres) mayHaveSnapshotBefore(ctx context.Context, xid string) bool {
-	var exists bool
-	err := p.readQuickly(ctx, "looking for old snapshots", &exists, `
+// tryIndexScan visits what a poll would. Its marks outlast a timeout, so the next trial gets further.
+func (p *postgres) tryIndexScan(ctx context.Context) error {
+	return p.readWith(ctx, `SET LOCAL statement_timeout = '1s';`, "trying an index scan", new(int), `
+		SELECT to_json(count(created)) FROM json_array_elements_text($1::text::json) tried, LATERAL (
+			SELECT created FROM {schema}.records WHERE cache = tried ORDER BY id LIMIT $2) r`,
+		jsonText(p.caches), maxBacklog+1)
+}
+
+// hasSnapshotBefore counts standbys too, but not autovacuum, which has no user.
+func (p *postgres) hasSnapshotBefore(ctx context.Context, xid string) (exists bool, err error) {
+	err = p.readQuickly(ctx, "looking for old snapshots", &exists, `
 		SELECT to_json(max(age(oldest)) > age($1::text::xid)) FROM (
 			SELECT backend_xmin FROM pg_stat_activity WHERE usesysid IS NOT NULL AND (datid IS NULL OR datname = current_database())
 			UNION ALL SELECT xmin FROM pg_replication_slots) snapshots (oldest)`, xid)
-	return exists || err != nil // the role may lack the right to read these views
+	return exists, err
 }

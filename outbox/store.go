@@ -39,7 +39,8 @@ type registration struct {
 type store interface {
 	// inspect reads the catalog. If a rule's rows may have changed without a record since any
 	// follower's last inspection, it adds a record for the whole cache.
-	inspect(ctx context.Context) (inspection, error)
+	// isNeeded says that the follower is at work or awaited, so the speed of its reads matters.
+	inspect(ctx context.Context, isNeeded bool) (inspection, error)
 	// register makes or renews the follower's registration.
 	register(ctx context.Context, lifetime time.Duration) error
 	// confirm also renews the registration for expireAfter.
@@ -71,7 +72,8 @@ type postgres struct {
 
 	// These belong to the goroutine that runs the rounds.
 	hasUptime bool
-	scan      scanState
+	scan      scan
+	nextXID   string // the server's next transaction when the scan was chosen
 	lastRead  settled
 	lastScan  time.Duration // the server's time for the last read of the registrations
 	costlyAt  time.Time     // when a read last was slow, or failed
@@ -138,7 +140,7 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 			SELECT id, created, cache, kind, name FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`
 	args := []any{jsonText(p.caches), maxBacklog + 1, known.upTo}
 	switch {
-	case p.scan.inPageOrder:
+	case p.scan != byIndex:
 		err = p.readWith(ctx, pageOrderSQL, what, &answer, strings.Replace(query, "ORDER BY id", "", 1), args...)
 	case time.Since(p.costlyAt) < inspectEvery: // the planner may need the settings
 		err = p.read(ctx, what, &answer, query, args...)
@@ -150,7 +152,7 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 		p.costlyAt = time.Now()
 	}
 	if err != nil {
-		p.scan.isMarking = false
+		p.scan = untried
 		return nil, 0, err
 	}
 	if answer.KnownHash != known.hash && len(known.records) > 0 {
@@ -186,7 +188,7 @@ func (p *postgres) deleteRecords(ctx context.Context, cache string, records, rea
 
 func (p *postgres) compact(ctx context.Context, cache string) error {
 	settings := ""
-	if p.scan.inPageOrder {
+	if p.scan != byIndex {
 		settings = pageOrderSQL
 	}
 	return p.write(ctx, "compacting a backlog", settings+`
@@ -200,7 +202,7 @@ func (p *postgres) compact(ctx context.Context, cache string) error {
 
 func (p *postgres) unfollowed(ctx context.Context) (counts map[string]int, err error) {
 	settings, label := "", ""
-	if p.scan.inPageOrder { // a bitmap scan would need a condition
+	if p.scan != byIndex { // a bitmap scan would need a condition
 		settings = pageOrderSQL + `SET LOCAL enable_seqscan = on; SET LOCAL max_parallel_workers_per_gather = 0;`
 		label = "/* in page order */"
 	}

@@ -98,7 +98,7 @@ func (c *connection) statement(ctx context.Context, step string, f func()) error
 	return ctx.Err()
 }
 
-func (c *connection) inspect(ctx context.Context) (found inspection, err error) {
+func (c *connection) inspect(ctx context.Context, _ bool) (found inspection, err error) {
 	err = c.statement(ctx, "inspect", func() {
 		found.timeline, found.warnings = fmt.Sprint(c.timeline), c.warnings
 		found.uptime = fmt.Sprint(c.crashes)

@@ -24,7 +24,7 @@ func (f *Follower) catchUp(ctx context.Context, self registration) error {
 			delete(doubtful, name)
 		}
 	}
-	if err := f.clearDoubtful(ctx, doubtful); err != nil {
+	if err := f.clearDoubtful(ctx, self, doubtful); err != nil {
 		return err
 	}
 	if len(f.loop.postponed) > 0 { // it must be nobody's witness yet
@@ -40,7 +40,7 @@ func (f *Follower) catchUpAfterMeeting(ctx context.Context, self registration) e
 	if _, err := f.strikeWitnessed(ctx, f.loop.postponed, isOlder, func(registration) bool { return false }); err != nil {
 		return err
 	}
-	if err := f.clearDoubtful(ctx, f.loop.postponed); err != nil {
+	if err := f.clearDoubtful(ctx, self, f.loop.postponed); err != nil {
 		return err
 	}
 	if err := f.store.confirm(ctx, self.ID); err != nil { // a later round confirms it, without catching up again
@@ -74,22 +74,39 @@ func (f *Follower) strikeWitnessed(ctx context.Context, doubtful map[string]Cach
 	}
 }
 
-// clearDoubtful also clears the other local caches, because they may have loaded from a doubtful one.
-func (f *Follower) clearDoubtful(ctx context.Context, doubtful map[string]Cache) error {
+// clearing says which shared caches were cleared for a registration, and among which members.
+type clearing struct {
+	registration int64
+	epoch        uint64
+	caches       string
+}
+
+// clearDoubtful also clears the later shared caches and all local ones, because they may have loaded from a doubtful one.
+func (f *Follower) clearDoubtful(ctx context.Context, self registration, doubtful map[string]Cache) error {
 	if len(doubtful) == 0 {
 		return nil
 	}
 	f.log.Info("outbox: clearing caches, because this cluster may have missed changes", "caches", slices.Sorted(maps.Keys(doubtful)))
 	local := make(map[string][]record)
+	var shared []string
 	for _, name := range f.order {
 		cache := f.caches[name]
 		if isLocal(cache) {
 			local[name] = []record{{Kind: kindAll}}
-		} else if doubtful[name] != nil {
+			continue
+		}
+		staysPostponed := f.loop.postponed[name] != nil && f.peers.hasNeverUsed(name)
+		if doubtful[name] != nil || len(shared) > 0 && !staysPostponed {
+			shared = append(shared, name)
+		}
+	}
+	if due := (clearing{self.ID, f.loop.epoch, jsonText(shared)}); due != f.loop.cleared {
+		for _, name := range shared {
 			if err := f.clearCache(ctx, name); err != nil {
 				return err
 			}
 		}
+		f.loop.cleared = due
 	}
 	if err := f.removeLocal(ctx, local); err != nil {
 		return err

@@ -7,7 +7,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/stdlib"
 )
 
 const (
@@ -24,6 +29,7 @@ func (d *database) plansOfFollow() []string {
 	own, plans := d.explained(".records")
 	follower, _ := own.followAsItIs(rowsOnly)
 	must(d.t, follower.Close(d.t.Context()))
+	must(d.t, own.Close()) // an idle connection would report its counts up to 10 s late
 	return plans()
 }
 
@@ -87,11 +93,70 @@ func TestPagesOfAPoll(t *testing.T) {
 	db.expectPages(db.plansOfFollow(), pollText, 900)
 
 	t.Log("a poll reads only the start of a large backlog, also beside a snapshot")
-	db.run(`TRUNCATE peercache_outbox.records`)
+	db.runAndCount(`TRUNCATE peercache_outbox.records;`+addBacklog(5000), dead+60_000)
 	snapshot = db.begin(`SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT FROM categories`)
 	defer snapshot.Rollback()
-	db.runAndCount(addBacklog(150_000), dead+205_000)
+	db.runAndCount(addBacklog(145_000), dead+205_000)
 	plans = db.plansOfFollow()
 	first := slices.IndexFunc(plans, func(plan string) bool { return strings.Contains(plan, pollText) })
 	db.expectPages(plans[:first+1], pollText, 900)
+}
+
+// One follower changes its scan in both directions, although pgx keeps its plans.
+func TestScanFollowsASnapshot(t *testing.T) {
+	db := startDatabase(t)
+	db.run(fillShop)
+	db.migrate(rowsOnly)
+	db.run(`CREATE FUNCTION public.pg_stat_get_dead_tuples(oid) RETURNS bigint LANGUAGE sql AS 'SELECT 1000000::bigint'`)
+	config, err := pgx.ParseConfig(db.Address + ` search_path=public,pg_catalog plan_cache_mode=force_generic_plan jit=off
+		options='-c session_preload_libraries=auto_explain -c auto_explain.log_min_duration=0 -c auto_explain.log_level=notice'`)
+	must(t, err)
+	var lastPoll atomic.Value
+	var choices, searches atomic.Int64
+	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
+		switch plan := notice.Message; {
+		case strings.Contains(plan, pollText):
+			lastPoll.Store(plan)
+		case strings.Contains(plan, "pg_stat_get_dead_tuples"):
+			choices.Add(1)
+		case strings.Contains(plan, "backend_xmin"):
+			searches.Add(1)
+		}
+	}
+	own := &database{stdlib.OpenDB(*config), t, db.Server}
+	t.Cleanup(func() { _ = own.Close() })
+	follower, _ := own.followAsItIs(rowsOnly)
+	expectBitmap := func(when string, want bool) {
+		for range 2 { // a snapshot is old at its second inspection
+			db.run(`DELETE FROM peercache_outbox.uptime`) // as after a crash, so the follower inspects at once
+			must(t, follower.Wait(t.Context()))
+		}
+		if plan := lastPoll.Load().(string); strings.Contains(plan, "Bitmap") != want {
+			t.Errorf("%s the snapshot, a poll has the plan\n%s", when, plan)
+		}
+	}
+	expectBitmap("before", false)
+	snapshot := db.begin(`SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT FROM categories`)
+	defer snapshot.Rollback()
+	expectBitmap("beside", true)
+	must(t, snapshot.Rollback())
+	expectBitmap("after", false)
+	if searches.Load() > choices.Load() {
+		t.Errorf("%d inspections have looked for snapshots %d times", choices.Load(), searches.Load())
+	}
+}
+
+// After a crash, the statistics know of no dead records. A policy stands for so many that no index scan ends.
+func TestFollowsAlthoughIndexScansTimeOut(t *testing.T) {
+	db := startDatabase(t)
+	db.migrate(rowsOnly)
+	db.run(`CREATE ROLE app; GRANT USAGE ON SCHEMA peercache_outbox TO app; GRANT ALL ON ALL TABLES IN SCHEMA peercache_outbox TO app;
+		ALTER TABLE peercache_outbox.records ENABLE ROW LEVEL SECURITY;
+		CREATE POLICY slow ON peercache_outbox.records
+			USING (pg_sleep(60 * (current_query() LIKE '%ORDER BY id LIMIT%')::int)::text = '');
+		INSERT INTO products VALUES (1)`)
+	db.with(driver, "options='-c role=app'").followAsItIs(rowsOnly)
+	if left := db.records(); left != "" {
+		t.Errorf("the records %q are left", left)
+	}
 }
