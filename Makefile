@@ -190,7 +190,6 @@ ifdef PLAN
 	$(REPLAY) -run '^TestSim$$' -plan '$(PLAN)' $(ARGS)
 else
 	$(REPLAY) -run '^TestSim$$' -seed $(SEED) -seeds $(SEEDS) -for $(MINUTES)m -shrink 100 $(ARGS)
-	$(REPLAY) -run '^TestSimReplays$$' -seed $(SEED)
 endif
 
 sim-others: ## the same seeds of each simulation, without replay

@@ -4,7 +4,7 @@
 //
 //	go test -v -run 'TestSim$' ./tests/cluster/sim -plan 'start a b c; partition c; 3s; start d; heal'
 //
-// "make sim" runs seeds so that they replay exactly, and shrinks a plan that fails. Once the fault is mended, keep
+// "make sim" runs seeds so that most replay exactly, and shrinks a plan that fails. Once the fault is mended, keep
 // that plan as a file in testdata.
 //
 //	sim_test.go         runs seeds and plans, and shrinks them

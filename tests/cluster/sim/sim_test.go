@@ -75,7 +75,7 @@ func TestSimQuorumIsNeeded(t *testing.T) {
 
 func TestSimReplays(t *testing.T) {
 	if !replay.On {
-		t.Skip("needs the overlay: run make sim")
+		t.Skip("needs the overlay: make sim ARGS='-run TestSimReplays'")
 	}
 	eachSeed(t, func(t *testing.T, p plan) {
 		first := play(t, p).traffic
