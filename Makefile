@@ -51,7 +51,8 @@ nightly-clusters:
 	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
 	$(MAKE) sim-long
 
-nightly-seeds: sim sim-others
+nightly-seeds: sim
+	$(MAKE) sim-others SEEDS=4
 
 nightly-search: search-long
 
