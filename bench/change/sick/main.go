@@ -19,6 +19,7 @@ const (
 	writers         = 5
 	writesPerSecond = 300 // of all writers together
 	poolSize        = 10
+	writersPoolSize = 4
 	writeDeadline   = 4 * time.Second
 
 	hangsFor       = 4 * time.Second

@@ -40,7 +40,7 @@ type call struct {
 
 // replica is one process of the application. Its parent asks one question at a time.
 type replica struct {
-	db            *sql.DB
+	db, writersDB *sql.DB
 	node          *cluster.Node
 	stock         *local.Cache[int, int]
 	shared        *cluster.Cache[int]
@@ -61,11 +61,12 @@ func serveReplica() (map[string]proc.Handler, func()) {
 
 func (p *replica) start(at addresses) (gossip string, err error) {
 	ctx := context.Background()
-	if p.db, err = sql.Open("pgx", at.Database); err != nil {
+	if p.db, err = openPool(at.Database, poolSize); err != nil {
 		return "", err
 	}
-	p.db.SetMaxOpenConns(poolSize)
-	p.db.SetMaxIdleConns(poolSize)
+	if p.writersDB, err = openPool(at.Database, writersPoolSize); err != nil {
+		return "", err
+	}
 	name := strconv.Itoa(len(at.Join) + 1)
 	p.node, err = cluster.Start(ctx, cluster.Config{Name: name, Bind: "127.0.0.1:0", Join: at.Join, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -86,6 +87,16 @@ func (p *replica) start(at addresses) (gossip string, err error) {
 		}()
 	}
 	return p.node.GossipAddr(), nil
+}
+
+func openPool(address string, size int) (*sql.DB, error) {
+	db, err := sql.Open("pgx", address)
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(size)
+	db.SetMaxIdleConns(size)
+	return db, nil
 }
 
 func (p *replica) query(ctx context.Context, id int) (sold int, err error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"log"
 	"time"
 
@@ -26,6 +27,7 @@ var ways = []way{
 	{noCache, (*replica).writePlainly},
 	{"`Change`", (*replica).writeWithChange},
 	{beginChange, (*replica).writeWithBeginChange},
+	{"the same, with a second pool of 4 for the writes", (*replica).writeWithOwnPool},
 	{"commit, and wait 10 ms for `Delete`", (*replica).writeAndDeleteSoon},
 	{"`BeginChange` in a shared cache", (*replica).writeSharedWithBeginChange},
 }
@@ -33,8 +35,8 @@ var ways = []way{
 type commitFunc = func(context.Context) error
 
 // transact locks and updates the row, and lets finish commit.
-func (p *replica) transact(ctx context.Context, finish func(commitFunc) error) error {
-	tx, err := p.db.BeginTx(ctx, nil)
+func transact(ctx context.Context, db *sql.DB, finish func(commitFunc) error) error {
+	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -46,28 +48,32 @@ func (p *replica) transact(ctx context.Context, finish func(commitFunc) error) e
 }
 
 func (p *replica) writePlainly(ctx context.Context) error {
-	return p.transact(ctx, func(commit commitFunc) error { return commit(ctx) })
+	return transact(ctx, p.db, func(commit commitFunc) error { return commit(ctx) })
 }
 
 func (p *replica) writeWithChange(ctx context.Context) error {
-	return p.transact(ctx, func(commit commitFunc) error { return p.node.Change(ctx, commit, p.stock.ForKeys(row)) })
+	return transact(ctx, p.db, func(commit commitFunc) error { return p.node.Change(ctx, commit, p.stock.ForKeys(row)) })
 }
 
 func (p *replica) writeWithBeginChange(ctx context.Context) error {
-	return p.beginAndWrite(ctx, p.stock.ForKeys(row))
+	return p.beginAndWrite(ctx, p.db, p.stock.ForKeys(row))
+}
+
+func (p *replica) writeWithOwnPool(ctx context.Context) error {
+	return p.beginAndWrite(ctx, p.writersDB, p.stock.ForKeys(row))
 }
 
 func (p *replica) writeSharedWithBeginChange(ctx context.Context) error {
-	return p.beginAndWrite(ctx, p.shared.ForKeys(p.sharedKey))
+	return p.beginAndWrite(ctx, p.db, p.shared.ForKeys(p.sharedKey))
 }
 
-func (p *replica) beginAndWrite(ctx context.Context, target cluster.Target) error {
+func (p *replica) beginAndWrite(ctx context.Context, db *sql.DB, target cluster.Target) error {
 	change, err := p.node.BeginChange(ctx, target)
 	if err != nil {
 		return err
 	}
 	defer change.Rollback()
-	return p.transact(ctx, func(commit commitFunc) error { return change.Commit(ctx, commit) })
+	return transact(ctx, db, func(commit commitFunc) error { return change.Commit(ctx, commit) })
 }
 
 func (p *replica) writeAndDeleteSoon(ctx context.Context) error {
