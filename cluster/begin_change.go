@@ -32,20 +32,21 @@ type PendingChange struct {
 // statements have shown.
 //
 // It runs commit at once if all targets certainly stay marked for a whole ChangeTimeout. Otherwise it first marks and
-// removes them all again: for a new target, after about ChangeTimeout, after faults, on a client, and with a target in a
-// shared cache whenever the members have changed. So a long wait for a lock is safe.
+// removes them all again, so a long wait for a lock is safe. It also does that for a new target, after faults, and on
+// a client. With a target in a shared cache, any change of the members is enough.
 //
 // If it does not run commit, it ends the marks and returns an ErrCommitNotRun. It also returns that error after an
 // earlier Commit or Rollback.
 func (c *PendingChange) Commit(ctx context.Context, commit func(context.Context) error, more ...Target) error {
-	return c.inner().Commit(ctx, commit, innerTargets(more)...)
+	return innerChange(c).Commit(ctx, commit, innerTargets(more)...)
 }
 
 // Rollback ends the marks, so the transaction must not commit any more. After Commit it does nothing. For shared caches it
 // waits for at most Config.RequestTimeout. Marks that it cannot reach end by themselves.
-func (c *PendingChange) Rollback() { c.inner().Rollback() }
+func (c *PendingChange) Rollback() { innerChange(c).Rollback() }
 
-func (c *PendingChange) inner() *typedcache.PendingChange {
+// innerChange is no method, because its result would show the type that the field hides.
+func innerChange(c *PendingChange) *typedcache.PendingChange {
 	if c == nil || c.pending == nil {
 		return new(typedcache.PendingChange)
 	}
