@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,7 @@ func readLocal(t testing.TB, n *cluster.Node, name string, o local.Options[int, 
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { runtime.KeepAlive(c) }) // a collected cache has no entries
 	for i := range 2 * count {
 		if _, err := c.Get(t.Context(), i/2); err != nil {
 			t.Fatal(err)
