@@ -33,7 +33,7 @@ bench-quick: build ## one short round of everything (5 minutes); writes results/
 one: build ## one of them: make one BENCH=remote
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
-beside: build ## the same with the library of another commit first: make beside BASE=v0.8.0 BENCH=idle
+beside: build ## the same with the library of another commit first: make beside BASE=338b518b BENCH=idle
 	rm -rf $(BIN)/base && mkdir $(BIN)/base
 	git -C .. archive $(or $(BASE),$(error set BASE to a commit)) | tar -x -C $(BIN)/base
 	cd $(BIN)/base/internal/node && { grep -q '^func Behind' access.go || echo 'func Behind[T any](f Facade[T]) *T { return Of(f) }' >>access.go; }

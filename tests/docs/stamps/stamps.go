@@ -1,38 +1,65 @@
-// Package stamps has the recipe of docs/database.md for an application that keeps its own cache.
+// Package stamps has the README's recipe for an application that keeps its own map.
 package stamps
 
 import (
 	"context"
-	"fmt"
+	"errors"
+	"sync"
 	"sync/atomic"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/local"
 )
 
-type stamps struct{ cache *local.Cache[string, int64] }
+type source interface {
+	queryPrice(ctx context.Context, id int64) (int64, error)
+	commitPrice(ctx context.Context, id, price int64) error
+}
 
-func newStamps(node *cluster.Node) (stamps, error) {
-	if node == nil { // a single replica
-		return stamps{}, nil
-	}
+// shop is one replica of the application.
+type shop struct {
+	db     source
+	stamps *local.Cache[int64, int64]
+
+	mu     sync.Mutex // guards prices
+	prices map[int64]entry
+}
+
+func (s *shop) lookUp(id int64) (entry, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, ok := s.prices[id]
+	return e, ok
+}
+
+func (s *shop) store(id int64, e entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.prices[id] = e
+}
+
+type entry struct{ price, stamp int64 } // in your map
+
+func (s *shop) openStamps(node *cluster.Node) (err error) {
 	var counter atomic.Int64
-	next := func(context.Context, string) (int64, error) { return counter.Add(1), nil }
-	cache, err := local.New(node, "stamps", local.Options[string, int64]{Load: next})
-	return stamps{cache}, err
+	next := func(context.Context, int64) (int64, error) { return counter.Add(1), nil }
+	s.stamps, err = local.New(node, "stamps", local.Options[int64, int64]{Load: next})
+	return err
 }
 
-func (s stamps) key(ctx context.Context, name, key string) (string, error) {
-	if s.cache == nil {
-		return key, nil
+func (s *shop) price(ctx context.Context, id int64) (int64, error) {
+	stamp, stampErr := s.stamps.Get(ctx, id) // before the query
+	if e, ok := s.lookUp(id); ok && stampErr == nil && e.stamp == stamp {
+		return e.price, nil
 	}
-	stamp, err := s.cache.Get(ctx, name)
-	return fmt.Sprint(stamp, ":", key), err
+	price, err := s.db.queryPrice(ctx, id)
+	if err == nil && stampErr == nil {
+		s.store(id, entry{price, stamp})
+	}
+	return price, err
 }
 
-func (s stamps) changed(ctx context.Context, names ...string) error {
-	if s.cache == nil {
-		return nil
-	}
-	return s.cache.Delete(context.WithoutCancel(ctx), names...)
+func (s *shop) setPrice(ctx context.Context, id, price int64) error {
+	err := s.db.commitPrice(ctx, id, price)                                  // may take effect despite an error
+	return errors.Join(err, s.stamps.Delete(context.WithoutCancel(ctx), id)) // never inside the transaction
 }
