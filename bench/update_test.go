@@ -9,6 +9,30 @@ import (
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
+func TestPublishedPageDoesNotRepeatTheReadme(t *testing.T) {
+	t.Chdir(t.TempDir())
+	r := results{rows: []report.Row{
+		{Bench: "hang", Figures: map[string]float64{"reads_stale": 1}},
+		{Bench: "database", Figures: map[string]float64{"database_cpu_us": 1, "list_p50_us": 1}},
+	}}
+	for _, dir := range []string{published, "one"} {
+		if err := r.write(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for file, hasAll := range map[string]bool{"results/latest.md": false, "results/latest.json": true, "one/latest.md": true} {
+		page, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for figure, want := range map[string]bool{"reads_stale": hasAll, "database_cpu_us": hasAll, "list_p50_us": true} {
+			if got := strings.Contains(string(page), figure); got != want {
+				t.Errorf("%s has %s: %v, want %v", file, figure, got, want)
+			}
+		}
+	}
+}
+
 func TestUpdateKeepsOtherBenches(t *testing.T) {
 	dir := t.TempDir()
 	first := results{
