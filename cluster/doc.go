@@ -5,12 +5,11 @@
 // Each replica starts a [Node]. The nodes find each other and share out the keys. A [Cache] is
 // a named map on all of them:
 //
-//	node, err := cluster.Start(ctx, cluster.Config{
-//		Bind:   ":7946",                       // port for finding each other
-//		Peer:   ":7947",                       // port for the traffic between them
-//		Join:   []string{"shop.default.svc"},  // a DNS name with the addresses of all
-//		Secret: os.Getenv("PEERCACHE_SECRET"), // from: openssl rand -base64 32
-//	})
+//	config, err := cluster.ConfigFromEnv() // PEERCACHE_BIND, PEERCACHE_JOIN and others
+//	if err != nil {
+//		return err
+//	}
+//	node, err := cluster.Start(ctx, config)
 //	if err != nil {
 //		return err
 //	}

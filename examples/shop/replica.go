@@ -25,7 +25,8 @@ func startReplica(ctx context.Context, name, database string, join []string) (*r
 	if err != nil {
 		return nil, err
 	}
-	node, err := cluster.Start(ctx, cluster.Config{ // between machines it needs Bind, Peer and Secret too
+	// These replicas share one process, and so one environment. Yours begins with cluster.ConfigFromEnv.
+	node, err := cluster.Start(ctx, cluster.Config{
 		Name: name,
 		Join: join,
 		// When a replica crashes, the others need a few seconds to take over its keys. The session store's

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/peercache/peercache/internal/settings"
 )
 
 // certificate is a key pair in files that may be renewed.
@@ -34,7 +36,7 @@ const beginCertificate = "-----BEGIN CERTIFICATE-----"
 func (c *certificate) load() (changed bool, err error) {
 	var texts [2]string
 	for i, f := range [][2]string{{certFlag, c.certFile}, {keyFlag, c.keyFile}} {
-		b, failed := readSmall(f[1])
+		b, failed := settings.ReadSmall(f[1])
 		texts[i] = withoutEncoding.Replace(string(b))
 		if failed != nil {
 			err = fmt.Errorf("-%s: %w", f[0], failed)

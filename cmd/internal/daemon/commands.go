@@ -15,6 +15,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/listing"
+	"github.com/peercache/peercache/internal/settings"
 )
 
 // command is a subcommand of peercache that works on one cache.
@@ -211,7 +212,7 @@ func (t *tool) confirm(ctx context.Context, kind listing.Kind, what string) erro
 	}
 	fmt.Fprintf(t.err, "Remove %s from the cache %q, on %s? [y/N] ", what, t.args[0], tame(strings.Join(names, ", ")))
 	answer, err := interruptible(ctx, func() (string, error) { return bufio.NewReader(io.LimitReader(t.in, 256)).ReadString('\n') })
-	if err != nil || word(answer) != "y" && word(answer) != "yes" {
+	if err != nil || settings.Word(answer) != "y" && settings.Word(answer) != "yes" {
 		return errDeclined
 	}
 	return nil

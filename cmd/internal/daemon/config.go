@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/settings"
 )
 
 // config has the values of the flags and environment variables.
 type config struct {
-	cluster.Config            // 0 Backups means none
+	cluster.Config
 	http               string // host:port; empty for none
 	tokenFile, token   string // the file wins
 	secretFile, secret string // at most one is set; old secrets follow the new one
@@ -43,10 +43,10 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	c := config{program: prog}
 	options := c.options()
 	for _, o := range options {
-		if o.flag == patternFlag {
-			fs.Var(new(listFlag), o.flag, o.help)
+		if o.Flag == settings.PatternFlag {
+			fs.Var(new(listFlag), o.Flag, o.Help)
 		} else {
-			fs.String(o.flag, o.defaultValue, o.help)
+			fs.String(o.Flag, o.Default, o.Help)
 		}
 	}
 	version := fs.Bool("version", false, "")
@@ -63,11 +63,11 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	given := make(map[string]bool)
 	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	for _, o := range options {
-		values, from := valuesOf(fs.Lookup(o.flag)), "-"+o.flag
-		if v := env(o.variable()); !given[o.flag] && v != "" && (typed.Trim(v) != "" || o.defaultValue == "") {
-			values, from = []string{v}, o.variable()
+		values, from := valuesOf(fs.Lookup(o.Flag)), "-"+o.Flag
+		if v, isSet := o.Lookup(env); isSet && !given[o.Flag] {
+			values, from = []string{v}, o.Variable()
 		}
-		if err := o.take(from, values...); err != nil {
+		if err := o.Take(from, values...); err != nil {
 			return config{}, err
 		}
 		c.noteLoneQuote(from, values...)
@@ -75,7 +75,7 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	for _, name := range prog.secretVariables() {
 		c.noteLoneQuote(name, env(name))
 	}
-	if err := prog.checkSecretVariables(env); err != nil {
+	if err := settings.CheckSecretVariables(env, prog.secretVariables()...); err != nil {
 		return config{}, err
 	}
 	if prog == Peercache {
@@ -90,16 +90,12 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		return config{}, errors.New("-client needs -join, because a client never starts a cluster of its own")
 	}
 	c.token = env(tokenVariable)
-	if c.secret = env(secretVariable); typed.Trim(c.secret) == "" {
-		c.secret = ""
+	if given[settings.SecretFlag] {
 		return c, nil
 	}
-	if given[secretFlag] {
-		c.secret = ""
-	} else if c.secretFile != "" {
-		return config{}, fmt.Errorf("%s and %s_FILE are both set: want one of them", secretVariable, secretVariable)
-	}
-	return c, nil
+	var err error
+	c.secret, err = settings.SecretText(env, c.secretFile)
+	return c, err
 }
 
 func valuesOf(f *flag.Flag) []string {

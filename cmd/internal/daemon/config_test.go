@@ -36,7 +36,7 @@ func TestParseConfig(t *testing.T) {
 	all := config{
 		Config: cluster.Config{
 			Name: "n1", Cluster: "shop", Bind: "10.0.0.1:1", Peer: "[::1]:2", Join: []string{"a", "b:4", "[::1]:5", "::1"},
-			Memory: 1 << 30, NearTTL: -1, MinMembers: 2, RequestTimeout: 5 * time.Second, DataDir: "d", DataWait: time.Second, DataMaxAge: time.Hour, DataOverride: "1f",
+			Backups: -1, Memory: 1 << 30, NearTTL: -1, MinMembers: 2, RequestTimeout: 5 * time.Second, DataDir: "d", DataWait: time.Second, DataMaxAge: time.Hour, DataOverride: "1f",
 			DataTrust: 15 * time.Minute,
 		},
 		http: ":3", secretFile: "s", leaveTimeout: time.Minute, logLevel: slog.LevelDebug, logJSON: true,
@@ -136,8 +136,8 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%s: exit status %d, stderr %q", arg, status, stderr.String())
 		}
 		for _, o := range new(config).options() {
-			if !strings.Contains(stdout.String(), "-"+o.flag+" ") || !strings.Contains(stdout.String(), o.variable()+" ") {
-				t.Errorf("%s does not name -%s and %s", arg, o.flag, o.variable())
+			if !strings.Contains(stdout.String(), "-"+o.Flag+" ") || !strings.Contains(stdout.String(), o.Variable()+" ") {
+				t.Errorf("%s does not name -%s and %s", arg, o.Flag, o.Variable())
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -31,13 +32,13 @@ func (in installation) variables(ctx context.Context, args []string, env func(st
 	if typed.Trim(env(httpVariable)) != "" || slices.ContainsFunc(args, isHTTPFlag) {
 		return env
 	}
-	text, err := readSmall(in.settings)
+	text, err := settings.ReadSmall(in.settings)
 	if errors.Is(err, fs.ErrNotExist) || isNode(ctx, in.usual) {
 		return env
 	}
-	settings := assignments(string(text))
+	assigned := assignments(string(text))
 	if err != nil {
-		settings[httpVariable] = in.shipped
+		assigned[httpVariable] = in.shipped
 	}
 	inherited := []string{httpVariable}
 	if env(tokenVariable) == "" && env(tokenVariable+"_FILE") == "" {
@@ -45,7 +46,7 @@ func (in installation) variables(ctx context.Context, args []string, env func(st
 	}
 	return func(name string) string {
 		if slices.Contains(inherited, name) {
-			return cmp.Or(settings[name], env(name))
+			return cmp.Or(assigned[name], env(name))
 		}
 		return env(name)
 	}

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/typed"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -20,7 +21,7 @@ const (
 
 // readToken returns the token that clients must send, or "".
 func (c config) readToken() (string, error) {
-	lines, err := read(tokenFlag, c.tokenFile, c.token)
+	lines, err := settings.ReadSecrets("-"+tokenFlag, c.tokenFile, c.token)
 	if err != nil || len(lines) == 0 {
 		return "", err
 	}

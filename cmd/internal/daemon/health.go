@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+
+	"github.com/peercache/peercache/internal/settings"
 )
 
 // runHealth is "peercache health", for containers without curl. It succeeds if the node is ready.
@@ -34,5 +36,5 @@ func checkHealth(ctx context.Context, at string) error {
 	case code == http.StatusServiceUnavailable && said.Error != "":
 		return fmt.Errorf("not ready: %s", said.Error)
 	}
-	return fmt.Errorf("no node is at %s: /readyz was answered with the status %d and another text than a node's", withoutPassword(at), code)
+	return fmt.Errorf("no node is at %s: /readyz was answered with the status %d and another text than a node's", settings.WithoutPassword(at), code)
 }

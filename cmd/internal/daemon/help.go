@@ -9,6 +9,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+
+	"github.com/peercache/peercache/internal/settings"
 )
 
 // release is set by the linker in a release build, with -X and this package's path followed by ".release=v1.2.3".
@@ -56,16 +58,16 @@ func (prog Program) asFlags(args []string) []string {
 // strayArgument returns the error for an argument that is no flag. peercache does not repeat the argument,
 // because it may be a password, or a URL with one.
 func (prog Program) strayArgument(arg string, position int) error {
-	switch best, edits := nearest(arg, append(prog.commandNames(), "help", "version")); {
+	switch best, edits := settings.Nearest(arg, append(prog.commandNames(), "help", "version")); {
 	case edits == 0:
 		return fmt.Errorf("the command comes before its flags: %s %s -h lists them", prog, arg)
 	case prog != Peercache:
-		return fmt.Errorf("argument %q is not a flag: -h lists the flags", firstLine(arg))
+		return fmt.Errorf("argument %q is not a flag: -h lists the flags", settings.FirstLine(arg))
 	case strings.HasSuffix(arg, ".conf"):
 		return errors.New("there is no configuration file: give flags or variables, which -h lists")
 	case arg == "redis-server" || arg == "valkey-server": // left in a container's command
 		return fmt.Errorf("leave out %s, and replace its flags by those that -h lists", arg)
-	case position == 1 && edits <= maxTypo:
+	case position == 1 && edits <= settings.MaxTypo:
 		return fmt.Errorf("the command is unknown: the nearest command is %s, and -h lists all", best)
 	}
 	return fmt.Errorf("argument %d is not a flag: -h lists the flags", position)
@@ -76,7 +78,7 @@ func (prog Program) strayArgument(arg string, position int) error {
 var redisFlags = map[string]string{
 	"requirepass user aclfile masterauth": "use -" + passwordFlag + " or " + passwordVariable + ", since other users can see a command line",
 	"maxmemory":                           "use -memory",
-	"maxmemory-policy maxmemory-samples":  "a full node always evicts what is read least; reserve= in -" + patternFlag + " keeps memory for some keys",
+	"maxmemory-policy maxmemory-samples":  "a full node always evicts what is read least; reserve= in -" + settings.PatternFlag + " keeps memory for some keys",
 	"port p":                              "use -redis PORT, or -redis HOST:PORT",
 	"unixsocket unixsocketperm":           "use -redis unix:PATH, which the node's user and group can open",
 	"protected-mode":                      "any -redis but loopback or a Unix socket needs -" + passwordFlag + " or " + passwordVariable,
@@ -92,12 +94,28 @@ var redisFlags = map[string]string{
 }
 
 // unknownFlag returns the error for what package flag has refused.
-func (prog Program) unknownFlag(err error, options []option) error {
+func (prog Program) unknownFlag(err error, options []settings.Option) error {
 	name, unknown := strings.CutPrefix(err.Error(), undefinedFlag)
 	for names, hint := range redisFlags {
 		if unknown && prog == Peercache && slices.Contains(strings.Fields(names), name) {
 			return fmt.Errorf("-%s is a flag of Redis: %s; -h lists the flags", name, hint)
 		}
 	}
-	return fmt.Errorf("%s: %s-h lists the flags", firstLine(err.Error()), flagHint(err, options))
+	return fmt.Errorf("%s: %s-h lists the flags", settings.FirstLine(err.Error()), flagHint(err, options))
+}
+
+// undefinedFlag begins an error of package flag.
+const undefinedFlag = "flag provided but not defined: -"
+
+// flagHint names the flag that was probably meant, if an error of package flag is about an unknown one.
+func flagHint(err error, options []settings.Option) string {
+	name, unknown := strings.CutPrefix(err.Error(), undefinedFlag)
+	var known []string
+	for _, o := range options {
+		known = append(known, o.Flag)
+	}
+	if best, edits := settings.Nearest(strings.ToLower(name), known); unknown && edits <= settings.MaxTypo {
+		return "the nearest is -" + best + ", and "
+	}
+	return ""
 }

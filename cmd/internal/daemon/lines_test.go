@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/internal/settings"
 )
 
 const unshown = "Mark5wR1dYc"
@@ -22,11 +24,11 @@ var runOns = []string{
 
 func TestMissingQuoteShowsNoLaterLine(t *testing.T) {
 	for _, o := range Peercache.options() {
-		for _, first := range []string{"", "x", "a*=b", o.defaultValue} {
+		for _, first := range []string{"", "x", "a*=b", o.Default} {
 			for _, rest := range runOns {
-				_, asVariable := Peercache.parseConfig(nil, variables(o.variable(), first+rest))
-				_, asFlag := Peercache.parseConfig([]string{"-" + o.flag + "=" + first + rest}, variables())
-				for from, err := range map[string]error{o.variable(): asVariable, "-" + o.flag: asFlag} {
+				_, asVariable := Peercache.parseConfig(nil, variables(o.Variable(), first+rest))
+				_, asFlag := Peercache.parseConfig([]string{"-" + o.Flag + "=" + first + rest}, variables())
+				for from, err := range map[string]error{o.Variable(): asVariable, "-" + o.Flag: asFlag} {
 					if err == nil || !strings.HasPrefix(err.Error(), from) || strings.Contains(err.Error(), unshown) {
 						t.Errorf("%s is %q: error %v", from, first+rest, err)
 					}
@@ -67,7 +69,7 @@ func TestCommandsShowNoLaterLine(t *testing.T) {
 func TestListsMayHaveSeveralLines(t *testing.T) {
 	c, err := Peercache.parseConfig(nil, variables(
 		"PEERCACHE_REDIS", "0", "PEERCACHE_REDIS_CACHE", "a*=one\n#b*=two\n", "PEERCACHE_JOIN", "[\n \"a\",\n \"b\"\n]",
-		"PEERCACHE_ZONE", ",\n z", "PEERCACHE_MEMORY", "\n1GiB\n", secretVariable, "NEW=\nOLD=",
+		"PEERCACHE_ZONE", ",\n z", "PEERCACHE_MEMORY", "\n1GiB\n", settings.SecretVariable, "NEW=\nOLD=",
 	))
 	if err != nil || len(c.redis.patterns) != 2 || !slices.Equal(c.Join, []string{"a", "b"}) || c.Zone != "z" || c.Memory != 1<<30 {
 		t.Errorf("%+v, error %v", c, err)

@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -35,7 +36,7 @@ type nodeFlagSet struct {
 func (prog Program) nodeFlags(command, about string, help io.Writer) *nodeFlagSet {
 	fs := &nodeFlagSet{FlagSet: flag.NewFlagSet(prog.String()+" "+command, flag.ContinueOnError), about: about, help: help}
 	fs.SetOutput(io.Discard)
-	fs.StringVar(&fs.at, "http", defaultHTTP, "host:port of the node, or a URL; also "+option{flag: "http"}.variable())
+	fs.StringVar(&fs.at, "http", defaultHTTP, "host:port of the node, or a URL; also "+settings.Option{Flag: "http"}.Variable())
 	return fs
 }
 
@@ -43,7 +44,7 @@ func (prog Program) nodeFlags(command, about string, help io.Writer) *nodeFlagSe
 // name. It returns false and the exit status if the command must end.
 func (fs *nodeFlagSet) parse(args []string, env func(string) string, stderr io.Writer) (status int, ok bool) {
 	for _, o := range DemoNode.options() {
-		if f, value := fs.Lookup(o.flag), env(o.variable()); f != nil && typed.Trim(value) != "" {
+		if f, value := fs.Lookup(o.Flag), env(o.Variable()); f != nil && typed.Trim(value) != "" {
 			_ = f.Value.Set(value) // these flags take any text
 		}
 	}
@@ -54,12 +55,12 @@ func (fs *nodeFlagSet) parse(args []string, env func(string) string, stderr io.W
 		fs.PrintDefaults()
 		return exitOK, false
 	case err != nil:
-		fs.fail(stderr, fmt.Errorf("%s: -h lists the flags", firstLine(err.Error())))
+		fs.fail(stderr, fmt.Errorf("%s: -h lists the flags", settings.FirstLine(err.Error())))
 		return exitUsage, false
 	case fs.NArg() > 0:
-		fs.fail(stderr, fmt.Errorf("argument %q is not a flag: -h lists the flags", firstLine(fs.Arg(0))))
+		fs.fail(stderr, fmt.Errorf("argument %q is not a flag: -h lists the flags", settings.FirstLine(fs.Arg(0))))
 		return exitUsage, false
-	case isOff(fs.at) && word(fs.at) != "0":
+	case settings.IsOff(fs.at) && settings.Word(fs.at) != "0":
 		return fs.fail(stderr, errors.New("-http is off, so the node cannot be asked: give the node an address, such as "+defaultHTTP)), false
 	}
 	if err := fs.checkValues(); err != nil {
@@ -74,8 +75,8 @@ func (fs *nodeFlagSet) parse(args []string, env func(string) string, stderr io.W
 // checkValues returns an error if a value has run on into other lines, which later errors would show.
 func (fs *nodeFlagSet) checkValues() (all error) {
 	fs.VisitAll(func(f *flag.Flag) {
-		if err := checkLines(f.Name, f.Value.String()); err != nil {
-			all = errors.Join(all, fmt.Errorf("-%s or %s: %w", f.Name, option{flag: f.Name}.variable(), err))
+		if err := settings.CheckLines(f.Name, f.Value.String()); err != nil {
+			all = errors.Join(all, fmt.Errorf("-%s or %s: %w", f.Name, settings.Option{Flag: f.Name}.Variable(), err))
 		}
 	})
 	return all
@@ -89,7 +90,7 @@ func (fs *nodeFlagSet) fail(stderr io.Writer, err error) int {
 // reachable returns where this host reaches a listener at host:port.
 func reachable(addr string) string {
 	if host, port, _ := net.SplitHostPort(addr); host == "" || net.ParseIP(host).IsUnspecified() {
-		return net.JoinHostPort(loopback, port) // a listener at [::] takes IPv4 too
+		return net.JoinHostPort(settings.Loopback, port) // a listener at [::] takes IPv4 too
 	}
 	return addr
 }
@@ -105,7 +106,7 @@ func isWebURL(u *url.URL) bool {
 
 // fetch gets a path below an address or a URL.
 func fetch(ctx context.Context, client *http.Client, at, path, token string) (code int, body []byte, err error) {
-	shown := withoutPassword(at)
+	shown := settings.WithoutPassword(at)
 	if at = typed.Trim(at); !strings.Contains(at, "://") {
 		at = "http://" + at
 	}

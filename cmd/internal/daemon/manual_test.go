@@ -37,8 +37,8 @@ func TestManualHasRealFlags(t *testing.T) {
 func TestManualHasAllFlagsAndCommands(t *testing.T) {
 	page := readManual(t, "reference.md")
 	for _, o := range Peercache.options() {
-		if !regexp.MustCompile("`-" + o.flag + "[ `]").MatchString(page) {
-			t.Errorf("docs/reference.md lacks -%s", o.flag)
+		if !regexp.MustCompile("`-" + o.Flag + "[ `]").MatchString(page) {
+			t.Errorf("docs/reference.md lacks -%s", o.Flag)
 		}
 	}
 	for _, c := range commands {

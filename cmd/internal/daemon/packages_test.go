@@ -6,14 +6,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/internal/settings"
 )
 
 // The Debian package, the image and the Compose file set only variables that the program has, to values
 // that it takes. That also holds for the examples in comments.
 func TestVariablesOfPackages(t *testing.T) {
-	known := []string{secretVariable, passwordVariable}
+	known := []string{settings.SecretVariable, passwordVariable}
 	for _, o := range Peercache.options() {
-		known = append(known, "PEERCACHE_"+strings.ToUpper(strings.ReplaceAll(o.flag, "-", "_")))
+		known = append(known, "PEERCACHE_"+strings.ToUpper(strings.ReplaceAll(o.Flag, "-", "_")))
 	}
 	for file, assignment := range map[string]string{
 		"debian/settings": `(?m)^#?(PEERCACHE_\w+)="?([^"\n]*)`,

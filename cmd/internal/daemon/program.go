@@ -10,8 +10,8 @@
 // # The process
 //
 //   - run.go starts and ends it with its node, and leave.go has the signals and the leave.
-//   - options.go lists the flags, config.go reads them, and values.go parses their values.
-//   - typos.go warns of settings that are probably mistyped, and lines.go refuses those that lack a closing quote.
+//   - options.go lists the flags, and config.go reads them with package settings.
+//   - slips.go warns of settings that are probably mistyped.
 //   - help.go has the version, and the hints for wrong arguments.
 //   - watch.go and health.go are the commands status and health, and local.go finds their node.
 //   - supervisor.go outlasts a closed terminal, notifies systemd, and ends the process with its parent.
@@ -36,6 +36,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/memlimit"
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/socket"
 )
 
@@ -60,7 +61,7 @@ func (prog Program) String() string { return programs[prog].name }
 func (prog Program) says(message string) string { return prog.String() + ": " + message }
 
 // options returns the program's flags, for their names and help texts.
-func (prog Program) options() []option { return (&config{program: prog}).options() }
+func (prog Program) options() []settings.Option { return (&config{program: prog}).options() }
 
 // Main runs the program, and ends the process.
 func (prog Program) Main() {

@@ -33,7 +33,7 @@ func (m *packagedMachine) boot(t *testing.T) {
 	settings := strings.Replace(string(text), "#PEERCACHE_REDIS_CACHE=", "PEERCACHE_REDIS_CACHE=", 1) // as its comment advises
 	withSettings := func(cmd *exec.Cmd) {
 		for name, value := range assignments(settings) {
-			if strings.HasPrefix(name, variablePrefix) {
+			if strings.HasPrefix(name, "PEERCACHE_") {
 				cmd.Env = append(cmd.Env, name+"="+value)
 			}
 		}

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/typed"
 	"github.com/peercache/peercache/redisfront"
 )
 
 const (
-	patternFlag      = "redis-cache"
 	passwordFlag     = "redis-password-file"
 	passwordVariable = "PEERCACHE_REDIS_PASSWORD"
 	certFlag         = "redis-tls-cert"
@@ -31,17 +31,25 @@ type redisConfig struct {
 }
 
 // withSidecarOptions returns the flags of peercache: its own, followed by those of demo-node.
-func (c *config) withSidecarOptions(common []option) []option {
-	web := &common[slices.IndexFunc(common, func(o option) bool { return o.flag == "http" })]
-	web.help, web.set = web.help+"; off for none", orOff(web.set)
+func (c *config) withSidecarOptions(common []settings.Option) []settings.Option {
+	web := &common[slices.IndexFunc(common, func(o settings.Option) bool { return o.Flag == "http" })]
+	web.Help, web.Set = web.Help+"; off for none", orOff(web.Set)
+	bind := &common[slices.IndexFunc(common, func(o settings.Option) bool { return o.Flag == "bind" })]
+	setBind := bind.Set
+	bind.Set = func(v string) error {
+		if err := setBind(v); err != nil { // redis-server has a flag of this name
+			return fmt.Errorf("%w; it is for other nodes, and Redis clients connect at -redis", err)
+		}
+		return nil
+	}
 	r := &c.redis
-	return append([]option{
-		{"redis", "", "where Redis clients connect: host:port, a port on loopback, or unix:PATH; any other address than loopback or a Unix socket needs a password", orOff(r.setAddr)},
-		{passwordFlag, "", "file with the password that Redis clients must send (or set " + passwordVariable + " to the password)", fileName(&r.passwordFile)},
-		{certFlag, "", "PEM file with the certificate chain for Redis clients on TCP; read again when it changes", pemFile(&r.certFile)},
-		{keyFlag, "", "PEM file with the certificate's private key", pemFile(&r.keyFile)},
-		{patternFlag, "", "keep the keys with a prefix in a named cache: PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH][,reserve=0.5]; repeat the flag, or separate patterns by semicolons", patterns(&r.patterns)},
-		{stdinFlag, "off", "on or off: leave when standard input ends, for a node that is the child of an application; if that input is a pipe, SIGINT is ignored", oneOf(&c.leaveWithStdin, switches, "on or off")},
+	return append([]settings.Option{
+		settings.New("redis", "", "where Redis clients connect: host:port, a port on loopback, or unix:PATH; any other address than loopback or a Unix socket needs a password", orOff(r.setAddr)),
+		settings.New(passwordFlag, "", "file with the password that Redis clients must send (or set "+passwordVariable+" to the password)", settings.FileName(&r.passwordFile)),
+		settings.New(certFlag, "", "PEM file with the certificate chain for Redis clients on TCP; read again when it changes", pemFile(&r.certFile)),
+		settings.New(keyFlag, "", "PEM file with the certificate's private key", pemFile(&r.keyFile)),
+		settings.New(settings.PatternFlag, "", "keep the keys with a prefix in a named cache: PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH][,reserve=0.5]; repeat the flag, or separate patterns by semicolons", patterns(&r.patterns)),
+		settings.New(stdinFlag, "off", "on or off: leave when standard input ends, for a node that is the child of an application; if that input is a pipe, SIGINT is ignored", settings.Switch(&c.leaveWithStdin)),
 	}, common...)
 }
 
@@ -94,7 +102,7 @@ func readPassword(flag, file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
-	b, err := readSmall(file)
+	b, err := settings.ReadSmall(file)
 	if named := (*fs.PathError)(nil); errors.As(err, &named) {
 		err = named.Err
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/typed"
 	"github.com/peercache/peercache/redisfront"
 )
@@ -20,15 +21,10 @@ const (
 	redisPort  = "6379" // of an address without one
 )
 
-// discreetError is the error of a value that must not be printed, because it may be a password or a key.
-type discreetError string
-
-func (e discreetError) Error() string { return string(e) }
-
 const (
-	errRedisAddr     discreetError = "want host:port like 127.0.0.1:6379, with a port from 0 to 65535, or a Unix socket like unix:/run/peercache.sock"
-	errRedisUserInfo discreetError = "the address has a user, a password or options: want only the address, and the password in -" + passwordFlag + " or " + passwordVariable
-	errPEM           discreetError = "it is PEM text: want the name of a file that has it"
+	errRedisAddr     settings.DiscreetError = "want host:port like 127.0.0.1:6379, with a port from 0 to 65535, or a Unix socket like unix:/run/peercache.sock"
+	errRedisUserInfo settings.DiscreetError = "the address has a user, a password or options: want only the address, and the password in -" + passwordFlag + " or " + passwordVariable
+	errPEM           settings.DiscreetError = "it is PEM text: want the name of a file that has it"
 )
 
 var (
@@ -44,7 +40,7 @@ var (
 // orOff makes an address optional. "0" is a port, so it does not mean off.
 func orOff(set func(string) error) func(string) error {
 	return func(v string) error {
-		if isOff(v) && word(v) != "0" {
+		if settings.IsOff(v) && settings.Word(v) != "0" {
 			return nil
 		}
 		return set(v)
@@ -73,7 +69,7 @@ func (r *redisConfig) setAddr(v string) (err error) {
 }
 
 func socketAddr(path string) (string, error) {
-	path, err := expandHome(path)
+	path, err := settings.ExpandHome(path)
 	return unixScheme + path, err
 }
 
@@ -109,7 +105,7 @@ func pemFile(to *string) func(string) error {
 		if strings.Contains(v, "-----BEGIN") {
 			return errPEM
 		}
-		return fileName(to)(v)
+		return settings.FileName(to)(v)
 	}
 }
 

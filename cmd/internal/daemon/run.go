@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +21,7 @@ import (
 	"github.com/peercache/peercache/internal/address"
 	"github.com/peercache/peercache/internal/memlimit"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/pubsub"
 )
 
@@ -75,7 +75,6 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	}
 	log := cfg.logger(stderr)
 	prog.warnOfVariables(log, os.Environ(), env)
-	cfg.warnOfNames(log)
 	cfg.warnOfSlips(log)
 	systemd := newNotifier(cfg, env, log)
 	if cfg.hasFolder() {
@@ -137,8 +136,8 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 	if p.redis, err = listenRedis(ctx, cfg.redis, files.redis, log); err != nil {
 		return nil, err
 	}
-	if p.redis != nil && cfg.redis.passwordFile != "" && trailingComment.MatchString(p.redis.options.Password) {
-		log.Warn(cfg.program.says(commentWarning), "setting", "-"+passwordFlag)
+	if p.redis != nil && cfg.redis.passwordFile != "" && settings.TrailingComment.MatchString(p.redis.options.Password) {
+		log.Warn(cfg.program.says(settings.CommentWarning), "setting", "-"+passwordFlag)
 	}
 	h := &startingHandler{name: cfg.Name, token: token, redis: p.redis}
 	cfg.OnDataWait = h.onDataWait
@@ -275,7 +274,7 @@ const peerTries = 100
 
 func startNode(ctx context.Context, cfg config, secrets []string, log *slog.Logger) (*cluster.Node, error) {
 	c := cfg.Config
-	c.Logger, c.Backups = log, cmp.Or(c.Backups, -1)
+	c.Logger = log
 	if len(secrets) > 0 {
 		c.Secret, c.OldSecrets = secrets[0], secrets[1:]
 	}

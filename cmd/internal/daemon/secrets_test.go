@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cmd/internal/transfer"
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -31,7 +32,7 @@ func TestReadSecrets(t *testing.T) {
 		"quoted":  {"\"new\", 'old'", []string{"new", "old"}, ""},
 		"comment": {"# since May\rnew\rold # until June", []string{"new", "old"}, ""},
 		"no text": {"\x81\x00 \x02", nil, "binary data"},
-		"long":    {strings.Repeat("a", maxSecretFile+1), nil, "over the limit of 65536"},
+		"long":    {strings.Repeat("a", settings.MaxSecretFile+1), nil, "over the limit of 65536"},
 	} {
 		path := filepath.Join(dir, name)
 		if err := os.WriteFile(path, []byte(c.content), 0o600); err != nil {
@@ -126,7 +127,7 @@ func TestNewSecretsWithoutARestart(t *testing.T) {
 func TestURLInPlaceOfAFileKeepsItsPassword(t *testing.T) {
 	const url = "https://user:hunter2@vault.invalid/key"
 	redis := transfer.Address{TLS: new(tls.Config)}
-	_, secretErr := read(secretFlag, url, "")
+	_, secretErr := settings.ReadSecrets("-"+settings.SecretFlag, url, "")
 	for _, err := range []error{
 		secretErr,
 		(&copyConfig{redis: redis, certFile: url, keyFile: url}).completeTLS(),

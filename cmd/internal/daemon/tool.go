@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cmd/internal/transfer"
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -112,20 +113,20 @@ func (t *tool) say(format string, args ...any) {
 }
 
 // clusterFlags are the flags of a node that a command has too. Only these are variables as well.
-var clusterFlags = []string{"join", "cluster", secretFlag}
+var clusterFlags = []string{"join", "cluster", settings.SecretFlag}
 
 // options returns the command's flags that take one value.
-func (t *tool) options() []option {
-	list := []option{
-		{"join", "", "members to ask: host or host:port, separated by commas (default: the node at PEERCACHE_BIND, or " + localJoin + ")", nil},
-		{"cluster", "", "name of the cluster", nil},
-		{secretFlag, "", "file with the cluster's secret (or set " + secretVariable + " to the secret)", nil},
-		{"timeout", "10s", "how long it may take to connect, and how long each call", duration(&t.timeout, time.Millisecond, time.Minute)},
+func (t *tool) options() []settings.Option {
+	list := []settings.Option{
+		settings.New("join", "", "members to ask: host or host:port, separated by commas (default: the node at PEERCACHE_BIND, or "+localJoin+")", nil),
+		settings.New("cluster", "", "name of the cluster", nil),
+		settings.New(settings.SecretFlag, "", "file with the cluster's secret (or set "+settings.SecretVariable+" to the secret)", nil),
+		settings.New("timeout", "10s", "how long it may take to connect, and how long each call", settings.Duration(&t.timeout, time.Millisecond, time.Minute)),
 	}
 	if t.name == "set" {
 		list = append(list,
-			option{"ttl", "off", "how long the value lives", duration(&t.ttl, 0, 100*365*24*time.Hour)},
-			option{"keep-deleted", "off", "store nothing if the key was deleted within this time", duration(&t.keepDeleted, 0, 10*time.Minute)})
+			settings.New("ttl", "off", "how long the value lives", settings.Duration(&t.ttl, 0, 100*365*24*time.Hour)),
+			settings.New("keep-deleted", "off", "store nothing if the key was deleted within this time", settings.Duration(&t.keepDeleted, 0, 10*time.Minute)))
 	}
 	if t.copies() {
 		list = append(list, t.copy.options()...)
@@ -138,7 +139,7 @@ func (t *tool) parse(args []string, env func(string) string) (err error) {
 	fs := flag.NewFlagSet(t.name, flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
 	for _, o := range t.options() {
-		fs.String(o.flag, o.defaultValue, "")
+		fs.String(o.Flag, o.Default, "")
 	}
 	if t.tag != "" {
 		fs.Var(&t.tags, "tag", "")
@@ -156,8 +157,8 @@ func (t *tool) parse(args []string, env func(string) string) (err error) {
 	if t.args, err = arguments(fs, args); errors.Is(err, flag.ErrHelp) {
 		return err
 	} else if err != nil {
-		var known []option
-		fs.VisitAll(func(f *flag.Flag) { known = append(known, option{flag: f.Name}) })
+		var known []settings.Option
+		fs.VisitAll(func(f *flag.Flag) { known = append(known, settings.Option{Flag: f.Name}) })
 		return fmt.Errorf("a flag is unknown or lacks its value: %s-h lists the flags, and -- ends them", flagHint(err, known))
 	}
 	switch count := len(t.args); {
@@ -196,19 +197,19 @@ func (t *tool) setOptions(fs *flag.FlagSet, env func(string) string) (err error)
 			given = append(given, "-"+f.Name+"="+f.Value.String())
 		}
 	})
-	variables := []string{secretVariable}
-	bind := option{flag: "bind"}.variable()
+	variables := []string{settings.SecretVariable}
+	bind := settings.Option{Flag: "bind"}.Variable()
 	beside := typed.Trim(env(bind)) != "" && !slices.ContainsFunc(given, func(f string) bool { return strings.HasPrefix(f, "-join=") })
 	if beside {
-		variables = append(variables, bind, option{flag: clientFlag}.variable())
+		variables = append(variables, bind, settings.Option{Flag: clientFlag}.Variable())
 	}
 	for _, o := range t.options() {
-		if value := fs.Lookup(o.flag).Value.String(); slices.Contains(clusterFlags, o.flag) {
-			variables = append(variables, o.variable())
-		} else if err := o.set(value); errors.As(err, new(discreetError)) {
-			return fmt.Errorf("-%s: %w", o.flag, err)
+		if value := fs.Lookup(o.Flag).Value.String(); slices.Contains(clusterFlags, o.Flag) {
+			variables = append(variables, o.Variable())
+		} else if err := o.Set(value); errors.As(err, new(settings.DiscreetError)) {
+			return fmt.Errorf("-%s: %w", o.Flag, err)
 		} else if err != nil {
-			return fmt.Errorf("-%s %q: %w", o.flag, firstLine(value), err)
+			return fmt.Errorf("-%s %q: %w", o.Flag, settings.FirstLine(value), err)
 		}
 	}
 	t.cfg, err = Peercache.parseConfig(given, func(name string) string {
@@ -251,10 +252,10 @@ func (t *tool) printUsage() {
 	tw := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 	for _, o := range t.options() {
 		variable := ""
-		if slices.Contains(clusterFlags, o.flag) {
-			variable = o.variable()
+		if slices.Contains(clusterFlags, o.Flag) {
+			variable = o.Variable()
 		}
-		o.printHelp(tw, variable)
+		printHelp(tw, o, variable)
 	}
 	if t.tag != "" {
 		fmt.Fprintf(tw, "  -tag\t\t%s\n", t.tag)

@@ -16,6 +16,7 @@ import (
 	"unicode"
 
 	"github.com/peercache/peercache/cmd/internal/transfer"
+	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -33,14 +34,14 @@ type copyConfig struct {
 }
 
 // options returns the flags that take one value.
-func (c *copyConfig) options() []option {
-	return []option{
-		{"db", "", "copy only these databases, separated by commas (default: that of the URL, or else all)", c.setDatabases},
-		{"password-file", "", "file with the password of Redis (or set " + cliPassword + " to the password)", fileName(&c.passwordFile)},
-		{"tls-ca", "", "PEM file with the authority that has signed the certificate of Redis (default: those of the system)", pemFile(&c.caFile)},
-		{"tls-cert", "", "PEM file with a client certificate, if Redis asks for one", pemFile(&c.certFile)},
-		{"tls-key", "", "PEM file with the client certificate's private key", pemFile(&c.keyFile)},
-		{"tls-server-name", "", "the name that the certificate of Redis must have, as through a tunnel (default: the host of the URL)", c.setServerName},
+func (c *copyConfig) options() []settings.Option {
+	return []settings.Option{
+		settings.New("db", "", "copy only these databases, separated by commas (default: that of the URL, or else all)", c.setDatabases),
+		settings.New("password-file", "", "file with the password of Redis (or set "+cliPassword+" to the password)", settings.FileName(&c.passwordFile)),
+		settings.New("tls-ca", "", "PEM file with the authority that has signed the certificate of Redis (default: those of the system)", pemFile(&c.caFile)),
+		settings.New("tls-cert", "", "PEM file with a client certificate, if Redis asks for one", pemFile(&c.certFile)),
+		settings.New("tls-key", "", "PEM file with the client certificate's private key", pemFile(&c.keyFile)),
+		settings.New("tls-server-name", "", "the name that the certificate of Redis must have, as through a tunnel (default: the host of the URL)", c.setServerName),
 	}
 }
 
@@ -68,7 +69,7 @@ func (c *copyConfig) setServerName(v string) error {
 	c.serverName = typed.Trim(v)
 	_, _, err := net.SplitHostPort(c.serverName)
 	if err == nil || strings.ContainsAny(c.serverName, "/@ ") {
-		return discreetError("want only a host name, like redis.example.com") // a URL may have a password
+		return settings.DiscreetError("want only a host name, like redis.example.com") // a URL may have a password
 	}
 	return nil
 }
@@ -116,14 +117,14 @@ func (c *copyConfig) completeTLS() error {
 	case c.certFile != "":
 		cert, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
 		if err != nil {
-			return fmt.Errorf("-tls-cert and -tls-key: %s", withoutPassword(err.Error()))
+			return fmt.Errorf("-tls-cert and -tls-key: %s", settings.WithoutPassword(err.Error()))
 		}
 		c.redis.TLS.Certificates = []tls.Certificate{cert}
 	}
 	if c.caFile != "" {
 		pem, err := os.ReadFile(c.caFile)
 		if err != nil {
-			return fmt.Errorf("-tls-ca: %s", withoutPassword(err.Error()))
+			return fmt.Errorf("-tls-ca: %s", settings.WithoutPassword(err.Error()))
 		}
 		if c.redis.TLS.RootCAs = x509.NewCertPool(); !c.redis.TLS.RootCAs.AppendCertsFromPEM([]byte(typed.Decode(string(pem)))) {
 			return errors.New("-tls-ca: the file has no certificate: want PEM text")

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/internal/settings"
 )
 
 // A setting as people write it means the same as its plain form.
@@ -32,7 +34,7 @@ func TestSettingsAsPeopleWriteThem(t *testing.T) {
 		{"SECRET_FILE", "a b", []string{"a b"}},
 		{"JOIN", "a,[::1]:2", []string{" a , [::1]:2 ,,", "a\r\n[::1]:2", "a;[::1]:2", `"a","[::1]:2"`, `["a", "[::1]:2"]`}},
 	} {
-		name := variablePrefix + c.variable
+		name := settings.Prefix + c.variable
 		want, err := DemoNode.parseConfig(nil, variables(name, c.plain))
 		if err != nil {
 			t.Fatal(err)

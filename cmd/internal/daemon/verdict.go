@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/settings"
 )
 
 // The exit statuses of a monitoring plugin, as Nagios, Icinga and others read them.
@@ -39,7 +40,7 @@ func readVerdict(ctx context.Context, at, token string) (v health.Verdict, err e
 		return v, err
 	}
 	if json.Unmarshal([]byte(text), &v) != nil || v.Level == "" {
-		return health.Verdict{}, fmt.Errorf("the answer of %s is no verdict", withoutPassword(at))
+		return health.Verdict{}, fmt.Errorf("the answer of %s is no verdict", settings.WithoutPassword(at))
 	}
 	return v, nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/settings"
 )
 
 const watchEvery = time.Second
@@ -71,7 +72,7 @@ func (prog Program) runStatus(ctx context.Context, args []string, env func(strin
 
 func statusToken(env func(string) string, file string) (string, error) {
 	cfg := config{token: env(tokenVariable)}
-	if err := fileName(&cfg.tokenFile)(file); err != nil {
+	if err := settings.FileName(&cfg.tokenFile)(file); err != nil {
 		return "", fmt.Errorf("-%s: %w", tokenFlag, err)
 	}
 	return cfg.readToken()
@@ -92,7 +93,7 @@ func readStatus(ctx context.Context, at, path, token string) (string, error) {
 	if err != nil || code == http.StatusOK {
 		return string(body), err
 	}
-	at = withoutPassword(at)
+	at = settings.WithoutPassword(at)
 	if code == http.StatusNotFound && path == "/verdict" {
 		return "", fmt.Errorf("%s has no verdict: want a dashboard of a version after v0.4.0", at)
 	}

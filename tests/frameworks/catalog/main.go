@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"log"
-	"log/slog"
 	"net/http"
 	"os"
 	"os/signal"
@@ -188,13 +187,11 @@ func (c *catalog) routes() http.Handler {
 }
 
 func run(ctx context.Context) (err error) {
-	node, err := cluster.Start(ctx, cluster.Config{
-		Bind:   os.Getenv("PEERCACHE_BIND"),
-		Peer:   os.Getenv("PEERCACHE_PEER"),
-		Join:   []string{os.Getenv("PEERCACHE_JOIN")},
-		Secret: os.Getenv("PEERCACHE_SECRET"),
-		Logger: slog.Default(),
-	})
+	config, err := cluster.ConfigFromEnv()
+	if err != nil {
+		return err
+	}
+	node, err := cluster.Start(ctx, config)
 	if err != nil {
 		return err
 	}

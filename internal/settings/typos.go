@@ -1,0 +1,110 @@
+package settings
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/peercache/peercache/internal/typed"
+)
+
+// MaxTypo is how many edits count as a typo. Two swapped letters are two.
+const MaxTypo = 2
+
+// These warnings are about the setting that the attribute "setting" names.
+const (
+	CommentWarning = "a value seems to have a comment behind it, which is taken as a part of it: a comment needs a line of its own"
+	QuoteWarning   = "a value has a quote at only one end, which may be taken as a part of it"
+)
+
+// Warner logs a warning, and says whose it is.
+type Warner func(message string, attributes ...any)
+
+var (
+	// serviceVariable matches what Kubernetes and Docker set for a service that is called peercache,
+	// peercache-peers or the like. They also set …_PORT, to a URL.
+	serviceVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?$`)
+	// variableName finds a name. The rest may be a value, if a line of a file lacks its '='.
+	variableName = regexp.MustCompile(`[\w.-]+`)
+	unexpanded   = regexp.MustCompile(`\$[({A-Z]`)
+)
+
+// WarnOfVariables logs the variables that seem meant for a node, and are neither those of the options nor otherwise known. It
+// takes only names from environ, and never logs a value.
+func WarnOfVariables(warn Warner, environ []string, env func(string) string, options []Option, known ...string) {
+	for _, o := range options {
+		known = append(known, o.Variable())
+	}
+	for _, pair := range environ {
+		name, _, _ := strings.Cut(pair, "=")
+		value := env(name)
+		warnOfValue(warn, name, value, slices.Contains(known, name))
+		if value == "" || slices.Contains(known, name) || serviceVariable.MatchString(name) ||
+			strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://") {
+			continue
+		}
+		shown := variableName.FindString(name)
+		upper := strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToUpper(shown))
+		switch best, edits := Nearest(upper, known); {
+		case shown != name && strings.HasPrefix(upper, Prefix):
+			warn("a variable is ignored, because its name has blanks or other stray characters", "variable", shown, "nearest", best)
+		case edits <= MaxTypo || strings.HasPrefix(upper, Prefix):
+			warn("an unknown variable is ignored", "variable", shown, "nearest", best)
+		}
+	}
+}
+
+// warnOfValue logs a variable that has taken in more of its file than was meant.
+func warnOfValue(warn Warner, name, value string, known bool) {
+	_, later := cutLine(value)
+	switch {
+	case known && TrailingComment.MatchString(value):
+		warn(CommentWarning, "setting", name)
+	case otherSetting.MatchString(later):
+		warn("a variable contains settings, which are ignored: a closing quote is probably missing", "variable", variableName.FindString(name))
+	}
+}
+
+// WarnOfName logs a name that probably differs from what was meant. It stays as it is, because
+// the other nodes may have it so too.
+func WarnOfName(warn Warner, setting, name string) {
+	if typed.Trim(name) != name {
+		warn("a name has quotes or spaces around it, and they are part of it", "setting", setting)
+	} else if unexpanded.MatchString(name) {
+		warn("a name has a variable that was not expanded", "setting", setting)
+	}
+}
+
+// Nearest returns the known name with the least edit distance to a name, and that distance. If that is
+// more than a typo, it prefers a name that is a part of the other, as MEMORY is of MAX_MEMORY.
+func Nearest(name string, known []string) (best string, edits int) {
+	byDistance := func(a, b string) int { return distance(name, a) - distance(name, b) }
+	best = slices.MinFunc(known, byDistance)
+	related := slices.DeleteFunc(slices.Clone(known), func(k string) bool {
+		a, b := strings.TrimPrefix(name, Prefix), strings.TrimPrefix(k, Prefix)
+		return !strings.Contains(a, b) && !strings.Contains(b, a)
+	})
+	if distance(name, best) > MaxTypo && len(related) > 0 {
+		best = slices.MinFunc(related, byDistance)
+	}
+	return best, distance(name, best)
+}
+
+// distance is the Levenshtein distance: how many bytes must be added, removed or replaced.
+func distance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		replaced := row[0]
+		row[0]++
+		for j := range len(b) {
+			if a[i] != b[j] {
+				replaced++
+			}
+			replaced, row[j+1] = row[j+1], min(replaced, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}
