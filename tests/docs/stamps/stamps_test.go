@@ -81,7 +81,7 @@ func work(t *testing.T, db *database, replicas []*shop) int64 {
 	}
 	for i := range 30 {
 		db.raise(t, replicas[i%len(replicas)])
-		time.Sleep(time.Duration(3+i%2*100) * time.Millisecond) // every other write comes during the queries
+		time.Sleep(time.Duration(3+i%3*50) * time.Millisecond) // every third write comes during the queries
 	}
 	done.Store(true)
 	readers.Wait()
