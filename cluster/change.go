@@ -31,7 +31,7 @@ import (
 // as marked while any tag of its cache is, but see Options.KeyTags. An Update or Edit of such a key waits for the
 // changes that run when it reads, and for later ones only if they name the key or a tag of the new value.
 //
-// The targets may also be those of package local. Their values end on all replicas at once, after those of shared caches.
+// The targets may also be those of package local. Their values are invalidated on all replicas at once, after those of shared caches.
 //
 // The promise does not cover a Set, nor a loader that reads a lagging standby without Options.SourceLag.
 // docs/guarantees.md has all exceptions.

@@ -179,7 +179,7 @@ type Config struct {
 	// of two, one crash makes the other unready. Members must be able to find each other before
 	// they are ready. Default 1.
 	MinMembers int
-	// DataDir is a folder of this node alone. If all nodes have one, an orderly stop of all of them loses nothing: each
+	// DataDir is a directory of this node alone. If all nodes have one, a graceful stop of all of them loses nothing: each
 	// saves its entries in Leave, and the next Start restores them. Nothing is written while the node serves, so a crash
 	// of all nodes still empties the cache. A file is not used if another node has served since it was made, and has
 	// lost its memory. It is then set aside. docs/restart.md has the rules. A client ignores it. Default: none.
@@ -188,7 +188,7 @@ type Config struct {
 	// the node serves without its file, unless DataTrust allows it. Default 1 min.
 	DataWait time.Duration
 	// DataTrust is for how long after a stop the nodes serve with their files although one that stopped with them is
-	// missing after DataWait, or has an empty folder. That node merges its file when it comes. The risk: if it has
+	// missing after DataWait, or has an empty directory. That node merges its file when it comes. The risk: if it has
 	// served elsewhere meanwhile, the others serve what it has deleted until they meet it. Give all nodes the same
 	// value. Default 0: off.
 	DataTrust time.Duration

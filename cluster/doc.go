@@ -47,7 +47,7 @@
 // old row, even if the replica dies at once. docs/guarantees.md has the exceptions. There are two kinds of cache:
 //
 //   - For cheap queries, use a local cache, from package local. Each replica keeps its own values and runs its own
-//     queries, and a change ends the values on all replicas.
+//     queries, and a change invalidates the values on all replicas.
 //   - For expensive queries, or more data than one replica can hold, use a shared one, from [NewLoadingCache].
 //
 // One Change can name both kinds:

@@ -20,8 +20,8 @@ const DefaultLoadTimeout = 10 * time.Second
 //
 // Most caches need only TTL, or a loader. The defaults below are those of NewCache, and [NewLoadingCache] has its own.
 type Options[V any] struct {
-	// TTL is how long an entry lives. By default it lives until it is evicted. A loaded value ends up to a
-	// tenth earlier, so that values which came together do not end together.
+	// TTL is how long an entry lives. By default it lives until it is evicted. A loaded value expires up to a
+	// tenth earlier, so that values which came together do not expire together.
 	TTL time.Duration
 	// TTLOf, if not nil, says how long from now a value is good, as for an access token. It is asked for each value
 	// that is loaded, refreshed, or stored without a time of its own, such as the option TTL or a new Entry.Expires.
@@ -29,8 +29,8 @@ type Options[V any] struct {
 	// loader's callers still get it. Add asks it only for the first number.
 	//
 	// No node serves the value after that time, not even while a refresh fails. To allow for the way between
-	// nodes, it ends a hundredth earlier, or a second if that is less. If the way takes longer, as to a node that
-	// is paused, the value ends that much later. In such a cache, Touch can only bring an end forward.
+	// nodes, it expires a hundredth earlier, or a second if that is less. If the way takes longer, as to a node that
+	// is paused, the value expires that much later. In such a cache, Touch can only bring the expiry forward.
 	TTLOf func(key string, v V) time.Duration
 	// Codec encodes values. The default is encoding/json, and no encoding for []byte
 	// and string. Give all handles of a cache the same Codec, because those of one node share
@@ -128,7 +128,7 @@ type Options[V any] struct {
 	//
 	// Each write of a value makes its age zero, but a Touch does not. The new value has the time to live of any loaded
 	// one. It keeps the tags that a call has named, and gets those of Tags anew. If the loader finds nothing, the old
-	// value ends. That counts for NegativeTTL, and not for KeepDeleted.
+	// value is removed. That counts for NegativeTTL, and not for KeepDeleted.
 	//
 	// The loader is that of the call which finds the old value: see Cache.GetOrLoad. The values of a GetMany
 	// share one run of LoadMany. A failure is logged, and counted in CacheStats.RefreshFailures. The node's

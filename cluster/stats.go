@@ -225,7 +225,7 @@ type Stats struct {
 	NotRestored string `json:"not_restored"`
 	// NotRestoredWhy says the same in a sentence, with the names of the nodes that it concerns.
 	NotRestoredWhy string `json:"not_restored_why,omitempty"`
-	// FileAside names the unused file that the folder keeps, for Config.DataOverride. It is empty if there is none.
+	// FileAside names the unused file that the data directory keeps, for Config.DataOverride. It is empty if there is none.
 	FileAside string `json:"file_aside,omitempty"`
 	// FilesMissing names the nodes whose files this node serves without, and will merge when they come. Until then,
 	// entries that only they have are misses, and their slots do not count in SlotsLost.

@@ -31,9 +31,9 @@ type Entry[V any] struct {
 	Value V
 	// Found says whether the key has a value. Set it to store Value, and clear it to delete the key.
 	Found bool
-	// Expires is when the value ends. It is zero if there is no value, or if that has no end.
+	// Expires is when the value expires. It is zero if there is no value, or if that never expires.
 	//
-	// If the function leaves it as it is, the value keeps exactly the end that it has. Otherwise
+	// If the function leaves it as it is, the value keeps exactly the expiry that it has. Otherwise
 	// zero means Options.TTL from now, or no end. A time that has passed deletes the key.
 	// Options.TTLOf may bring a kept end or a zero one forward.
 	// The function may get a time that has only just passed.

@@ -50,7 +50,7 @@ func (c *Cache[V]) SetMany(ctx context.Context, writes []Write[V]) error {
 }
 
 // Touch gives the value of a key a new time to live, from now on. It returns ErrNotFound if
-// there is none. With time.Nanosecond the value ends at once. Unlike Delete, that does not start
+// there is none. With time.Nanosecond the value expires at once. Unlike Delete, that does not start
 // Options.KeepDeleted.
 //
 // The value keeps its age for Options.Fresh, and a refresh replaces it as before. With Options.TTLOf it
@@ -99,7 +99,7 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 // serves such a value that was set before the call. It takes as long for a million values as for
 // one. A *PartialError names the members that have not confirmed yet.
 //
-// A loader's ErrNotFound counts as having every tag. So the call also ends all misses that the cache remembers
+// A loader's ErrNotFound counts as having every tag. So the call also invalidates all misses that the cache remembers
 // for Options.NegativeTTL. Options.KeyTags avoids that.
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	return c.cache.InvalidateTags(ctx, tags...)

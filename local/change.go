@@ -14,7 +14,7 @@ import (
 var errEmptyTag = errors.New("local: a tag is empty")
 
 // ForKeys returns a target for cluster.Node.Change that names some keys. Name the key of an inserted row too, because the
-// cache remembers missing rows. A call with over 500 keys and tags of one cache ends all its values.
+// cache remembers missing rows. A call with over 500 keys and tags of one cache invalidates all its values.
 func (c *Cache[K, V]) ForKeys(keys ...K) cluster.Target {
 	return c.target(c.removalOf(keys), nil)
 }
@@ -27,7 +27,7 @@ func (c *Cache[K, V]) ForTags(tags ...string) cluster.Target {
 // ForAll returns a target for all values of the cache.
 func (c *Cache[K, V]) ForAll() cluster.Target { return c.target(c.removal(nil, nil, true), nil) }
 
-// Delete ends the values of some keys on all replicas, also those of running queries. It is for a source that has
+// Delete invalidates the values of some keys on all replicas, also those of running queries. It is for a source that has
 // already changed, so reads may be behind until it returns. After an error, the node goes on trying.
 func (c *Cache[K, V]) Delete(ctx context.Context, keys ...K) error {
 	return journal.Delete(ctx, c.removalOf(keys))
@@ -133,7 +133,7 @@ func checkTags(tags []string) error {
 
 func (c *Cache[K, V]) removal(keys, tags []string, all bool) journal.Removal {
 	if len(tags) > 0 && c.o.Tags == nil && c.o.KeyTags == nil && !c.warnedOfTags.Swap(true) {
-		c.parts.Log.Warn("cluster: a change names tags of a local cache that has neither KeyTags nor Tags, so it ends no value", "cache", c.name)
+		c.parts.Log.Warn("cluster: a change names tags of a local cache that has neither KeyTags nor Tags, so it invalidates no value", "cache", c.name)
 	}
 	return c.parts.Journal.Removal(c.name, c.counts, keys, tags, all)
 }

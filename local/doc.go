@@ -1,4 +1,4 @@
-// Package local caches the results of queries in each replica, and ends them on all replicas when their source changes.
+// Package local caches the results of queries in each replica, and invalidates them on all replicas when their source changes.
 //
 // Values are any Go value, and are never encoded. So callers share them, and must not change them, unless Options.Clone is set.
 // A miss sends no message, because each replica runs its own queries. For a query that is too expensive for that, use a
@@ -22,7 +22,7 @@
 //     The fields of an inner struct count as those of the outer one, and a struct with one field has just that field's text.
 //
 // If a release renames or adds a field, its texts differ from those of the last one. So during that deploy, each change of
-// keys ends the whole cache on the replicas of the other release.
+// keys invalidates the whole cache on the replicas of the other release.
 //
 // If a key's text is empty or has over 4,096 bytes, or if MarshalText fails, its value is loaded for each call.
 package local

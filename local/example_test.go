@@ -49,7 +49,7 @@ func Example() {
 	// map[7:9] <nil>
 }
 
-// Tokens are renewed in the background, and never served after their end. Prices are checked against their source.
+// Tokens are renewed in the background, and never served after their expiry. Prices are checked against their source.
 func ExampleOptions() {
 	ctx := context.Background()
 	node, err := cluster.Start(ctx, cluster.Config{})

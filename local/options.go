@@ -46,12 +46,12 @@ type Options[K comparable, V any] struct {
 
 	// Size is how many entries a replica keeps, DefaultSize by default. With Weigher it is their total weight, and
 	// DefaultWeighedSize by default. A full cache first evicts values that were read only once.
-	// Values that have ended are released within about two minutes.
+	// Expired and invalidated values are released within about two minutes.
 	Size int
 	// Weigher returns about how many bytes a value takes. If Size is at least 1 MiB, the cache adds the bytes of the key
 	// and of its own record, also for a missing row.
 	Weigher func(V) int64
-	// TTL is how long a value is served at most. Each gets up to a tenth less, so that they do not end together. Default DefaultTTL.
+	// TTL is how long a value is served at most. Each gets up to a tenth less, so that they do not expire together. Default DefaultTTL.
 	TTL time.Duration
 	// TTLOf says how long from now a loaded value is good, as for an access token. If TTL is shorter, that counts.
 	// With zero or less, only the callers that wait for the query get the value.

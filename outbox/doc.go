@@ -22,7 +22,7 @@
 //     and an outage of the database alone clears nothing.
 //   - Registering. A new registration, at the start or after an eviction, is unconfirmed. A deletion that has not seen
 //     it took only records that were committed before it, so a Clear after it establishes the invariant. A witness
-//     saves that Clear: a confirmed follower that has stayed in this node's cluster, or the process whose data folder
+//     saves that Clear: a confirmed follower that has stayed in this node's cluster, or the process whose data directory
 //     this node has restored. The witness is read after registering, so each deletion sees one of the two.
 //   - Postponing. A lone node that has never used a cache has nothing to clear, and its Clear would hit the cluster that
 //     it joins later. So it follows without a confirmed registration, and looks for an older witness when it

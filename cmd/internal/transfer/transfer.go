@@ -63,7 +63,7 @@ type job struct {
 
 	noScripts bool // the target refuses EVAL
 
-	mu     sync.Mutex // guards report while a database is copied, and that database's ledger
+	mu     sync.Mutex // guards report while a database is copied, and that database's checklist
 	report Report
 }
 
@@ -104,17 +104,17 @@ func (j *job) run(ctx context.Context) error {
 			return err
 		}
 	}
-	ledgers := make(map[int]*ledger)
+	checklists := make(map[int]*checklist)
 	for _, db := range databases {
-		ledgers[db] = new(ledger)
-		if err := j.copyDatabase(ctx, db, ledgers[db]); err != nil {
+		checklists[db] = new(checklist)
+		if err := j.copyDatabase(ctx, db, checklists[db]); err != nil {
 			return err
 		}
 	}
 	if err := j.checkServersAgain(); err != nil {
 		return err
 	}
-	for db, l := range ledgers { // at the end, since a later database may evict an earlier one
+	for db, l := range checklists { // at the end, since a later database may evict an earlier one
 		if err := j.checkKept(db, l); err != nil {
 			return err
 		}
@@ -139,7 +139,7 @@ func (j *job) databases() (list []int, err error) {
 	return list, nil
 }
 
-func (j *job) copyDatabase(ctx context.Context, db int, l *ledger) error {
+func (j *job) copyDatabase(ctx context.Context, db int, l *checklist) error {
 	if err := j.source.use(db); err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (j *job) copyDatabase(ctx context.Context, db int, l *ledger) error {
 		return j.scanSource(db, r.read)
 	})
 	for _, target := range j.targets {
-		w := writer{job: j, conn: target, db: db, ledger: l}
+		w := writer{job: j, conn: target, db: db, checklist: l}
 		g.Go(func() error { return w.run(ctx, batches) }) // ends with the reader, or at any error
 	}
 	err := g.Wait()

@@ -24,26 +24,26 @@ func (j *job) checkEmpty(databases []int) error {
 	return nil
 }
 
-// ledger lists the keys that one database of the target should have. It takes 16 bytes for each.
-type ledger struct {
-	entries  []ledgerEntry
+// checklist has the keys that one database of the target should have. It takes 16 bytes for each.
+type checklist struct {
+	entries  []checklistEntry
 	outcomes []outcome // each once
 }
 
-type ledgerEntry struct {
+type checklistEntry struct {
 	hash    uint64 // of the key
 	expires uint32 // in seconds of Unix time
 	outcome uint8  // its index in outcomes
 	found   bool   // in the target, at the end
 }
 
-var ledgerSeed = maphash.MakeSeed()
+var checklistSeed = maphash.MakeSeed()
 
-func (l *ledger) add(key []byte, expires time.Time, o outcome) {
+func (l *checklist) add(key []byte, expires time.Time, o outcome) {
 	if !slices.Contains(l.outcomes, o) {
 		l.outcomes = append(l.outcomes, o)
 	}
-	e := ledgerEntry{hash: maphash.Bytes(ledgerSeed, key), expires: math.MaxUint32, outcome: uint8(slices.Index(l.outcomes, o))}
+	e := checklistEntry{hash: maphash.Bytes(checklistSeed, key), expires: math.MaxUint32, outcome: uint8(slices.Index(l.outcomes, o))}
 	if !expires.IsZero() {
 		e.expires = uint32(min(expires.Unix(), math.MaxUint32))
 	}
@@ -51,9 +51,9 @@ func (l *ledger) add(key []byte, expires time.Time, o outcome) {
 }
 
 // markFound reports whether a key is listed. The entries must be sorted by their hashes.
-func (l *ledger) markFound(key []byte) bool {
-	hash := maphash.Bytes(ledgerSeed, key)
-	i, listed := slices.BinarySearchFunc(l.entries, hash, func(e ledgerEntry, hash uint64) int { return cmp.Compare(e.hash, hash) })
+func (l *checklist) markFound(key []byte) bool {
+	hash := maphash.Bytes(checklistSeed, key)
+	i, listed := slices.BinarySearchFunc(l.entries, hash, func(e checklistEntry, hash uint64) int { return cmp.Compare(e.hash, hash) })
 	for ; i < len(l.entries) && l.entries[i].hash == hash; i++ { // the source may have listed it twice
 		l.entries[i].found = true
 	}
@@ -62,7 +62,7 @@ func (l *ledger) markFound(key []byte) bool {
 
 // checkKept counts the keys that the target no longer has. A full cache accepts every write, and evicts.
 // It looks for each key, because other keys in the target would hide a loss from a count.
-func (j *job) checkKept(db int, l *ledger) error {
+func (j *job) checkKept(db int, l *checklist) error {
 	if j.DryRun || len(l.entries) == 0 && !j.CountOthers {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (j *job) checkKept(db int, l *ledger) error {
 	} else if err != nil {
 		return err
 	}
-	slices.SortFunc(l.entries, func(a, b ledgerEntry) int { return cmp.Compare(a.hash, b.hash) })
+	slices.SortFunc(l.entries, func(a, b checklistEntry) int { return cmp.Compare(a.hash, b.hash) })
 	err := j.targets[0].scan(j.Prefixes, func(keys [][]byte) error {
 		for _, key := range keys {
 			listed := l.markFound(key)

@@ -20,8 +20,8 @@ return 1`
 type writer struct {
 	*job
 	*conn
-	db     int
-	ledger *ledger
+	db        int
+	checklist *checklist
 }
 
 func (w writer) run(ctx context.Context, batches <-chan []item) error {
@@ -56,7 +56,7 @@ func (w writer) countPresent(it *item, o outcome) {
 	defer w.mu.Unlock()
 	w.report.add(o, 1)
 	if !w.DryRun {
-		w.ledger.add(it.key, it.expires, o)
+		w.checklist.add(it.key, it.expires, o)
 	}
 }
 

@@ -38,7 +38,7 @@ type Status struct {
 	// Protocol 5.3 lacks the History, and these.
 	Renamed  bool   // the node has another name than the last run of its folder
 	Leaves   bool   // it was told to leave, and waits to see whether all others were
-	DropUpTo uint64 // see Ledger
+	DropUpTo uint64 // see LateFiles
 
 	KnowsEnds bool // the node has compat.Peer.HasEnds
 }

@@ -11,15 +11,15 @@ import (
 )
 
 // A node may come with its file after the others have begun to serve. It turns active with those copies, and the owners
-// merge them with their own, as after a network partition. datadir.Ledger says which files the members expect.
+// merge them with their own, as after a network partition. datadir.LateFiles says which files the members expect.
 
-// trackLedger makes the store keep what an expected file must not undo.
-func (m *Machine) trackLedger(now time.Duration) {
-	m.ledger.Prune(now)
-	if m.ledger.Expects() {
+// trackLateFiles makes the store keep what an expected file must not undo.
+func (m *Machine) trackLateFiles(now time.Duration) {
+	m.lateFiles.Prune(now)
+	if m.lateFiles.Expects() {
 		m.keepUntil = now + roster.RememberAfter
 	}
-	m.late.lostSlots(len(m.ledger.Lacking()), m.Now.WithoutCopy)
+	m.late.lostSlots(len(m.lateFiles.Lacking()), m.Now.WithoutCopy)
 }
 
 // lateFiles tells slots that are only late from those that are lost.
@@ -62,7 +62,7 @@ func (m *Machine) Listed(x *codec.ListTagged, found []uint64) bool {
 		}
 	}
 	if x.End == nil { // see members.Members.NoteEnd
-		m.ledger.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, m.status.Era)
+		m.lateFiles.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, m.status.Era)
 	}
 	return table.MembersDigest == x.Digest // that node may have come during the listing
 }
@@ -75,23 +75,23 @@ func (m *Machine) compareHistory(s *datadir.Status) {
 	}
 	if s.Folder == own.Folder && s.File == own.File && own.Renamed && len(own.Needs) == 0 {
 		// This node has restored the file of an image. One that others have stopped with has only moved.
-		m.ledger.DropUpTo = max(m.ledger.DropUpTo, m.restoredAt)
+		m.lateFiles.DropUpTo = max(m.lateFiles.DropUpTo, m.restoredAt)
 	}
 	if s.Phase < datadir.Resuming {
 		return
 	}
 	if s.Phase >= datadir.Serving && own.Phase >= datadir.Serving {
-		m.ledger.Meet(&s.History, m.Now.Uptime)
+		m.lateFiles.Meet(&s.History, m.Now.Uptime)
 		own.Lineage, own.Era = max(own.Lineage, s.Lineage), max(own.Era, s.Era)
 	}
 	if m.skipped && s.Stage == datadir.Saved { // it has brought its file after all
 		m.outcome.Fault, m.skipped = nil, false
 	}
-	if m.ledger.Came(&s.Note) {
+	if m.lateFiles.Came(&s.Note) {
 		m.late.came[s.Folder] = true
 	}
-	m.ledger.DropUpTo = max(m.ledger.DropUpTo, s.DropUpTo)
-	if missed := m.ledger.Returned(s); missed != nil {
+	m.lateFiles.DropUpTo = max(m.lateFiles.DropUpTo, s.DropUpTo)
+	if missed := m.lateFiles.Returned(s); missed != nil {
 		m.out.Missed = append(m.out.Missed, missed)
 	}
 }

@@ -32,12 +32,12 @@ func (m *Machine) adopt(d datadir.Decision, others []datadir.Status) {
 // join takes over what the members know.
 func (m *Machine) join(others []datadir.Status) {
 	members := slices.DeleteFunc(slices.Clone(others), func(o datadir.Status) bool { return o.Phase < datadir.Serving })
-	m.ledger = datadir.NewLedger(m.status.Folder) // an earlier attempt may have seen other members
+	m.lateFiles = datadir.NewLateFiles(m.status.Folder) // an earlier attempt may have seen other members
 	for i := range members {
 		if i == 0 {
-			m.ledger.Inherit(&members[i].History, m.Now.Uptime)
+			m.lateFiles.Inherit(&members[i].History, m.Now.Uptime)
 		} else {
-			m.ledger.Meet(&members[i].History, m.Now.Uptime)
+			m.lateFiles.Meet(&members[i].History, m.Now.Uptime)
 		}
 	}
 	m.inheritNeeds(members)
@@ -45,8 +45,8 @@ func (m *Machine) join(others []datadir.Status) {
 	if !m.HasFile() && !slices.ContainsFunc(members, hasTakenOver) {
 		m.status.LoseMemory()
 	}
-	m.ledger.Came(&m.status.Note)
-	m.ledger.Member(datadir.Need{Name: m.status.Name, Folder: m.status.Folder, Run: m.status.Run + 1})
+	m.lateFiles.Came(&m.status.Note)
+	m.lateFiles.Member(datadir.Need{Name: m.status.Name, Folder: m.status.Folder, Run: m.status.Run + 1})
 	for i := range members {
 		m.status.Lineage = max(m.status.Lineage, members[i].Lineage)
 		m.status.Era = max(m.status.Era, members[i].Era)
@@ -59,17 +59,17 @@ func (m *Machine) begin(d datadir.Decision, others []datadir.Status) {
 	m.status.LoseMemory()
 	m.status.Lineage = cmp.Or(m.status.Lineage, m.cfg.Lineage)
 	m.beginEra(others)
-	m.ledger = datadir.NewLedger(m.status.Folder)
+	m.lateFiles = datadir.NewLateFiles(m.status.Folder)
 	for _, former := range m.roster.Formers() {
 		if former.Stopped {
 			m.outcome.Stopped = append(m.outcome.Stopped, former.Name)
 		}
 	}
 	if m.cfg.DataTrust > 0 || m.roster.Self().Fence > 1 { // the missing nodes may be a quorum
-		m.ledger.Expect(d.Missing, datadir.Skipped, m.Now.Uptime)
+		m.lateFiles.Expect(d.Missing, datadir.Skipped, m.Now.Uptime)
 	}
 	if m.cfg.DataTrust > 0 {
-		m.ledger.ExpectAny(m.Now.Present, m.Now.Uptime, m.cfg.DataTrust)
+		m.lateFiles.ExpectAny(m.Now.Present, m.Now.Uptime, m.cfg.DataTrust)
 	}
 }
 
@@ -80,7 +80,7 @@ func (m *Machine) resume(d datadir.Decision, others []datadir.Status) {
 	m.inheritNeeds(files)
 	m.roster.Await(d.With)
 	m.beginEra(others)
-	m.ledger = datadir.NewLedger(m.status.Folder)
+	m.lateFiles = datadir.NewLateFiles(m.status.Folder)
 	if !m.HasFile() {
 		m.status.LoseMemory()
 		return
@@ -91,10 +91,10 @@ func (m *Machine) resume(d datadir.Decision, others []datadir.Status) {
 	}
 	m.status.Lineage = cmp.Or(m.status.Lineage, m.cfg.Lineage)
 	if !overridden(files) {
-		m.ledger.Inherit(&m.status.History, m.Now.Uptime-m.Now.Age)
+		m.lateFiles.Inherit(&m.status.History, m.Now.Uptime-m.Now.Age)
 	}
 	for i := range others { // their runs have ended with this stop, and the rule has judged them
-		m.ledger.Resumed(&others[i].Note)
+		m.lateFiles.Resumed(&others[i].Note)
 	}
 	m.useFile(d, others)
 }
@@ -112,10 +112,10 @@ func (m *Machine) beginEra(others []datadir.Status) {
 func (m *Machine) useFile(d datadir.Decision, others []datadir.Status) {
 	now, found := m.Now.Uptime, &m.cfg.Found
 	m.restoredAt = min(max(m.status.Clock, hlc.At(m.status.At)), m.Now.Present)
-	m.ledger.Learn(&m.status.History, now-m.Now.Age)
+	m.lateFiles.Learn(&m.status.History, now-m.Now.Age)
 	withFiles := slices.DeleteFunc(slices.Clone(d.Missing), func(x datadir.Need) bool { return !found.MayHaveFile(x) || found.Skipped(x) })
-	m.ledger.Expect(withFiles, datadir.Late, now)
-	m.ledger.Trust(d.Trusted, m.restoredAt, found.Era, now)
+	m.lateFiles.Expect(withFiles, datadir.Late, now)
+	m.lateFiles.Trust(d.Trusted, m.restoredAt, found.Era, now)
 	for i := range others {
 		if o := &others[i]; slices.Contains(d.Keepers, o.Folder) {
 			m.out.Missed = append(m.out.Missed, found.Missed(&o.History))

@@ -31,13 +31,13 @@ func (m *Machine) Status() datadir.Status {
 		own.Phase = datadir.Serving
 	}
 	s := *own
-	s.Age, s.DropUpTo = m.Now.Age, m.ledger.DropUpTo
+	s.Age, s.DropUpTo = m.Now.Age, m.lateFiles.DropUpTo
 	if s.Phase >= datadir.Serving { // it names the nodes that it would need if it left now
 		m.Track()
 		s.Needs, s.Age = m.needs.List(own.Folder, m.Now.Uptime), 0
 	}
 	if s.Phase >= datadir.Going {
-		m.ledger.Fill(&s.History, m.Now.Uptime)
+		m.lateFiles.Fill(&s.History, m.Now.Uptime)
 	}
 	return s
 }
@@ -74,12 +74,12 @@ func (m *Machine) Changed(e *roster.Effects) (keepUntil time.Duration, abandons 
 		run := datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}
 		switch {
 		case !d.Left:
-			m.ledger.Lost(run, m.status.Era, now)
+			m.lateFiles.Lost(run, m.status.Era, now)
 			m.status.Era++
 		case d.Folder != 0 && m.roster.Self().State >= roster.Leaving: // it has stopped together with this node
-			m.ledger.Expect([]datadir.Need{run}, datadir.CutOff, now)
+			m.lateFiles.Expect([]datadir.Need{run}, datadir.CutOff, now)
 		case d.Folder != 0:
-			m.ledger.Left(run, m.status.Era, now)
+			m.lateFiles.Left(run, m.status.Era, now)
 			m.status.Era++
 		}
 	}
@@ -88,7 +88,7 @@ func (m *Machine) Changed(e *roster.Effects) (keepUntil time.Duration, abandons 
 		for _, o := range m.lastTable {
 			folders = append(folders, o.Folder)
 		}
-		m.ledger.ExpectOnly(folders...)
+		m.lateFiles.ExpectOnly(folders...)
 	}
 	if e.Table != nil || len(e.Departed) > 0 {
 		m.Track()
@@ -124,13 +124,13 @@ func (m *Machine) Track() {
 		}
 		if o.InTable() {
 			m.needs.Member(x, now)
-			m.ledger.Member(x)
+			m.lateFiles.Member(x)
 		}
 		if o.InTable() && !KeepsHistory(&o) {
-			m.ledger.ExpectOnly()
+			m.lateFiles.ExpectOnly()
 		}
 	}
-	m.trackLedger(now)
+	m.trackLateFiles(now)
 }
 
 // KeepsHistory reports whether a member keeps its deletions for the files that the others expect.

@@ -70,12 +70,12 @@ type Machine struct {
 	informed bool          // members that serve have told all that they know
 
 	// See late.go.
-	ledger     datadir.Ledger
+	lateFiles  datadir.LateFiles
 	keepUntil  time.Duration // until then the store keeps deletions for a file
 	skipped    bool          // the outcome only says that this node has begun without the files of others
 	late       lateFiles
 	restoredAt uint64 // the version of the stop whose file this node has restored, or 0
-	dropped    uint64 // the ledger's DropUpTo that the store has got
+	dropped    uint64 // the DropUpTo of lateFiles that the store has got
 	merge      merge
 
 	// See stop.go.
@@ -89,12 +89,12 @@ func New(cfg Config, r Roster) *Machine {
 	note.Name = self.Name
 	return &Machine{
 		cfg: cfg, roster: r,
-		status:  datadir.Status{ID: self.ID, Note: note, Renamed: cfg.Found.Name != self.Name, KnowsEnds: compat.ForPeer(self.Speaks).HasEnds()},
-		outcome: Outcome{Fault: cfg.Fault},
-		heard:   make(map[protocol.Member]heard),
-		needs:   make(datadir.Needs),
-		ledger:  datadir.NewLedger(note.Folder),
-		late:    lateFiles{came: make(map[uint64]bool)},
+		status:    datadir.Status{ID: self.ID, Note: note, Renamed: cfg.Found.Name != self.Name, KnowsEnds: compat.ForPeer(self.Speaks).HasEnds()},
+		outcome:   Outcome{Fault: cfg.Fault},
+		heard:     make(map[protocol.Member]heard),
+		needs:     make(datadir.Needs),
+		lateFiles: datadir.NewLateFiles(note.Folder),
+		late:      lateFiles{came: make(map[uint64]bool)},
 	}
 }
 
@@ -109,8 +109,8 @@ type Effects struct {
 func (m *Machine) Effects() Effects {
 	out := m.out
 	m.out = Effects{}
-	if m.ledger.DropUpTo > m.dropped {
-		m.dropped = m.ledger.DropUpTo
+	if m.lateFiles.DropUpTo > m.dropped {
+		m.dropped = m.lateFiles.DropUpTo
 		out.DropUpTo, out.Tell = m.dropped, m.roster.Others()
 	}
 	return out
@@ -133,7 +133,7 @@ type Outcome struct {
 // Outcome returns what has become of the file.
 func (m *Machine) Outcome() Outcome {
 	outcome := m.outcome
-	outcome.FilesMissing = m.ledger.Lacking()
+	outcome.FilesMissing = m.lateFiles.Lacking()
 	outcome.SlotsLost = m.late.lostSlots(len(outcome.FilesMissing), m.Now.WithoutCopy)
 	return outcome
 }

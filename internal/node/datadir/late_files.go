@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Ledger is the part of a History that changes while a node serves. All times are on this node's clock. Its owner guards it.
+// LateFiles is the part of a History that changes while a node serves. All times are on this node's clock. Its owner guards it.
 //
 // A late file is merged only if every member expects it. So a member that expects a file keeps its deletions and its
 // listings, and stops expecting it when the cluster may have lost some of them.
-type Ledger struct {
+type LateFiles struct {
 	expected, trusted absentees
 	returned          map[uint64]bool // folders that have shown their runs; other members may still list them as trusted
 	listed            Listings
@@ -31,9 +31,9 @@ type absentee struct {
 	until time.Duration
 }
 
-// NewLedger returns the ledger of the node with that folder. It expects nothing.
-func NewLedger(folder uint64) Ledger {
-	return Ledger{expected: make(absentees), trusted: make(absentees), returned: map[uint64]bool{folder: true}}
+// NewLateFiles returns the LateFiles of the node with that folder. It expects nothing.
+func NewLateFiles(folder uint64) LateFiles {
+	return LateFiles{expected: make(absentees), trusted: make(absentees), returned: map[uint64]bool{folder: true}}
 }
 
 func (l absentees) put(x Absentee, since time.Duration) {
@@ -54,7 +54,7 @@ func (l absentees) list(now time.Duration) (list []Absentee) {
 }
 
 // Inherit takes over the history of the memory that this node will have. Its times count from since.
-func (l *Ledger) Inherit(h *History, since time.Duration) {
+func (l *LateFiles) Inherit(h *History, since time.Duration) {
 	for _, x := range h.Expected {
 		l.expected.put(x, since)
 	}
@@ -62,7 +62,7 @@ func (l *Ledger) Inherit(h *History, since time.Duration) {
 }
 
 // Meet combines this node's history with that of another member. A file stays expected only if both expect it.
-func (l *Ledger) Meet(h *History, now time.Duration) {
+func (l *LateFiles) Meet(h *History, now time.Duration) {
 	_, expectsAny := l.expected[anyFolder]
 	maps.DeleteFunc(l.expected, func(folder uint64, x absentee) bool {
 		theirs := func(y Absentee) bool { return y.Folder == folder || y.Folder == anyFolder }
@@ -77,7 +77,7 @@ func (l *Ledger) Meet(h *History, now time.Duration) {
 }
 
 // Learn adds the trusted runs and the listings of another memory.
-func (l *Ledger) Learn(h *History, since time.Duration) {
+func (l *LateFiles) Learn(h *History, since time.Duration) {
 	for _, x := range h.trusted {
 		if l.returned[x.Folder] {
 			continue
@@ -89,19 +89,19 @@ func (l *Ledger) Learn(h *History, since time.Duration) {
 }
 
 // Expect notes that the cluster serves without the files of these runs, and will merge them when they come.
-func (l *Ledger) Expect(needs []Need, why Absence, now time.Duration) {
+func (l *LateFiles) Expect(needs []Need, why Absence, now time.Duration) {
 	for _, x := range needs {
 		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: why, For: LostFor}, now)
 	}
 }
 
 // ExpectAny is Expect for all files that are older than a version. A node with an empty folder does not know who has one.
-func (l *Ledger) ExpectAny(version uint64, now, period time.Duration) {
+func (l *LateFiles) ExpectAny(version uint64, now, period time.Duration) {
 	l.expected.put(Absentee{Folder: anyFolder, absence: Skipped, version: version, For: period}, now)
 }
 
 // Trust notes that the cluster serves entries up to a version, although later runs of these nodes may have deleted some.
-func (l *Ledger) Trust(needs []Need, version, era uint64, now time.Duration) {
+func (l *LateFiles) Trust(needs []Need, version, era uint64, now time.Duration) {
 	for _, x := range needs {
 		if old, known := l.trusted[x.Folder]; !known || old.Run != x.Run {
 			l.trusted.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, version: version, era: era, For: LostFor}, now)
@@ -111,7 +111,7 @@ func (l *Ledger) Trust(needs []Need, version, era uint64, now time.Duration) {
 }
 
 // keepExpecting keeps the deletions for a node that has parted before the stop. A later run of it may bring a file.
-func (l *Ledger) keepExpecting(folder uint64, until time.Duration) {
+func (l *LateFiles) keepExpecting(folder uint64, until time.Duration) {
 	if x, known := l.expected[folder]; known && x.absence == Departed {
 		x.until = until
 		l.expected[folder] = x
@@ -120,7 +120,7 @@ func (l *Ledger) keepExpecting(folder uint64, until time.Duration) {
 
 // Lost notes that a member is gone without a goodbye. It may have had the only record of a deletion, so no file of an
 // earlier stop is safe any more. The member itself may have saved, like one side of a partition.
-func (l *Ledger) Lost(x Need, era uint64, now time.Duration) {
+func (l *LateFiles) Lost(x Need, era uint64, now time.Duration) {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.absence.lacksFile() })
 	if x.Folder != anyFolder {
 		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: CutOff, era: era, For: LostFor}, now)
@@ -128,19 +128,19 @@ func (l *Ledger) Lost(x Need, era uint64, now time.Duration) {
 }
 
 // Left notes that a member with a folder has said goodbye.
-func (l *Ledger) Left(x Need, era uint64, now time.Duration) {
+func (l *LateFiles) Left(x Need, era uint64, now time.Duration) {
 	l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: Departed, era: era, For: NeededFor}, now)
 }
 
 // ExpectOnly stops expecting all other files, because the memory lacks deletions for them.
-func (l *Ledger) ExpectOnly(folders ...uint64) {
+func (l *LateFiles) ExpectOnly(folders ...uint64) {
 	maps.DeleteFunc(l.expected, func(folder uint64, _ absentee) bool {
 		return folder == anyFolder || !slices.Contains(folders, folder)
 	})
 }
 
 // Resumed notes that a node was present when the cluster resumed, so that no file is to come from it.
-func (l *Ledger) Resumed(n *Note) {
+func (l *LateFiles) Resumed(n *Note) {
 	if x, known := l.expected[n.Folder]; known && x.absence == CutOff && n.From > x.Run {
 		l.dropParted()
 	}
@@ -151,13 +151,13 @@ func (l *Ledger) Resumed(n *Note) {
 
 // dropParted stops expecting the runs that have parted from this memory, because a lost run has taken deletions with it.
 // Lost has dropped the files of the stops before that.
-func (l *Ledger) dropParted() {
+func (l *LateFiles) dropParted() {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return !x.absence.lacksFile() })
 }
 
 // Member notes that a run is in the cluster, so that no file is to come from its folder or under its name. If it
 // replaces a lost run whose memory has not come back, that run's deletions are gone.
-func (l *Ledger) Member(run Need) {
+func (l *LateFiles) Member(run Need) {
 	for folder, x := range l.expected {
 		if folder == anyFolder || folder != run.Folder && x.Name != run.Name {
 			continue
@@ -170,7 +170,7 @@ func (l *Ledger) Member(run Need) {
 }
 
 // Came notes that a node serves with the memory of a note. It reports whether that is a file which the cluster has lacked.
-func (l *Ledger) Came(n *Note) (lacked bool) {
+func (l *LateFiles) Came(n *Note) (lacked bool) {
 	x, known := l.expected[n.Folder]
 	if known && x.absence == CutOff && n.From <= x.Run && n.Run >= x.Run {
 		delete(l.expected, n.Folder)
@@ -180,7 +180,7 @@ func (l *Ledger) Came(n *Note) (lacked bool) {
 
 // Returned notes that a node has decided with which memory it serves. If that lacks a run which this cluster has
 // trusted not to exist, DropUpTo rises. If it has such a run, Returned returns that run's listings.
-func (l *Ledger) Returned(s *Status) *Missed {
+func (l *LateFiles) Returned(s *Status) *Missed {
 	if len(l.returned) < maxNeeds {
 		l.returned[s.Folder] = true
 	}
@@ -199,17 +199,17 @@ func (l *Ledger) Returned(s *Status) *Missed {
 }
 
 // Listed notes a listing by tag, if a file may come.
-func (l *Ledger) Listed(x Listing, era uint64) {
+func (l *LateFiles) Listed(x Listing, era uint64) {
 	if l.Expects() {
 		l.listed.add(x, era)
 	}
 }
 
 // Expects reports whether a file may come.
-func (l *Ledger) Expects() bool { return len(l.expected) > 0 }
+func (l *LateFiles) Expects() bool { return len(l.expected) > 0 }
 
 // Lacking returns the sorted names of the nodes without whose files the cluster has begun to serve, as far as they are known.
-func (l *Ledger) Lacking() (names []string) {
+func (l *LateFiles) Lacking() (names []string) {
 	for _, x := range l.expected {
 		if x.absence.lacksFile() && x.Folder != anyFolder {
 			names = append(names, x.Name)
@@ -220,7 +220,7 @@ func (l *Ledger) Lacking() (names []string) {
 }
 
 // Prune forgets what does not count any more.
-func (l *Ledger) Prune(now time.Duration) {
+func (l *LateFiles) Prune(now time.Duration) {
 	over := func(_ uint64, x absentee) bool { return now >= x.until }
 	maps.DeleteFunc(l.expected, over)
 	maps.DeleteFunc(l.trusted, over)
@@ -231,8 +231,8 @@ func (l *Ledger) Prune(now time.Duration) {
 	}
 }
 
-// Fill writes the ledger into a history.
-func (l *Ledger) Fill(h *History, now time.Duration) {
+// Fill writes l into a history.
+func (l *LateFiles) Fill(h *History, now time.Duration) {
 	h.Expected, h.trusted = l.expected.list(now), l.trusted.list(now)
 	h.Listed = Listings{}
 	h.Listed.merge(&l.listed)

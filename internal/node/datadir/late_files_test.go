@@ -8,26 +8,26 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-func TestLedgerExpects(t *testing.T) {
+func TestLateFilesExpects(t *testing.T) {
 	b, c := need("b", 1, Stopped), need("c", 1, Stopped)
 	other := func(why Absence, files ...Need) *History {
 		n := note("x", 1, Saved).keeps(1, why, files...)
 		return &n.History
 	}
 	for name, x := range map[string]struct {
-		events func(*Ledger)
+		events func(*LateFiles)
 		want   []string
 	}{
-		"a late node":              {func(*Ledger) {}, []string{"b"}},
-		"it has come":              {func(l *Ledger) { l.Member(need("b", 2, MayServe)) }, nil},
-		"its name is taken":        {func(l *Ledger) { l.Member(Need{Name: "b", Folder: 7}) }, nil},
-		"a day later":              {func(l *Ledger) { l.Prune(LostFor) }, nil},
-		"another member is lost":   {func(l *Ledger) { l.Lost(c, 1, 0) }, []string{"c"}},
-		"a member expects it too":  {func(l *Ledger) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},
-		"a member does not":        {func(l *Ledger) { l.Meet(other(Late, c), 0) }, nil},
-		"this node expects anyone": {func(l *Ledger) { l.ExpectAny(1, 0, time.Minute); l.Meet(other(Late, b, c), 0); l.Prune(time.Hour) }, []string{"b", "c"}},
+		"a late node":              {func(*LateFiles) {}, []string{"b"}},
+		"it has come":              {func(l *LateFiles) { l.Member(need("b", 2, MayServe)) }, nil},
+		"its name is taken":        {func(l *LateFiles) { l.Member(Need{Name: "b", Folder: 7}) }, nil},
+		"a day later":              {func(l *LateFiles) { l.Prune(LostFor) }, nil},
+		"another member is lost":   {func(l *LateFiles) { l.Lost(c, 1, 0) }, []string{"c"}},
+		"a member expects it too":  {func(l *LateFiles) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},
+		"a member does not":        {func(l *LateFiles) { l.Meet(other(Late, c), 0) }, nil},
+		"this node expects anyone": {func(l *LateFiles) { l.ExpectAny(1, 0, time.Minute); l.Meet(other(Late, b, c), 0); l.Prune(time.Hour) }, []string{"b", "c"}},
 	} {
-		l := NewLedger('a')
+		l := NewLateFiles('a')
 		l.Expect([]Need{b}, Late, 0)
 		x.events(&l)
 		var h History
@@ -44,7 +44,7 @@ func TestLedgerExpects(t *testing.T) {
 
 // Another member may still list a node as trusted when this one has seen it return. Its later crash is an ordinary one.
 func TestReturnedNodeIsNotTrustedAgain(t *testing.T) {
-	l := NewLedger('a')
+	l := NewLateFiles('a')
 	l.Trust([]Need{need("b", 1, Stopped)}, 5, 1, 0)
 	var stale History
 	l.Fill(&stale, 0)
