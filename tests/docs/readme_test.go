@@ -97,8 +97,8 @@ func TestDocumentCode(t *testing.T) {
 				vet(t, document, source)
 			case err == nil:
 				rest.WriteString(source)
-			default: // statements
-				rest.WriteString("func _(ctx context.Context, node *cluster.Node) {\n" + source + "}\n")
+			default: // statements, which may declare their own node
+				rest.WriteString("func _(ctx context.Context, node *cluster.Node) {{\n" + source + "}}\n")
 			}
 		}
 		if rest.Len() > 0 {
