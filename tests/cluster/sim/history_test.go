@@ -76,14 +76,14 @@ func (w *world) checkHistory(t *testing.T, periods []harness.Span) {
 	w.checked += w.log.CallsIn(periods)
 	w.excused += w.log.CallsIn(harness.Always) - w.log.CallsIn(periods)
 	for key, in := range w.log.Stale(t, periods) {
-		w.fail("reads are current", "%s has a stale read %v:\n%s", key, in, w.log.Tail(key, w.firstStale(t, key, in), 25))
+		w.fail(stale, "%s has a stale read %v:\n%s", key, in, w.log.Tail(key, w.firstStale(t, key, in), 25))
 	}
 	for key, d := range w.log.Invented() {
-		w.fail("reads are current", "%s returned %s for %s, which nobody had set:\n%s", d.Node, d.Value, key, w.log.Tail(key, d.Ret, 25))
+		w.fail(stale, "%s returned %s for %s, which nobody had set:\n%s", d.Node, d.Value, key, w.log.Tail(key, d.Ret, 25))
 	}
 	for _, r := range w.log.Revivals(periods) {
 		wrong := fmt.Sprintf("a deleted value of %s came back:\n%s", r.Key, w.log.Tail(r.Key, r.In.To, 25))
-		w.addClaim(claim{Span: r.In, what: "reads are current", needs: intact | unevicted, wrong: wrong})
+		w.addClaim(claim{Span: r.In, what: stale, needs: intact | unevicted, wrong: wrong})
 	}
 }
 

@@ -10,6 +10,8 @@
 //	sim_test.go         runs seeds and plans, and shrinks them
 //	plan_test.go        the text of a plan, and its settings
 //	steps_test.go       what each step does
+//	calls_test.go       the steps that make calls, and expect something
+//	written_test.go     plays the plans in testdata
 //	draw_test.go        draws a plan from a seed
 //	world_test.go       one run, from its start to its verdict
 //	processes_test.go   starts, pauses and ends the nodes

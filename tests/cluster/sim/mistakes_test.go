@@ -5,7 +5,6 @@ package sim
 import (
 	"cmp"
 	"flag"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,14 +22,12 @@ func init() {
 }
 
 const (
-	stale  = "reads are current"
-	lost   = "no entry is lost"
 	late   = "calls keep their deadlines"
 	behind = "no read is behind the database"
 	heals  = "the cluster heals"
 )
 
-// findings has mutations, the claim that each one breaks, and a plan that shows it.
+// findings has mutations, the claim that each one breaks, and a plan that shows it, or the name of one in testdata.
 var findings = []struct{ mistakes, breaks, plan string }{
 	{
 		"local/no-begin local/ignores-running local/ignores-ended local/shares-named-query local/ends-after-failure local/miss-lacks-tags",
@@ -80,19 +77,32 @@ var findings = []struct{ mistakes, breaks, plan string }{
 	{"cluster/repeats-grant", heals, "run locks; backups 0; with uneven; patience -1s; start a b c d; partition c rejecting; 2s; heal; 3s; kill d"},
 	{"cluster/same-incarnation", heals, "run entries; start a b c; kill a; 1s; start a; 2s; roll b"},
 	{"cluster/drops-failures", heals, "run entries; older 3; start a b c d; poweroff b; partition c; 10s; heal"},
+	{"cluster/late-events", heals, "run ledger; with idle; older 3; start a b c d; 3*{partition {b|c d}; 4s..8s; heal; 100ms..3s}"},
+	{"protocol/depends-on-forgotten", "a SetIf fails after another write", "run updates; start a b"},
+
+	{"patience/has-no-patience", lost, "patience/two-pause"},
+	{"patience/serves-while-holding", stale, "patience/old-copies-wait"},
+	{"patience/forgets-paused-ancestor", lost, "pauses/return-after-crash-loop"},
+	{"patience/leaves-without-heir", lost, "deploys/other-is-paused"},
+	{"patience/hears-no-goodbyes", expected, "deploys/replaced-during-pause"},
+	{"patience/tries-no-seeds", lost, "deploys/replaced-during-partition"},
+	{"protocol/one-floor-for-all", lost, "full/two-pause"},
+	{"full/extras-go-before-pages", lost, "full/new-replicas-fail"},
 }
 
 // Each mutation breaks its claim with one of the first seeds, and the plans pass without one.
 func TestSimFindsMistakes(t *testing.T) {
-	listed := []string{"cluster/late-events"} // only TestSimFindsFaults in internal/node finds it
+	var listed []string
+	written := writtenPlans()
 	for _, f := range findings {
+		text := variants(cmp.Or(written[f.plan], f.plan))[0]
 		for mistake := range strings.FieldsSeq(f.mistakes) {
 			listed = append(listed, mistake)
 			t.Run(mistake, func(t *testing.T) {
 				defer mistakes.Make("")
 				mistakes.Make(mistake)
 				for seed := uint64(1); seed <= cmp.Or(*harness.Seeds, 60); seed++ {
-					if play(t, read(t, fmt.Sprint(f.plan, "; seed ", seed))).breaks(f.breaks) {
+					if play(t, read(t, resolve(text, seed))).breaks(f.breaks) {
 						t.Log("found with seed", seed)
 						return
 					}
@@ -100,7 +110,7 @@ func TestSimFindsMistakes(t *testing.T) {
 				t.Errorf("it stays true that %s", f.breaks)
 			})
 		}
-		t.Run("none", func(t *testing.T) { expectPromises(t, read(t, f.plan)) })
+		t.Run("none", func(t *testing.T) { expectPromises(t, read(t, resolve(text, 0))) })
 	}
 	for _, dir := range []string{"cluster", "stories"} {
 		for _, file := range must(filepath.Glob("../../../testdata/mistakes/" + dir + "/*.txt")) {

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -121,6 +122,9 @@ func (w *world) watchEvents(p *process, events <-chan cluster.Event) {
 		if e.Kind != cluster.MemberFailed || e.Why == roster.Replaced || w.stateOf(p) > leaving {
 			continue
 		}
+		if w.demands(noCrash) && strings.Contains(e.Why, "refuses") {
+			w.fail(noCrash, "%v says of %s: %s", p, e.Name, e.Why)
+		}
 		for _, o := range w.runningOn(e.Name) {
 			if o != p && o.PeerAddr() == e.Peer && o.inTable() {
 				w.noteSplit(p, o)
@@ -227,11 +231,16 @@ func agree(members []*process) bool {
 
 // isWhole reports whether all members serve and agree, and every slot has its backups.
 func (w *world) isWhole() bool {
+	return len(w.members()) >= w.fence && w.areWhole(func(*process) bool { return true })
+}
+
+// areWhole is isWhole for some of the members, with or without a quorum. among is called with mu held.
+func (w *world) areWhole(among func(*process) bool) bool {
 	unsettled := w.all(func(p *process) bool {
-		return !p.host.client && p.state <= leaving && (p.state != serving || p.pause != nil)
+		return among(p) && !p.host.client && p.state <= leaving && (p.state != serving || p.pause != nil)
 	})
-	members := w.members()
-	if len(unsettled) > 0 || len(members) < w.fence || !agree(members) {
+	members := w.all(func(p *process) bool { return among(p) && p.runs() && !p.host.client })
+	if len(unsettled) > 0 || !agree(members) {
 		return false
 	}
 	backedUp := 0

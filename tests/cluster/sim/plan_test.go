@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -36,23 +37,47 @@ type settings struct {
 	older                    bool // host a poses as a member of protocol 5.minor
 	minor                    byte
 	features                 []string
+	demanded                 []string // claims
 }
 
 // features are the words of the setting "with".
 var features = []string{
 	"secret",
-	"uneven",   // some links are up to a hundred times slower than others
-	"skew",     // wall clocks are wrong, and drift
-	"rush",     // the first nodes start at the same instant
-	"full",     // loaded pages fill each node, see harness.Simulation.Full
-	"disk",     // each member has a data directory
-	"discover", // nodes find those that run, as through DNS; otherwise Join has the hosts so far
-	"padding",  // some values have up to 30 KiB
-	"expiry",   // some values expire within milliseconds
-	"standby",  // loaders read a database that lags
-	"keytags",  // lists have KeyTags instead of Tags
-	"fresh",    // loaded rows are refreshed
+	"uneven",    // some links are up to a hundred times slower than others
+	"skew",      // wall clocks are wrong, and drift
+	"rush",      // the first nodes start at the same instant
+	"full",      // loaded pages fill each node, see harness.Simulation.Full
+	"disk",      // each member has a data directory
+	"discover",  // nodes find those that run, as through DNS; otherwise Join has the hosts so far
+	"padding",   // some values have up to 30 KiB
+	"expiry",    // some values expire within milliseconds
+	"standby",   // loaders read a database that lags
+	"keytags",   // lists have KeyTags instead of Tags
+	"fresh",     // loaded rows are refreshed
+	"vanishing", // after a Leave the host is silent, as that of a pod is
+	"idle",      // until the cluster has healed, only steps make calls
 }
+
+// demands are the words of the setting "demand", and the claims that no fault of the plan excuses then. The exceptions
+// must fit any mix of faults, so they excuse more than a particular story may do.
+var demands = map[string]string{"reads": stale, "entries": lost, "merges": lastWins, "deploys": deployed, "goodbyes": noCrash}
+
+const (
+	stale    = "reads are current"
+	lost     = "no entry is lost"
+	lastWins = "the last write wins"
+	deployed = "Start and Leave succeed"
+	noCrash  = "a Leave is not taken for a crash"
+	expected = "a step gets what it expects"
+)
+
+func (c *settings) demand(s step) {
+	for _, word := range s.words {
+		c.demanded = append(c.demanded, demands[word])
+	}
+}
+
+func (c *settings) demands(what string) bool { return slices.Contains(c.demanded, what) }
 
 func (c *settings) with(feature string) bool { return slices.Contains(c.features, feature) }
 
@@ -66,6 +91,7 @@ var setters = map[string]struct {
 	"seed":     {"n", func(c *settings, s step) { c.seed = s.number }},
 	"run":      {"w+", func(c *settings, s step) { c.workloads = append(c.workloads, s.words...) }}, // without it, all run
 	"with":     {"w+", func(c *settings, s step) { c.features = append(c.features, s.words...) }},
+	"demand":   {"w+", (*settings).demand},
 	"backups":  {"n", func(c *settings, s step) { c.backups = int(s.number) }},
 	"fence":    {"n", func(c *settings, s step) { c.fence = int(s.number) }},
 	"zones":    {"n", func(c *settings, s step) { c.zones = int(s.number) }},
@@ -136,6 +162,8 @@ func parseStep(fields []string) (step, error) {
 		known = workloadNames()
 	case "with":
 		known = features
+	case "demand":
+		known = slices.Sorted(maps.Keys(demands))
 	}
 	var form []byte
 	for _, a := range arguments {

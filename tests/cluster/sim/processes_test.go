@@ -163,7 +163,7 @@ func (w *world) start(h *host, moves bool) *process {
 		err := w.boot(p)
 		if err != nil && w.advance(p, failed, booting, joining) {
 			w.say("%v has not started: %v", p, err)
-			s.failed("Start", err)
+			s.claim(deployed, served, false, "%v starts: %v", p, err)
 			time.Sleep(time.Millisecond) // so that the failure is not its own excuse
 			w.noteEnd(p, crash)
 			w.bury(p)
@@ -281,10 +281,14 @@ func (w *world) kill(p *process, how kind) {
 	}
 	w.noteEnd(p, how)
 	if how == powerLoss {
-		w.locked(func() { p.host.unpowered = true })
-		p.host.Crash()
+		w.unplug(p.host)
 	}
 	w.bury(p)
+}
+
+func (w *world) unplug(h *host) {
+	w.locked(func() { h.unpowered = true })
+	h.Crash()
 }
 
 // bury ends a process, and frees its host.
@@ -332,7 +336,8 @@ func (w *world) leave(p *process) {
 			return
 		}
 		w.say("%v has left: %v", p, err)
-		if s.failed("Leave", err) && !p.host.client {
+		s.claim(deployed, served, err == nil, "%v leaves: %v", p, err)
+		if err != nil && !p.host.client {
 			time.Sleep(time.Millisecond) // so that the failure is not its own excuse
 			w.begin(incident{kind: failedLeave, untilWhole: true})
 		}
@@ -340,6 +345,9 @@ func (w *world) leave(p *process) {
 		s.claimInTime("Leave", s.begun, leavesWithin+closesWithin)
 		w.revisit(p)
 		time.Sleep(w.roundTrip()) // a real host still sends what the process has written
+		if w.with("vanishing") {
+			w.unplug(p.host)
+		}
 		w.bury(p)
 	})
 }

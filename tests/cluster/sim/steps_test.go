@@ -7,14 +7,16 @@ import (
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-// verbs are the steps of a plan. A form is a pattern of the sorted arguments: d is a duration, h a host, n a number and
-// w a word. Only the first start, wait, settle, committed and reboot take time. The others go on beside the next steps.
-var verbs = map[string]struct {
+type verb struct {
 	form string
 	do   func(*world, step)
-}{
+}
+
+// verbs are the steps of a plan. A form is a pattern of the sorted arguments: d is a duration, h a host, n a number and
+// w a word. Only the first start, wait, committed and reboot take time. The others go on beside the next steps.
+// calls_test.go adds the steps of written plans.
+var verbs = map[string]verb{
 	"wait":      {"d", (*world).wait},
-	"settle":    {"()", func(w *world, _ step) { await(healsWithin, w.isWhole) }},
 	"committed": {"h", onProcesses((*world).awaitCommit)}, // so that the next step hits a Change after its commit
 
 	"start":    {"h+", (*world).startMembers},
@@ -25,6 +27,7 @@ var verbs = map[string]struct {
 	"poweroff": {"h+", onProcesses(func(w *world, p *process) { w.kill(p, powerLoss) })},
 	"roll":     {"h+", (*world).roll},
 	"replace":  {"(hh)+", (*world).replace},
+	"swap":     {"(hh)+", (*world).swap},
 	"reboot":   {"d", (*world).reboot},
 
 	"pause":  {"h+", onProcesses((*world).pause)},
@@ -103,6 +106,23 @@ func (w *world) replace(s step) {
 				w.leave(p)
 				<-p.ended
 			}
+		}
+	})
+}
+
+// swap is replace for all pairs at once.
+func (w *world) swap(s step) {
+	w.deploys.Go(func() {
+		var fresh, old []*process
+		for pair := range slices.Chunk(s.hosts, 2) {
+			old = append(old, w.runningOn(pair[0])...)
+			fresh = append(fresh, w.start(w.host(pair[1], false), false))
+		}
+		for _, p := range fresh {
+			<-p.started
+		}
+		for _, p := range old {
+			w.leave(p)
 		}
 	})
 }

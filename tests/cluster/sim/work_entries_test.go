@@ -140,8 +140,8 @@ func (x *entries) check(s *story) {
 			return
 		}
 		has := func(key string) bool { return harness.Text(values[key], false) == key }
-		lost := claimPresent(s, "no entry is lost", list, has)
-		s.since(0).claim("a partition loses few entries", mostKept|reserved, len(lost) <= 2+len(list)/20, "%v misses %d of %d", p, len(lost), len(list))
+		missing := claimPresent(s, lost, list, has)
+		s.since(0).claim("a partition loses few entries", mostKept|reserved, len(missing) <= 2+len(list)/20, "%v misses %d of %d", p, len(missing), len(list))
 		// A backup may have what its owner has evicted.
 		s.claim("no node serves an unlisted key", upgraded, !slices.ContainsFunc(omitted, has), "it serves some of %d", len(omitted))
 	}
@@ -157,7 +157,7 @@ func (x *entries) checkCounters(s *story) {
 	for _, key := range keys {
 		for _, d := range s.log.On("counts/" + key) {
 			if d.Kind == harness.CallAdd && !d.Pending {
-				s.since(d.Call).claim("no entry is lost", intact|unevicted, sums[key]&d.Delta != 0, "the counter %s is %b, without %b", key, sums[key], d.Delta)
+				s.since(d.Call).claim(lost, intact|unevicted, sums[key]&d.Delta != 0, "the counter %s is %b, without %b", key, sums[key], d.Delta)
 			}
 		}
 	}

@@ -158,6 +158,17 @@ func (x *locals) probe(p *process) error {
 	return err
 }
 
+// stillKeeps returns an error unless a process has the value that its last probe has loaded.
+func (x *locals) stillKeeps(p *process) error {
+	c := x.on(p).rows
+	before := c.Stats().Misses
+	_, err := c.Get(context.Background(), "probe0")
+	if c.Stats().Misses > before {
+		return errors.New("it has dropped its values")
+	}
+	return err
+}
+
 func (x *locals) check(s *story) {
 	for _, p := range s.running() {
 		x.revisit(s, p)

@@ -179,7 +179,7 @@ func claimLastWrite(s *story, key, value string) {
 	}
 	for _, d := range records {
 		if d.Kind != harness.CallGet && !d.Pending && d.Call > records[at].Ret+clocksDiffer {
-			s.since(records[at].Call).claim("the last write wins", merged, false, "%s has %s:\n%s", key, value, s.log.Tail(key, d.Ret, 12))
+			s.since(records[at].Call).claim(lastWins, merged, false, "%s has %s:\n%s", key, value, s.log.Tail(key, d.Ret, 12))
 			return
 		}
 	}

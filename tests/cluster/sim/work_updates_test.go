@@ -24,7 +24,7 @@ func newUpdates(w *world) workload { return &updates{w: w} }
 func (x *updates) open(p *process) { x.put(p, openBytes(p, "updated", cluster.Options[[]byte]{})) }
 
 func (x *updates) callers() []caller {
-	return []caller{{2, 200 * time.Millisecond, x.call}, {1, time.Second, x.race}, {1, time.Second, x.remove}}
+	return []caller{{2, 200 * time.Millisecond, x.call}, {1, time.Second, x.race}, {1, time.Second, x.remove}, {1, 2 * time.Second, x.overtake}}
 }
 
 func (x *updates) call(s *story) {
@@ -122,6 +122,19 @@ func (x *updates) remove(s *story) {
 	if !s.failed("a Remove", errors.Join(errs[:]...)) {
 		s.claim("one Remove finds a value", intact|unevicted, count > 0, "none finds %s", key)
 	}
+}
+
+// overtake lets a value come and expire between a miss and the SetIf that depends on it.
+func (x *updates) overtake(s *story) {
+	ctx, c, key := context.Background(), x.on(s.pick()), "overtaken"+s.log.Next()
+	miss, err := c.Read(ctx, key)
+	if !cluster.IsMiss(err) || s.failed("a Set", x.on(s.pick()).Set(ctx, key, nil, cluster.TTL(time.Millisecond))) {
+		return
+	}
+	s.sleep(2*time.Millisecond, 2*time.Second)
+	_, _ = c.Read(ctx, key) // so that the owner sees the expired entry
+	err = c.SetIf(ctx, key, nil, miss.Version)
+	s.claim("a SetIf fails after another write", intact, err != nil, "that of %s succeeds", key)
 }
 
 func (x *updates) probe(p *process) error { return x.w.probeOwners(p, x.on(p)) }

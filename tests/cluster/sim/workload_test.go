@@ -34,6 +34,7 @@ type revisitor interface{ revisit(*story, *process) }
 var workloads = map[string]func(*world) workload{
 	"shared":   newShared,
 	"entries":  newEntries,
+	"ledger":   newLedger,
 	"updates":  newUpdates,
 	"waits":    newWaits,
 	"deleted":  newDeleted,

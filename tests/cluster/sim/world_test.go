@@ -41,7 +41,7 @@ type world struct {
 	claims      []claim
 	diary       []string
 
-	// Only the goroutine that plays the plan uses these.
+	// Only the goroutine that plays the plan writes these, and only while no caller runs.
 	healedAt time.Duration
 	outcome
 }
@@ -67,9 +67,16 @@ func play(t *testing.T, p plan) *world {
 	}
 	w.simulate(t, p)
 	exceptions := w.exceptions()
-	w.checkHistory(t, promised(exceptions, current))
+	ofCallers := slices.DeleteFunc(slices.Clone(exceptions), func(e exception) bool { return e.only == nil })
+	applying := func(what string) []exception {
+		if w.demands(what) {
+			return ofCallers
+		}
+		return exceptions
+	}
+	w.checkHistory(t, promised(applying(stale), current))
 	for _, c := range w.claims {
-		if excuse(exceptions, &c) != "" {
+		if excuse(applying(c.what), &c) != "" {
 			w.excused++
 			continue
 		}
@@ -113,7 +120,10 @@ func (w *world) run(p plan) {
 		return
 	}
 	w.tasks.Go(w.monitor)
-	stopCallers := w.startCallers()
+	stopCallers := func() {}
+	if !w.with("idle") {
+		stopCallers = w.startCallers()
+	}
 	time.Sleep(time.Second)
 	for _, s := range steps[1:] {
 		if s.verb != "wait" {

@@ -1,0 +1,226 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// expectations are the steps that only written plans have. Each takes time, and nothing excuses its error.
+// Without hosts, a step means all processes that serve and are not paused.
+var expectations = map[string]struct {
+	form string
+	do   func(*world, step) error
+}{
+	"settle":  {"d?h*", (*world).settle}, // within the duration
+	"probe":   {"h*", onEach((*world).probeProcess)},
+	"dropped": {"h+", onEach(hasDroppedInDoubt)},
+	"hits":    {"h+", onEach(func(w *world, p *process) error { return workOf[*locals](w).stillKeeps(p) })},
+
+	// These need the workload ledger. With a duration, each call has that deadline and may fail.
+	"fill":    {"()", (*world).fill},
+	"litter":  {"()", (*world).litter},
+	"write":   {"d?h*", (*world).writeAccounts},
+	"read":    {"d?h*", (*world).readAccounts},
+	"logout":  {"d", (*world).logOut},
+	"clear":   {"h", onEach(clearAndInvalidate)},
+	"recover": {"()", (*world).recover},
+}
+
+func init() {
+	for name, e := range expectations {
+		verbs[name] = verb{e.form, func(w *world, s step) {
+			if err := e.do(w, s); err != nil {
+				w.fail(expected, "at %v, %s: %v", w.now(), s.text, err)
+			}
+		}}
+	}
+}
+
+func workOf[T workload](w *world) (x T) {
+	for _, candidate := range w.work {
+		if x, ok := candidate.(T); ok {
+			return x
+		}
+	}
+	panic(fmt.Sprintf("a step needs the workload %T", x))
+}
+
+func (s step) means(p *process) bool {
+	return len(s.hosts) == 0 && p.pause == nil || slices.Contains(s.hosts, p.host.Name())
+}
+
+func (w *world) servingIn(s step) []*process {
+	return w.all(func(p *process) bool { return p.state == serving && s.means(p) })
+}
+
+var errNobodyServes = errors.New("no such process serves")
+
+func onEach(do func(*world, *process) error) func(*world, step) error {
+	return func(w *world, s step) (err error) {
+		list := w.servingIn(s)
+		if len(list) < max(len(s.hosts), 1) {
+			return errNobodyServes
+		}
+		for _, p := range list {
+			if err := do(w, p); err != nil {
+				return fmt.Errorf("%v: %w", p, err)
+			}
+		}
+		return nil
+	}
+}
+
+// inParallel makes so many calls, and returns one of their errors.
+func (w *world) inParallel(count int, call func(s *story, i int) error) error {
+	var errs [32]error
+	var calls sync.WaitGroup
+	for first := range errs {
+		s := w.newStory()
+		calls.Go(func() {
+			for i := first; i < count; i += len(errs) {
+				errs[first] = cmp.Or(errs[first], call(s, i))
+			}
+		})
+	}
+	calls.Wait()
+	return cmp.Or(errs[:]...)
+}
+
+// settle lets the deploys finish, and waits until the members are a whole cluster by themselves.
+func (w *world) settle(s step) error {
+	w.deploys.Wait()
+	if !await(cmp.Or(s.time, healsWithin), func() bool { return w.areWhole(s.means) }) {
+		return fmt.Errorf("the members have these tables:%s", w.describeTables())
+	}
+	return nil
+}
+
+func hasDroppedInDoubt(_ *world, p *process) error {
+	if p.Stats().DroppedInDoubt == 0 {
+		return errors.New("it counts no dropped entry")
+	}
+	return nil
+}
+
+// filled is how many entries the step fill sets. They fit into the reserve of a full node.
+const filled = 1000
+
+// fill writes every account, and sets entries that nobody writes again.
+func (w *world) fill(s step) error {
+	ctx, x, list := context.Background(), workOf[*ledger](w), w.servingIn(s)
+	x.untouched = nil
+	for i := range filled {
+		x.untouched = append(x.untouched, entry{fmt.Sprint("kept", i), w.now()})
+	}
+	return w.inParallel(filled, func(s *story, i int) error {
+		p, key := oneOf(s.r, list...), x.untouched[i].key
+		a := x.on(p)
+		err := a.kept.Set(ctx, key, []byte(key))
+		if i < accounts {
+			err = errors.Join(err, x.post(ctx, s, p, i, s.log.Next()))
+		}
+		if i < len(rowKeys) {
+			err = errors.Join(err, a.cleared.Set(ctx, rowKeys[i], nil), a.tagged.Set(ctx, rowKeys[i], nil, cluster.Tags("all")))
+		}
+		return err
+	})
+}
+
+// litter gives most slots something to forget: values are deleted, or replaced by some that expire within 20 s.
+func (w *world) litter(s step) error {
+	ctx, c := context.Background(), workOf[*ledger](w).on(w.servingIn(s)[0]).kept
+	return w.inParallel(2*filled, func(s *story, i int) error {
+		key := "litter" + s.log.Next()
+		if err := c.Set(ctx, key, nil, cluster.TTL(time.Hour)); err != nil {
+			return err
+		}
+		if s.oneIn(4) {
+			return c.Delete(ctx, key)
+		}
+		return c.Set(ctx, key, nil, cluster.TTL(oneOf(s.r, time.Second, time.Duration(i+1)*10*time.Millisecond)))
+	})
+}
+
+// callAccounts makes a call for each account, as a step's duration says.
+func (w *world) callAccounts(s step, call func(context.Context, *story, int) error) error {
+	time.Sleep(time.Microsecond) // calls of one instant count as concurrent
+	return w.inParallel(accounts, func(caller *story, i int) error {
+		if s.time == 0 {
+			return call(context.Background(), caller, i)
+		}
+		ctx, cancel := within(s.time)
+		defer cancel()
+		_ = call(ctx, caller, i)
+		return nil
+	})
+}
+
+// writeAccounts leaves some out, so that it does not hide what earlier steps have done.
+func (w *world) writeAccounts(s step) error {
+	list := w.servingIn(s)
+	return w.callAccounts(s, func(ctx context.Context, s *story, i int) error {
+		if len(list) == 0 {
+			return errNobodyServes
+		}
+		if s.oneIn(3) {
+			return nil
+		}
+		return workOf[*ledger](w).write(ctx, s, oneOf(s.r, list...), i)
+	})
+}
+
+// logOut deletes a few of the values that it finds. A quorum that has started empty finds none, which is as well,
+// because the guarantees except that it vanishes unseen.
+func (w *world) logOut(s step) error {
+	x, list := workOf[*ledger](w), w.servingIn(s)
+	return w.callAccounts(s, func(ctx context.Context, s *story, i int) error {
+		if len(list) == 0 || !s.oneIn(6) {
+			return nil
+		}
+		p := oneOf(s.r, list...)
+		if _, err := x.on(p).kept.Get(ctx, fmt.Sprint(i)); err != nil {
+			return err
+		}
+		return x.post(ctx, s, p, i, "")
+	})
+}
+
+func (w *world) readAccounts(s step) error {
+	x := workOf[*ledger](w)
+	if s.time > 0 && len(w.servingIn(s)) == 0 {
+		return nil
+	}
+	return onEach(func(w *world, p *process) error {
+		err := w.callAccounts(s, func(ctx context.Context, s *story, i int) error { return x.read(ctx, s, p, i) })
+		if err != nil || s.time > 0 {
+			return err
+		}
+		return x.readUntouched(w.newStory().since(w.now(), p), p)
+	})(w, s)
+}
+
+func clearAndInvalidate(w *world, p *process) error {
+	ctx, x := context.Background(), workOf[*ledger](w)
+	x.cleared = true
+	return errors.Join(x.on(p).cleared.Clear(ctx), x.on(p).tagged.InvalidateTags(ctx, "all"))
+}
+
+// recoversWithin is how soon no call fails any more, after trouble in which no process has died.
+const recoversWithin = 3 * time.Second
+
+// recover ends all faults, and lets all joins and leaves finish. Soon after that, reads and writes must succeed.
+func (w *world) recover(s step) error {
+	w.endFaults()
+	await(startsWithin, func() bool {
+		return len(w.all(func(p *process) bool { return p.state < serving || p.state == leaving })) == 0
+	})
+	time.Sleep(recoversWithin)
+	return errors.Join(w.readAccounts(s), w.writeAccounts(s))
+}

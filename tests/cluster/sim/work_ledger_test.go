@@ -1,0 +1,165 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// ledger knows what each of its keys may have. Unlike checkHistory, it accepts no miss of a confirmed value.
+// The steps of calls_test.go use it too.
+type ledger struct {
+	apps[*ledgerApp]
+	w *world
+
+	mu       sync.Mutex // guards accounts, and their postings
+	accounts [accounts][]*posting
+
+	// Only the goroutine that plays the plan uses these.
+	untouched []entry
+	cleared   bool
+}
+
+type ledgerApp struct{ kept, cleared, tagged *cluster.Cache[[]byte] }
+
+const accounts = 128
+
+// A posting is a write. It has no end until somebody knows that it has taken effect.
+type posting struct {
+	harness.Span
+	value string // "" for a deletion
+}
+
+func newLedger(w *world) workload {
+	x := &ledger{w: w}
+	for i := range x.accounts {
+		x.accounts[i] = []*posting{{}}
+	}
+	return x
+}
+
+func (x *ledger) open(p *process) {
+	o := cluster.Options[[]byte]{WriteTimeout: writeTimeout}
+	a := &ledgerApp{cleared: openBytes(p, "cleared", o), tagged: openBytes(p, "tagged", o)}
+	o.Reserve = x.w.Reserve() * 2 / 3
+	a.kept = openBytes(p, "ledger", o)
+	x.put(p, a)
+}
+
+// Some callers only read, so that reads go on while writes wait.
+func (x *ledger) callers() []caller {
+	ctx := context.Background()
+	return []caller{
+		{8, time.Second, func(s *story) { s.failed("a write", x.write(ctx, s, s.pick(), s.r.IntN(accounts))) }},
+		{8, time.Second / 2, func(s *story) { s.failed("a Get", x.read(ctx, s, s.pick(), s.r.IntN(accounts))) }},
+	}
+}
+
+func (x *ledger) write(ctx context.Context, s *story, p *process, account int) error {
+	if s.oneIn(3) {
+		return x.post(ctx, s, p, account, "")
+	}
+	return x.post(ctx, s, p, account, s.log.Next())
+}
+
+func (x *ledger) post(ctx context.Context, s *story, p *process, account int, value string) (err error) {
+	post := &posting{harness.Span{From: s.now(), To: harness.ForEver}, value}
+	x.mu.Lock()
+	x.accounts[account] = append(x.accounts[account], post)
+	x.mu.Unlock()
+	if post.value == "" {
+		err = x.on(p).kept.Delete(ctx, fmt.Sprint(account))
+	} else {
+		err = x.on(p).kept.Set(ctx, fmt.Sprint(account), []byte(post.value))
+	}
+	if err == nil && s.stateOf(p) != killed {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		post.To = min(post.To, s.now())
+	}
+	return err
+}
+
+// read judges an answer, and returns the error of a read that has none.
+func (x *ledger) read(ctx context.Context, s *story, p *process, account int) error {
+	begun := s.now()
+	value, err := x.on(p).kept.Get(ctx, fmt.Sprint(account))
+	if err != nil && !cluster.IsMiss(err) || s.stateOf(p) == killed {
+		return err
+	}
+	got := harness.Text(value, err == nil)
+	origin, newer := x.trace(account, got, begun)
+	const wrong = "the key %d has %q, although %q was written %v"
+	if got == "" {
+		s.since(newer.From, p).claim(lost, intact|reserved, newer.From <= origin.To, wrong, account, got, newer.value, newer.Span)
+	} else {
+		s.since(origin.From, p).claim(stale, current, newer.From <= origin.To, wrong, account, got, newer.value, newer.Span)
+	}
+	if begun > x.w.healedAt {
+		needs := merged
+		if got == "" {
+			needs |= kept | reserved
+		}
+		s.since(origin.From, p).claim(lastWins, needs, newer.From-clocksDiffer <= origin.To, wrong, account, got, newer.value, newer.Span)
+	}
+	return nil
+}
+
+// trace returns the last posting that explains what a read has got, and the last one that was over when it began.
+func (x *ledger) trace(account int, got string, begun time.Duration) (origin, newest posting) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	origin.To = -1 // nobody has written it
+	for _, post := range x.accounts[account] {
+		if post.To < begun {
+			newest = *post
+		}
+		if post.value != got || post.To < origin.To {
+			continue
+		}
+		origin = *post
+		if got != "" { // no later read may go back behind it
+			post.To = min(post.To, x.w.now())
+		}
+	}
+	return origin, newest
+}
+
+// readUntouched claims that the entries of the step fill are there.
+func (x *ledger) readUntouched(s *story, p *process) error {
+	var keys []string
+	for _, e := range x.untouched {
+		keys = append(keys, e.key)
+	}
+	values, err := x.on(p).kept.GetMany(context.Background(), keys)
+	if err != nil {
+		return err
+	}
+	missing := claimPresent(s, lost, x.untouched, func(key string) bool { return string(values[key]) == key })
+	if s.begun > x.w.healedAt {
+		s.since(0).claim(lastWins, intact|reserved, missing == nil, "%v misses %d entries", p, len(missing))
+	}
+	return nil
+}
+
+func (x *ledger) probe(p *process) error { return x.w.probeOwners(p, x.on(p).kept) }
+
+func (x *ledger) check(s *story) {
+	for _, p := range s.running() {
+		s := s.since(s.now(), p)
+		s.failed("a Get", x.w.inParallel(accounts, func(s *story, i int) error { return x.read(context.Background(), s, p, i) }))
+		s.failed("a GetMany", x.readUntouched(s, p))
+		if !x.cleared {
+			continue
+		}
+		for _, c := range []*cluster.Cache[[]byte]{x.on(p).cleared, x.on(p).tagged} {
+			values, err := c.GetMany(context.Background(), rowKeys)
+			s.failed("a GetMany", err)
+			s.since(0).claim(lastWins, merged, len(values) == 0, "%v has %d values in the cache %s", p, len(values), c.Name())
+		}
+	}
+}
