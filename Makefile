@@ -7,7 +7,7 @@ RELEASED ?= 2a4b806 edcd6f76 1c2f73c4 7c2e5f11 e118b8c5 f2bc55a9 daa9a544 614dbe
 # The go command, with the deliberate mistakes of testdata/mistakes built in.
 MISTAKES = $(GO) run ./tests/tools/mistakes/go
 # The node, and those of its packages whose tests run as tests of whole clusters.
-NODE = ./internal/node $(addprefix ./internal/node/,client hotkeys listing loading typedcache waiting)
+NODE = ./internal/node $(addprefix ./internal/node/,client listing loading typedcache waiting)
 # The tests of whole clusters. With fewer slots, their simulations see more.
 CLUSTERS = $(NODE) ./tests/cluster/...
 NOT_CLUSTERS = $(GO) list ./... | grep -vxF "$$($(GO) list $(CLUSTERS))"
@@ -113,7 +113,7 @@ virtual-time: sim-once sim-seeds search-short ## the parts that a busy machine o
 real-time: long race-core clusters-long ## the parts with real timeouts, which need the processors
 alone: sim-long sim-seeds search-short race clusters-long sim-mistakes real-mistakes sim-race vet
 
-SIMULATE = $(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim(Stops)?$$' $(CLUSTERS)
+SIMULATE = $(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim$$' $(CLUSTERS)
 sim-once: ## the long simulations of whole clusters, with one seed each
 	$(SIMULATE) -seeds 1 $(ARGS)
 	$(TEST) -cpu 1 -run '^TestSimMerge$$' ./internal/usersessions
@@ -127,8 +127,8 @@ clusters-long: ## the other long tests of whole clusters
 	$(TEST) $(FEWSLOTS) -cpu 1 -skip '^TestSim' $(CLUSTERS)
 
 FIXED_SEEDS ?= 20
-sim-seeds: ## the first FIXED_SEEDS (20) seeds of the simulations that make up their own faults
-	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim(Stops)?$$' ./tests/cluster/sim ./tests/cluster/failures -seeds $(FIXED_SEEDS)
+sim-seeds: ## the first FIXED_SEEDS (20) seeds of the simulator
+	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim$$' ./tests/cluster/sim -seeds $(FIXED_SEEDS)
 
 sim-mistakes: ## simulations and the dashboard find their deliberate mistakes
 	$(MISTAKES) test -vet=off -timeout 1h -cpu 1 -run $(call tests,$(MUTATING)) -skip '^TestCoherence' $(sort $(dir $(MUTATING)))
@@ -156,7 +156,7 @@ race-core: ## the race detector, on the store, the wire, local caches, and the c
 
 RACE_SEEDS ?= 1
 sim-race: ## the race detector, on the simulations with the most calls
-	$(RACE) $(FEWSLOTS) -run '^TestSim(|Orderly|SplitClears|CrashesAndRestarts)$$' ./internal/node ./tests/cluster/coherence ./tests/cluster/sim ./tests/cluster/failures -seeds $(RACE_SEEDS)
+	$(RACE) $(FEWSLOTS) -run '^TestSim(SplitClears)?$$|^TestSimPlans$$/^(orderly|crashes)$$' ./tests/cluster/sim ./tests/cluster/failures -seeds $(RACE_SEEDS)
 
 search-short: ## the model checker, for 30,000 states of each case
 	$(TEST) -run 'TestSearch$$|TestReductionsChangeNothing|TestFenceIsNeeded' ./internal/protocol -search.max 30000

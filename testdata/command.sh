@@ -61,7 +61,7 @@ case $command in
 *" -bench . ./outbox") long; cd "$top/tests/frameworks" ;;
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
 "make one "* | "make -C bench one "*) long; export ARGS="-quick" ;;
-"make "* | *" -bench "* | *./tests/chaos* | *./tests/demo | *TestSimFindsFaults* | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
+"make "* | *" -bench "* | *./tests/chaos* | *./tests/demo | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
 
 # Those that need something
 *=NAME) long; command=${command%NAME}clear-does-not-wait ;;

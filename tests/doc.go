@@ -1,7 +1,7 @@
 // Package tests has no code. Its folders hold the tests that belong to no single package, and the
 // tools that tests share. Nothing below it is API: it may change in any version.
 //
-//   - cluster has the tests of whole clusters that need only the public API, by subject.
+//   - cluster has the tests of whole clusters that need no private names, by subject.
 //   - docs checks the documents: their links, code and commands, and the layers of the packages.
 //   - dist tests the packages that make dist has built.
 //   - frameworks runs services on Gin, Fiber, PostgreSQL and others. It is a module of its own.

@@ -1,17 +1,13 @@
 package node
 
 import (
-	"context"
-
 	"github.com/peercache/peercache/internal/node/calls"
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/reach"
 	"github.com/peercache/peercache/internal/node/tasks"
-	"github.com/peercache/peercache/internal/protocol"
 )
 
 // The harness imports this package, so a test that uses the harness is in package node_test.
@@ -33,17 +29,4 @@ type NodeInside struct {
 
 func (n *Node) Inside() NodeInside {
 	return NodeInside{n.Parts(), n.alarm, n.pinger, n.reach, n.leaver, &n.memory, n.loads, n.calls}
-}
-
-// Set is a plain Set, and returns the hash of the key and the owner's answer.
-func (i NodeInside) Set(ctx context.Context, name, key string, value []byte) (uint64, protocol.Answer, error) {
-	ns, err := i.Caches.Add([]byte(name))
-	if err != nil {
-		return 0, protocol.Answer{}, err
-	}
-	var o calls.WriteOp
-	o.Init(codec.KindSet, ns, key, 0, false)
-	o.Write.Value = value
-	err = i.Calls.Write(ctx, &o)
-	return o.Hash, o.Answer(), err
 }

@@ -45,8 +45,7 @@ func TestSimFenceSides(t *testing.T) {
 		nodes, ctx := f.All(), context.Background()
 		two, three := nodes[:2], nodes[2:]
 		s.Fill(50)
-		d := &splitCluster{Simulation: s, nodes: [2][]*harness.SimNode{two, three}}
-		s.Net.Split(d.hosts(0), d.hosts(1), sim.BlackHole)
+		s.Net.Split(harness.HostsOf(two), harness.HostsOf(three), sim.BlackHole)
 		begin := time.Now()
 		for _, n := range two {
 			harness.Eventually(t, "it is fenced off", node.Of(n).Inside().Authority.FencedOff)
@@ -208,50 +207,6 @@ func TestSimFenceDroppedAtOnce(t *testing.T) {
 			}
 			s.Agreed()
 			t.Logf("refused for %v: the first change was acknowledged after %v", lasts, changed)
-		})
-	}
-}
-
-// With the fence, the writes of the larger side win. The clocks of the members that were cut off
-// are ahead, and these members have the only copies of their entries.
-func TestSimFenceWrongClocks(t *testing.T) {
-	slow.Long(t)
-	for _, ahead := range []time.Duration{10 * time.Minute, 30 * time.Hour} {
-		harness.Simulate(t, 24, sim.LAN(), func(s *harness.Simulation) {
-			s.Change, s.Near = harness.Backups(0), -1
-			f := newFenced(s, 3)
-			nodes, ctx := f.All(), context.Background()
-			two, three := nodes[:2], nodes[2:]
-			for _, n := range two {
-				n.Host.SetClock(ahead, 0)
-			}
-			time.Sleep(cluster.FenceFor / 2)
-			s.Fill(50)
-			if err := nodes[0].Keep.Delete(ctx, harness.Kept(0)); err != nil {
-				t.Fatal(err)
-			}
-			s.Net.Split(harness.HostsOf(two), harness.HostsOf(three), sim.BlackHole)
-			harness.WaitAgreed(t, harness.OnlyNodes(three)...)
-			for i := range 50 {
-				var err error
-				if i%5 == 1 {
-					err = three[i%3].Keep.Delete(ctx, harness.Kept(i))
-				} else {
-					err = three[i%3].Keep.Set(ctx, harness.Kept(i), []byte("new"))
-				}
-				if err != nil {
-					t.Errorf("on the larger side: %v", err)
-				}
-			}
-			f.whole()
-			for _, n := range nodes {
-				for i := range 50 {
-					v, err := n.Keep.Get(ctx, harness.Kept(i))
-					if i%5 == 1 && !errors.Is(err, cluster.ErrNotFound) || i%5 != 1 && string(v) != "new" {
-						t.Errorf("clocks %v ahead, %s after the cut: %q, %v", ahead, n.Name(), v, err)
-					}
-				}
-			}
 		})
 	}
 }

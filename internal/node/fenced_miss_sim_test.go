@@ -16,8 +16,7 @@ func TestSimMissBelowFence(t *testing.T) {
 	harness.Simulate(t, 21, sim.LAN(), func(s *harness.Simulation) {
 		nodes, ctx := newFenced(s, 3).All(), context.Background()
 		s.Fill(2)
-		d := &splitCluster{Simulation: s, nodes: [2][]*harness.SimNode{nodes[:1], nodes[1:]}}
-		s.Net.Split(d.hosts(0), d.hosts(1), sim.BlackHole)
+		s.Isolate(nodes[0])
 		n := nodes[0]
 		harness.Eventually(t, "it is fenced off", node.Of(n).Inside().Authority.FencedOff)
 

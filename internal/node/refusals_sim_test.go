@@ -102,7 +102,7 @@ func TestSimRefusalInDoubt(t *testing.T) {
 		if log.Count("cannot be ruled out", "sessions") == 0 {
 			t.Errorf("the log says nothing:\n%s", &log)
 		}
-		time.Sleep(clearKeeps)
+		time.Sleep(5 * time.Second) // a Clear is kept that long
 		s.Crash(false, nodes[1:]...)
 		s.Agreed()
 		if got := refusals(t, c, "new", 100); got[0] != 0 || got[1] == 0 || got[1] > 60 || node.Of(nodes[0]).Inside().Slots.LostAllCopies() == 0 {

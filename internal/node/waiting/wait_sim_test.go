@@ -12,7 +12,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/ring"
-	"github.com/peercache/peercache/internal/node/waiting"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -271,7 +270,7 @@ func TestSimWaitAtOldOwner(t *testing.T) {
 		if err := nodes[1].Keep.Delete(ctx, keys...); err != nil {
 			t.Fatal(err)
 		}
-		by := time.Now().Add(waiting.ShortestPoll + 10*time.Millisecond)
+		by := time.Now().Add(shortestPoll + 10*time.Millisecond)
 		for _, w := range waits {
 			wantWoken(t, "Delete", w, "", by)
 		}

@@ -20,6 +20,9 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
+// shortestPoll is how soon a waiter asks again if the owner cannot park its wait.
+const shortestPoll = 100 * time.Millisecond
+
 func TestWaitRefusals(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		n, ctx := harness.StartNodes(t, 1, nil)[0], t.Context()
@@ -33,7 +36,14 @@ func TestWaitRefusals(t *testing.T) {
 				t.Errorf("a long key: %v", err)
 			}
 		}
-		node.Of(n).Parts().Waits.Waiters().Store(waiting.MaxWaiters)
+		parts := node.Of(n).Parts()
+		crowded, err := parts.Caches.Add([]byte("crowded"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range waiting.MaxWaiters {
+			parts.Waits.Enter(crowded)
+		}
 		if _, err := c.Wait(ctx, "key", cluster.Version{}); !errors.Is(err, cluster.ErrOverloaded) || !strings.Contains(err.Error(), "100000") {
 			t.Errorf("over the limit: %v", err)
 		}
@@ -86,7 +96,7 @@ func TestSimWaitAtFullOwner(t *testing.T) {
 		if err := c.Set(t.Context(), key, []byte("new")); err != nil {
 			t.Fatal(err)
 		}
-		wantWoken(t, "Set", w, "new", time.Now().Add(waiting.ShortestPoll+10*time.Millisecond))
+		wantWoken(t, "Set", w, "new", time.Now().Add(shortestPoll+10*time.Millisecond))
 		harness.Eventually(t, "no wait is parked", func() bool { return nodes[1].Stats().WaitsParked == 0 })
 	})
 }

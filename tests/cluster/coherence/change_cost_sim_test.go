@@ -75,18 +75,18 @@ func countCosts(s *story, keyTags bool) {
 	time.AfterFunc(2*time.Second, stop)
 	var workers sync.WaitGroup
 	seeds := rand.New(rand.NewPCG(s.Seed, 0))
-	repeat := func(pause time.Duration, call func(*rand.Rand)) {
+	repeat := func(call func(*rand.Rand)) {
 		r := rand.New(rand.NewPCG(seeds.Uint64(), 0))
 		workers.Go(func() {
-			for ; ctx.Err() == nil; time.Sleep(harness.Between(r, 0, pause)) {
+			for ctx.Err() == nil {
 				call(r)
 			}
 		})
 	}
 	for i, c := range x.rows {
-		repeat(20*time.Millisecond, func(r *rand.Rand) { x.change(i, r) })
-		repeat(40*time.Millisecond, func(r *rand.Rand) { x.call(c, keys[r.IntN(len(keys))], r) })
-		repeat(40*time.Millisecond, func(r *rand.Rand) { x.call(c, x.missing[r.IntN(len(x.missing))], r) })
+		repeat(func(r *rand.Rand) { x.change(i, r) })
+		repeat(func(r *rand.Rand) { x.call(c, keys[r.IntN(len(keys))], r) })
+		repeat(func(r *rand.Rand) { x.call(c, x.missing[r.IntN(len(x.missing))], r) })
 		workers.Go(func() { new(watcher).follow(ctx, c, x.missing[i]) })
 		workers.Go(func() { readAndWait(ctx, c, x.missing[len(x.rows)+i]) })
 	}

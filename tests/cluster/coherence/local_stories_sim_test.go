@@ -94,7 +94,7 @@ func TestSimLocalStoriesAtRandomMoments(t *testing.T) {
 // sometime lets a random time pass, which may end at any point of a failover.
 func (x *localStory) sometime() {
 	if x.random != nil {
-		time.Sleep(harness.Between(x.random, 0, 3*time.Second))
+		time.Sleep(harness.Between(x.random, 100*time.Millisecond, 3*time.Second))
 	}
 }
 

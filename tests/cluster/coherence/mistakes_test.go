@@ -11,43 +11,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
-
-// The calls of TestSimOrderly find these mistakes in the protocol. The others need crashes or splits, or only
-// the search finds them.
-func TestSimNeedsRules(t *testing.T) {
-	const oldValue = "a stale read|a deleted value came back"
-	for mistake, violation := range map[string]string{
-		"writes-without-revoking": oldValue,
-		"lends-during-write":      oldValue,
-		"clear-does-not-wait":     oldValue,
-		"takes-from-one":          "entries are lost",
-		"depends-on-forgotten":    oldValue,
-		"shows-before-validate":   oldValue,
-	} {
-		t.Run(mistake, func(t *testing.T) {
-			mistakes.Make("protocol/" + mistake)
-			defer mistakes.Make("")
-			const most = 100
-			for seed := range uint64(most) {
-				s := harness.Simulate(t, seed+1, sim.LAN(), func(s *harness.Simulation) {
-					s.ExpectsErrors = true
-					sc := newOrderly(s)
-					if mistake == "shows-before-validate" { // it lets a read at one backup go back behind a read at another
-						sc.useBackups(2)
-					}
-					sc.run()
-				})
-				if found.Has(s.Errors(), violation) {
-					t.Logf("found with seed %d: %d faults", seed+1, s.ErrorCount.Load())
-					return
-				}
-			}
-			t.Errorf("none of %d seeds has reported %q", most, violation)
-		})
-	}
-}
 
 // What TestCoherence does finds these mistakes in the protocol: it sees a stale read. The other mistakes
 // need rarer interleavings, which the search in package protocol finds.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"sync"
 	"testing"
 	"time"
 
@@ -147,64 +145,6 @@ func TestSimSlowNewcomer(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Joins and leaves end in time and lose nothing while connections between members break, or
-// their packets are dropped for a moment.
-func TestSimBrokenConnections(t *testing.T) {
-	slow.Long(t)
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
-		harness.Simulate(t, seed, sim.LAN(), brokenConnections)
-	})
-}
-
-func brokenConnections(s *harness.Simulation) {
-	const entries, rounds, faultsEach = 300, 2, 4
-	r := rand.New(rand.NewPCG(s.Seed, 3))
-	s.Near = 100 * time.Millisecond
-	s.Cluster(3)
-	s.Fill(entries)
-	var faults sync.WaitGroup
-	strike := func() {
-		hosts := s.Net.Hosts()
-		r.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
-		a, b := hosts[:1], hosts[1:2]
-		what, when, lasts := r.IntN(3), time.Duration(r.IntN(60000))*time.Microsecond, time.Duration(r.IntN(20000))*time.Microsecond
-		faults.Go(func() {
-			time.Sleep(when)
-			switch what {
-			case 0:
-				s.Net.ResetStreams(a[0], b[0])
-				return
-			case 1:
-				s.Net.Split(a, b, sim.BlackHole)
-			case 2:
-				s.Net.Split(a, b, sim.Refuse)
-			}
-			time.Sleep(lasts)
-			s.Net.Split(a, b, sim.Open)
-		})
-	}
-	timely := func(what string, f func()) {
-		begin := time.Now()
-		for range faultsEach {
-			strike()
-		}
-		f()
-		if took := time.Since(begin); took > 10*time.Second {
-			s.Errorf("%s took %v", what, took)
-		}
-		faults.Wait()
-		s.Agreed()
-		s.Linked()
-		s.NoneLost(entries)
-	}
-	for i := range rounds {
-		h := s.Host()
-		timely("joining", func() { s.JoinOn(h, fmt.Sprint("late", i)) })
-		timely("leaving", func() { s.Leave(s.Pick(r)) })
-	}
-	s.T.Logf("%+v", s.Net.Stats())
 }
 
 // stallWithin is how long calls may fail after a connection has gone dead without

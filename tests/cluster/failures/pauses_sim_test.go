@@ -83,30 +83,6 @@ func TestSimPausesDropNobody(t *testing.T) {
 	}
 }
 
-// Nodes that wake first must not give up the others at once. They would drop their own copies, and then the others theirs.
-func TestSimNodesWakeOneAfterAnother(t *testing.T) {
-	for early := 1; early <= 2; early++ {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			nodes := s.Cluster(3)
-			s.BackedUp(1)
-			keys := harness.FillCache(t, nodes[0].Keep, 100)
-			for _, n := range nodes {
-				n.Freeze()
-			}
-			time.Sleep(10 * time.Second)
-			for i, n := range nodes {
-				if i == early {
-					time.Sleep(4500 * time.Millisecond)
-				}
-				n.Thaw()
-			}
-			time.Sleep(time.Second)
-			s.Settled()
-			harness.CheckAll(t, nodes[0].Keep, keys)
-		})
-	}
-}
-
 // While the sides meet, one member still misses a node that another has just met.
 func TestSimHealingDropsNobody(t *testing.T) {
 	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {

@@ -24,7 +24,5 @@ func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
 }
 
 func TestSimNeedsRulesOfFullNodes(t *testing.T) {
-	found.By(t, "protocol/one-floor-for-all", TestSimFullNodesPause, "entries are lost")
 	found.By(t, "full/ended-extras-count", TestSimEndOfExtraBackupsEvictsNoSession, `[1-9]\d* sessions were evicted`)
-	found.By(t, "full/extras-go-before-pages", TestSimNewReplicasOfFullNodesCrash, "entries are lost")
 }

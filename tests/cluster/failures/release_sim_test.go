@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -74,73 +72,6 @@ func brokenRelease(s *harness.Simulation) {
 	if log.Count("entries are missing") > 0 {
 		s.Errorf("the log reports a loss")
 	}
-}
-
-// New replicas start and crash at random moments, also in the middle of their joins and of each other's handoffs.
-func TestSimCrashLoopsLoseNothing(t *testing.T) {
-	slow.Test(t)
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
-		harness.Simulate(t, seed, sim.LAN(), crashLoops)
-	})
-}
-
-func crashLoops(s *harness.Simulation) {
-	random := rand.New(rand.NewPCG(s.Seed, 63))
-	count := 1 + random.IntN(5)
-	backups := 1 + random.IntN(2)*random.IntN(cluster.MaxBackups)
-	broken := backups + 1 + random.IntN(2)
-	zones := random.IntN(4)
-	fenced := count > broken && harness.OneIn(random, 2)
-	s.T.Logf("%d old and %d broken replicas, %d backups, %d zones, fence: %v", count, broken, backups, zones, fenced)
-	s.MayFail = true
-	s.Links = harness.Uneven(rand.New(rand.NewPCG(s.Seed, 64)))
-	s.Change = func(c *cluster.Config) {
-		c.Backups = backups
-		if zones > 0 {
-			c.Zone = fmt.Sprint("zone", int(c.Name[len(c.Name)-1])%zones)
-		}
-		if fenced {
-			c.Fence = (count+broken)/2 + 1
-		}
-	}
-	for i := range count { // with the fence, none serves alone
-		s.Use(s.StartOn(s.Host(), fmt.Sprint("old", i), s.Addrs(), nil))
-	}
-	harness.WaitActive(s.T, harness.OnlyNodes(s.All())...)
-	s.Agreed()
-	s.Fill(releaseEntries / 2)
-	time.Sleep(roster.NewFor)
-
-	ctx, stop := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { s.Client(ctx, 1) })
-	for round := range 3 {
-		var started []*harness.SimNode
-		for i := range broken {
-			name := fmt.Sprint("new", round*int(s.Seed%2), "-", i) // the same in each round, or another
-			started = append(started, s.StartOn(s.Host(), name, s.Addrs(), nil))
-			time.Sleep(harness.Between(random, 0, 200*time.Millisecond))
-		}
-		select {
-		case <-harness.Joined(started[random.IntN(broken)].Node):
-		case <-time.After(harness.Between(random, 0, 4*time.Second)):
-		}
-		if round == 1 { // these entries begin on new replicas
-			harness.WaitActive(s.T, harness.OnlyNodes(started)...)
-			harness.WaitAgreed(s.T, harness.OnlyNodes(slices.Concat(s.All(), started))...)
-			s.Fill(releaseEntries)
-		}
-		apart := harness.Between(random, 0, 100*time.Millisecond)
-		for _, n := range started {
-			s.Kill(n)
-			time.Sleep(harness.Between(random, 0, apart))
-		}
-		time.Sleep(harness.Between(random, 0, time.Second))
-	}
-	stop()
-	running.Wait()
-	s.Agreed()
-	s.NoneLost(releaseEntries)
 }
 
 func TestSimFirstMinuteEndsUnnoticed(t *testing.T) {

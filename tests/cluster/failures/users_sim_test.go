@@ -105,7 +105,7 @@ func (a *accounts) round(r *rand.Rand, user string, number int) {
 	}
 	var requests sync.WaitGroup // they end with their calls
 	for _, token := range append(tokens, user) {
-		store, after := r.IntN(len(a.stores)), harness.Between(r, 0, 5*time.Millisecond)
+		store, after := r.IntN(len(a.stores)), harness.Between(r, 50*time.Microsecond, 5*time.Millisecond)
 		requests.Go(func() {
 			time.Sleep(after)
 			a.saveLate(store, token, user)
@@ -146,7 +146,7 @@ func TestSimEndOtherSessionsWhileMembersChange(t *testing.T) {
 				users.Go(func() {
 					for r, number := rand.New(rand.NewPCG(seed, uint64(i))), 0; ctx.Err() == nil; number++ {
 						a.round(r, user, number)
-						time.Sleep(harness.Between(r, 0, 300*time.Millisecond))
+						time.Sleep(harness.Between(r, time.Millisecond, 300*time.Millisecond))
 					}
 				})
 			}

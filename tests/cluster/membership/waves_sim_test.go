@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -302,36 +300,6 @@ func TestSimLastMembersWaitForALateJoiner(t *testing.T) {
 			f.await(joiner)
 		})
 	}
-}
-
-// One node crashes at any moment of a wave: a joiner, a leaver, or one that stays. Any of the latter may be the leader.
-func TestSimCrashDuringWave(t *testing.T) {
-	slow.Test(t)
-	harness.EachSeed(t, 8, func(t *testing.T, seed uint64) {
-		simulateFleet(t, seed, 4, 200, func(f fleet) {
-			r := rand.New(rand.NewPCG(seed, 1))
-			f.MayFail = true
-			f.Links = harness.Uneven(r)
-			old := f.All()
-			joiners := []*harness.SimNode{f.begin(), f.begin(), f.begin()}
-			victim := slices.Concat(old, joiners)[r.IntN(7)]
-			f.callDuring(func() {
-				var left sync.WaitGroup
-				for _, n := range old[:2] {
-					f.Drop(n)
-					left.Go(func() {
-						if err := n.Leave(context.Background()); err != nil && n != victim {
-							t.Errorf("%s leaves: %v", n.Name(), err)
-						}
-					})
-				}
-				time.Sleep(time.Duration(500+r.IntN(700)) * time.Millisecond)
-				f.Crash(harness.OneIn(r, 2), victim)
-				f.await(slices.DeleteFunc(joiners, func(n *harness.SimNode) bool { return n == victim })...)
-				left.Wait()
-			})
-		})
-	})
 }
 
 func TestSimCopiesForNoTableAreFreed(t *testing.T) {

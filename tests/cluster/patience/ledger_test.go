@@ -29,25 +29,17 @@ const (
 type shape struct {
 	nodes, backups, fence int
 	patience              time.Duration
-	folders, full         bool
-	spares                int // nodes that may start later
-}
-
-func (sh shape) String() string {
-	return fmt.Sprintf("%d nodes, %d backups, fence %d", sh.nodes, sh.backups, sh.fence)
+	folders               bool
 }
 
 // trial is a cluster whose clients know what each key may have. Unlike the harness's history, they accept no miss of a confirmed value.
 type trial struct {
 	*harness.Simulation
-	shape  shape
-	nodes  []*harness.SimNode
-	caches []*cluster.Cache[string]
-	paused []atomic.Bool
-	// serves says that a node has started, and was not told to leave. Before that, its places in nodes and caches are empty.
-	serves   []atomic.Bool
-	platform platform
-	folders  string // has those of the nodes
+	shape   shape
+	nodes   []*harness.SimNode
+	caches  []*cluster.Cache[string]
+	paused  []atomic.Bool
+	folders string // has those of the nodes
 	// mayLose lets any read be a miss.
 	mayLose  bool
 	accounts [clients][keysPerClient]account
@@ -60,13 +52,17 @@ type account struct {
 	inDoubt   []string // writes that have failed since then
 }
 
+var three = shape{nodes: 3, backups: 1}
+
+func eachSeed(t *testing.T, sh shape, story func(*trial)) {
+	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) { simulate(t, seed, sh, story) })
+}
+
 func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.Simulation {
 	t.Helper()
 	return harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
-		s.Full = sh.full
-		all := sh.nodes + sh.spares
-		tr := &trial{Simulation: s, shape: sh, paused: make([]atomic.Bool, all), serves: make([]atomic.Bool, all)}
+		tr := &trial{Simulation: s, shape: sh, paused: make([]atomic.Bool, sh.nodes)}
 		if sh.folders {
 			tr.folders = s.T.TempDir()
 		}
@@ -77,19 +73,10 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 			if sh.folders {
 				c.DataDir = filepath.Join(tr.folders, c.Name)
 			}
-			if sh.spares > 0 {
-				tr.platform.register(c)
-			}
 		}
 		tr.nodes = s.Cluster(sh.nodes)
-		for node, n := range tr.nodes {
+		for _, n := range tr.nodes {
 			tr.caches = append(tr.caches, openLedger(s, n))
-			tr.serves[node].Store(true)
-		}
-		for range sh.spares {
-			tr.nodes = append(tr.nodes, nil)
-			tr.caches = append(tr.caches, nil)
-			tr.platform.spares = append(tr.platform.spares, s.Host())
 		}
 		s.BackedUp(sh.backups)
 		time.Sleep(time.Second + time.Duration(seed%250)*ms) // the faults begin anywhere between two beats
@@ -99,14 +86,13 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 			}
 		}
 		tr.writeAll(0, "first")
-		s.TurnOver()
 		defer tr.resumeAll()
 		story(tr)
 	})
 }
 
 func openLedger(s *harness.Simulation, n *harness.SimNode) *cluster.Cache[string] {
-	return harness.OpenEach(s.T, []*cluster.Node{n.Node}, "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second, Reserve: s.Reserve()})[0]
+	return harness.OpenEach(s.T, []*cluster.Node{n.Node}, "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second})[0]
 }
 
 func (tr *trial) eachAccount(f func(*account)) {
@@ -186,7 +172,9 @@ func (tr *trial) endure(faults ...func()) {
 	time.Sleep(time.Second)
 	stop()
 	calling.Wait()
-	tr.readAll(tr.serving()...)
+	for node := range tr.nodes {
+		tr.readAll(node)
+	}
 	tr.BackedUp(tr.shape.backups)
 }
 
@@ -195,8 +183,7 @@ func (tr *trial) call(ctx context.Context, client int, healed *atomic.Bool) {
 	r := rand.New(rand.NewPCG(tr.Seed, uint64(client)+uint64(time.Since(tr.Start))))
 	for ctx.Err() == nil {
 		time.Sleep(harness.Between(r, 20*ms, 300*ms))
-		serving := tr.serving()
-		node, k := serving[r.IntN(len(serving))], r.IntN(keysPerClient)
+		node, k := r.IntN(len(tr.nodes)), r.IntN(keysPerClient)
 		if tr.paused[node].Load() {
 			continue
 		}
@@ -234,36 +221,5 @@ func (tr *trial) resume(nodes ...int) {
 func (tr *trial) resumeAll() {
 	for node := range tr.nodes {
 		tr.resume(node)
-	}
-}
-
-// pausing returns a fault that pauses a node between two times.
-func (tr *trial) pausing(node int, from, to time.Duration) func() {
-	return func() {
-		time.Sleep(from)
-		tr.pause(node)
-		time.Sleep(to - from)
-		tr.resume(node)
-	}
-}
-
-// starving returns a fault that lets a node run only for 20 ms at a time.
-func (tr *trial) starving(node int, leastGap, mostGap, total time.Duration) func() {
-	return func() {
-		r := rand.New(rand.NewPCG(tr.Seed, uint64(node)))
-		for end := time.Now().Add(total); time.Now().Before(end); {
-			tr.pausing(node, 20*ms, harness.Between(r, leastGap, mostGap))()
-		}
-	}
-}
-
-// isolating returns a fault that takes a node's network away.
-func (tr *trial) isolating(node int, length time.Duration) func() {
-	return func() {
-		own := tr.nodes[node].Host.Name()
-		others := slices.DeleteFunc(tr.Net.Hosts(), func(host string) bool { return host == own })
-		tr.Net.Split([]string{own}, others, sim.BlackHole)
-		time.Sleep(length)
-		tr.Net.Heal()
 	}
 }

@@ -97,17 +97,6 @@ func TestSimOneOfTwoHangs(t *testing.T) {
 	})
 }
 
-func TestSimNoHalfStepByStep(t *testing.T) { eachSeed(t, three, noHalfStepByStep) }
-
-// The second node is cut off while the first is awaited. The first comes back to the third, and these two go on.
-func noHalfStepByStep(tr *trial) {
-	isolateLater := func() {
-		time.Sleep(3 * time.Second)
-		tr.isolating(1, 10*time.Second)()
-	}
-	tr.endure(tr.pausing(0, 0, 4*time.Second), isolateLater)
-}
-
 func TestSimCutOffNodeServesNoOldValue(t *testing.T) { eachSeed(t, three, overwrittenWhileCutOff) }
 
 func overwrittenWhileCutOff(tr *trial) {

@@ -21,7 +21,6 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		violation string
 	}{
 		{"serves-without-half", setup{three, overwrittenWhileCutOff}, `the node that is cut off has "first"`},
-		{"has-no-patience", setup{three, twoPauseTogether}, `has "" for key`},
 		{"slots-await-nobody", setup{five, doubtIsNoMiss}, "not found, want ErrUnavailable"},
 		{"joiner-awaits-nobody", setup{five, doubtPassesToAJoiner}, "not found, want ErrUnavailable"},
 		{"lists-in-doubt", setup{five, listingsWait}, "<nil>, want ErrUnavailable"},
@@ -29,13 +28,8 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		{"deletes-later-write", setup{five, ownerPausesInDeletes}, `the later write is ""`},
 		{"login-waits", setup{five, sessionsWait}, "the members that may have the key are silent"},
 		{"merged-at-once", setup{two, writerDiesInMerge}, `has "first" for key`},
-		{"serves-while-holding", setup{five, oldCopiesWait}, `has "first" for key`},
 		{"ignores-silent-clock", setup{five, pausedHaveFastClocks}, `has "logged in" for key`},
-		{"forgets-paused-ancestor", setup{crashLooping, returnAfterCrashLoop}, `has "" for key`},
-		{"leaves-without-heir", deployStories["the other one is paused"], `has "" for key`},
-		{"hears-no-goodbyes", deployStories["all others vanish during a pause"], "when the trouble was over"},
 		{"doubts-witnessed-goodbye", setup{fiveFenced, leaveInTurn}, "the Leave of node .* took"},
-		{"tries-no-seeds", deployStories["all others are replaced during a partition"], `has "" for key`},
 	} {
 		mistakes.Make("patience/" + c.mistake)
 		var reported []string

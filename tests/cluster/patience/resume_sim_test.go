@@ -56,18 +56,6 @@ func TestSimWriterIsSilentBeyondThePatience(t *testing.T) {
 	})
 }
 
-// The third node was in a minority, so it has written nothing.
-func TestSimOneDiesWhileTwoPause(t *testing.T) {
-	eachSeed(t, three, func(tr *trial) {
-		tr.pause(0, 1)
-		time.Sleep(5 * time.Second)
-		tr.Kill(tr.nodes[2])
-		tr.resumeAll()
-		time.Sleep(recovery)
-		tr.readAll(0, 1)
-	})
-}
-
 // The backups of the dead node have its writes, so the paused nodes keep the entries that only they have.
 func TestSimDeadWriterHasHeirs(t *testing.T) {
 	eachSeed(t, five, func(tr *trial) {
@@ -77,19 +65,6 @@ func TestSimDeadWriterHasHeirs(t *testing.T) {
 		tr.resumeAll()
 		time.Sleep(recovery)
 		tr.readAll(0, 3)
-	})
-}
-
-func TestSimOldCopiesWaitForTheWriters(t *testing.T) { eachSeed(t, five, oldCopiesWait) }
-
-func oldCopiesWait(tr *trial) {
-	tr.pause(0)
-	tr.writeAll(4, "second")
-	tr.pause(1, 2)
-	tr.resume(0)
-	tr.endure(func() {
-		time.Sleep(10 * time.Second)
-		tr.resumeAll()
 	})
 }
 

@@ -137,7 +137,6 @@ func (g *game) round(faulty bool) {
 	g.gather(faulty)
 	for _, m := range g.machines {
 		g.check(m, faulty)
-		harness.FaultTotals.Add(fmt.Sprintf("start, not restored: %q", m.node().Stats().NotRestored), 1)
 	}
 }
 

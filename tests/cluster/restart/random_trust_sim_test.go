@@ -53,7 +53,6 @@ func (g *game) untidyRounds() {
 			m, order := mishaps[g.r.IntN(len(mishaps))], g.shuffled()
 			early := 1 + g.r.IntN(len(order)-1)
 			g.note(fmt.Sprintf("%s; %d are early, %s first", m.name, early, order[0].name))
-			harness.FaultTotals.Add(m.name, 1)
 			crashed = m.play(g, order[:early], order[early:])
 		}
 		g.agreed(g.machines...)
@@ -221,7 +220,6 @@ func (g *game) crashInMerge(early, late []*machine) (crashed bool) {
 // All nodes save, but none sees another one stop.
 func (g *game) networkGoesFirst() {
 	g.note("the network goes, and all stop")
-	harness.FaultTotals.Add("the network goes first", 1)
 	g.cutAll(sim.BlackHole)
 	time.Sleep(g.shortly())
 	each(g.shortly()/4, g.machines, func(m *machine) { _ = m.leave() }) // with an error if it has not dropped the others yet

@@ -155,6 +155,7 @@ func (d *draft) drawSettings(size int) {
 		count = len(fit)
 	}
 	set(1, "run", strings.Join(fit[:count], " "))
+	set(3, "with aged")
 }
 
 func (d *draft) add(after time.Duration, words ...any) {

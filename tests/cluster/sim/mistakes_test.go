@@ -77,8 +77,8 @@ var findings = []struct{ mistakes, breaks, plan string }{
 	{"cluster/repeats-grant", heals, "run locks; backups 0; with uneven; patience -1s; start a b c d; partition c rejecting; 2s; heal; 3s; kill d"},
 	{"cluster/same-incarnation", heals, "run entries; start a b c; kill a; 1s; start a; 2s; roll b"},
 	{"cluster/drops-failures", heals, "run entries; older 3; start a b c d; poweroff b; partition c; 10s; heal"},
-	{"cluster/late-events", heals, "run ledger; with idle; older 3; start a b c d; 3*{partition {b|c d}; 4s..8s; heal; 100ms..3s}"},
-	{"protocol/depends-on-forgotten", "a SetIf fails after another write", "run updates; start a b"},
+	{"cluster/late-events", heals, "run ledger; with idle; backups 0; patience -1s; older 3; start a b c d e f; lose a b c d e f 20; 20s; partition c f rejecting; 2580ms; heal c f; 30s"},
+	{"protocol/depends-on-forgotten", "a SetIf fails after another write", "run updates; with aged; start a b; 5s"},
 
 	{"patience/has-no-patience", lost, "patience/two-pause"},
 	{"patience/serves-while-holding", stale, "patience/old-copies-wait"},

@@ -54,6 +54,7 @@ var features = []string{
 	"standby",   // loaders read a database that lags
 	"keytags",   // lists have KeyTags instead of Tags
 	"fresh",     // loaded rows are refreshed
+	"aged",      // the first nodes run for a minute before the calls; until then they forget no deletion or expiry
 	"vanishing", // after a Leave the host is silent, as that of a pod is
 	"idle",      // until the cluster has healed, only steps make calls
 }

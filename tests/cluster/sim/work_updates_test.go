@@ -128,11 +128,10 @@ func (x *updates) remove(s *story) {
 func (x *updates) overtake(s *story) {
 	ctx, c, key := context.Background(), x.on(s.pick()), "overtaken"+s.log.Next()
 	miss, err := c.Read(ctx, key)
-	if !cluster.IsMiss(err) || s.failed("a Set", x.on(s.pick()).Set(ctx, key, nil, cluster.TTL(time.Millisecond))) {
+	if !cluster.IsMiss(err) || s.failed("a Set", x.on(s.pick()).Set(ctx, key, nil, cluster.TTL(oneOf(s.r, time.Microsecond, time.Millisecond)))) {
 		return
 	}
 	s.sleep(2*time.Millisecond, 2*time.Second)
-	_, _ = c.Read(ctx, key) // so that the owner sees the expired entry
 	err = c.SetIf(ctx, key, nil, miss.Version)
 	s.claim("a SetIf fails after another write", intact, err != nil, "that of %s succeeds", key)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/replay"
@@ -120,6 +121,9 @@ func (w *world) run(p plan) {
 		return
 	}
 	w.tasks.Go(w.monitor)
+	if w.with("aged") {
+		time.Sleep(roster.RememberAfter + 5*time.Second)
+	}
 	stopCallers := func() {}
 	if !w.with("idle") {
 		stopCallers = w.startCallers()

@@ -21,7 +21,7 @@ import (
 // The plans in testdata have once failed, or tell a story that seeds seldom draw. A file has one plan, or several that
 // each begin with "== name" and share the text before the first. A written plan may leave things open:
 //
-//	[kill|leave] a     each variant is played
+//	[kill|leave] a     each variant is played; no other choice may stand inside
 //	{kill|leave} a     the seed chooses one; these can be nested
 //	3*{kill a|1s}      it chooses three times
 //	10ms..2s           it draws a duration, and prefers short ones

@@ -68,11 +68,3 @@ func (s *Simulation) TurnOver() {
 	}
 	time.Sleep(pagesOfANode * pageEvery)
 }
-
-// OnFullNodes returns a story that runs with Simulation.Full.
-func OnFullNodes(story func(*Simulation)) func(*Simulation) {
-	return func(s *Simulation) {
-		s.Full = true
-		story(s)
-	}
-}

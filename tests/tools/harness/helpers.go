@@ -125,30 +125,13 @@ func LogTo(l *NodeLog) func(*cluster.Config) {
 	return func(c *cluster.Config) { c.Logger = l.Logger() }
 }
 
-// Between returns a random duration. Each order of magnitude is equally likely.
+// Between returns a random duration. Each order of magnitude is equally likely, so low must be above 0.
 func Between(r *rand.Rand, low, high time.Duration) time.Duration {
 	d := time.Duration(float64(low) * math.Pow(float64(high)/float64(low), r.Float64()))
 	return d.Round(max(low/100, time.Microsecond))
 }
 
 func OneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
-
-// A cluster is split while living nodes disagree about its members. Without the fence, P1
-// cannot hold then. TestSim does not guess from the faults when that is. It looks at the
-// nodes. A split begins
-//
-//   - with the simulation, and ends when the first nodes have found each other;
-//   - when a living owner of slots drops another living owner, because it takes it for dead;
-//   - when a node turns active and does not know a living node that has been active for a
-//     second: it has started alone.
-//
-// A split ends when all living, active nodes have the same table, the table has all of them,
-// and every slot is served. P1 holds again when the near copies of that moment have expired:
-// one side may have lent them, and the other does not know of them.
-//
-// At all other times P1 is checked, whatever crashes, freezes, loses packets or is cut off.
-// With the fence P1 is checked all the time. Calls that began before such a period or ended
-// after it do not count, nor do reads of a process that was killed before it answered.
 
 // ForEver is the end of a span that has not ended.
 const ForEver = time.Duration(never)

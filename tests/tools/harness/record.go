@@ -145,24 +145,6 @@ func (d *CallRecord) Ended(err error) {
 // CacheOf returns the cache of a key of the log. Such a key is "cache/key".
 func CacheOf(key string) string { return key[:strings.Index(key, "/")] }
 
-// Recent lists up to 20 keys of a cache that were used in the last 5 seconds.
-func (c *CallLog) Recent(cache string) []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var list []string
-	for key, records := range c.ByKey {
-		if CacheOf(key) == cache && c.start.Add(records[len(records)-1].Ret+5*time.Second).After(time.Now()) {
-			list = append(list, key[len(cache)+1:])
-		}
-	}
-	last := func(key string) time.Duration {
-		records := c.ByKey[cache+"/"+key]
-		return records[len(records)-1].Ret
-	}
-	slices.SortFunc(list, func(a, b string) int { return cmp.Or(cmp.Compare(last(b), last(a)), cmp.Compare(a, b)) })
-	return list[:min(len(list), 20)]
-}
-
 // Keys lists all keys in order.
 func (c *CallLog) Keys() []string {
 	c.mu.Lock()
@@ -191,13 +173,6 @@ func (c *CallLog) On(key string) []CallRecord {
 	}
 	slices.SortStableFunc(list, func(a, b CallRecord) int { return cmp.Compare(a.Call, b.Call) })
 	return list
-}
-
-// ClearsOf lists the Clears of a cache, and the invalidations of its tags.
-func (c *CallLog) ClearsOf(cache string) []CallRecord {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.Clone(c.clears[cache])
 }
 
 // Span is the time from from until just before to.

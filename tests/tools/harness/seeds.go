@@ -11,10 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -24,18 +22,7 @@ var (
 	Seeds = flag.Uint64("seeds", 0, "how many seeds a random test runs")
 	For   = flag.Duration("for", 0, "how long a random test makes calls or faults; in a simulation, this is virtual time")
 	Nodes = flag.Int("nodes", 0, "how many nodes a test of scaling starts")
-
-	BackupCount = flag.Int("backups", 0, "how many backups TestSim, TestSimStops and TestSimOrderly have")
-	failover    = flag.Duration("failover", 0, "the Config.Failover of TestSim and TestSimStops")
 )
-
-// FailoverOf returns the Config.Failover of a random simulation: the smallest for every fourth seed, unless -failover says otherwise.
-func FailoverOf(seed uint64) time.Duration {
-	if *failover == 0 && seed%4 == 2 {
-		return cluster.MinFailover
-	}
-	return *failover
-}
 
 // EachSeed runs a simulation with one seed, in a long run with a few, or as -seed and -seeds say. It runs
 // one on each processor at a time, and starts no more when one has failed.
@@ -68,7 +55,7 @@ func EachSeed(t *testing.T, few uint64, run func(*testing.T, uint64)) {
 		})
 	}
 	workers.Wait()
-	t.Log("simulated so far:", &SimTotals, &FaultTotals)
+	t.Log("simulated so far:", &SimTotals)
 }
 
 // repeat returns the command that runs a simulation again with a seed.
@@ -84,36 +71,3 @@ func repeat(test string, seed uint64) string {
 	}
 	return fmt.Sprintf("%s=%s go test %s-run '^%s$' %s -seed %d", slow.Switch, os.Getenv(slow.Switch), overlay, test, pkg, seed)
 }
-
-// Tallies count what all runs of TestSim have done.
-type Tallies struct {
-	mu   sync.Mutex // guards what follows
-	sums map[string]int
-}
-
-func (c *Tallies) Add(what string, n int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.sums == nil {
-		c.sums = make(map[string]int)
-	}
-	c.sums[what] += n
-}
-
-// Most keeps the largest number.
-func (c *Tallies) Most(what string, n int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.sums == nil {
-		c.sums = make(map[string]int)
-	}
-	c.sums[what] = max(c.sums[what], n)
-}
-
-func (c *Tallies) String() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return fmt.Sprint(c.sums)
-}
-
-var FaultTotals Tallies

@@ -1,4 +1,4 @@
-package hotkeys_test
+package calls
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/hotkeys"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -39,7 +38,7 @@ func testHotKeys(t *harness.Bubble) {
 		time.Sleep(time.Second)
 	}
 	list := n.HotKeys()
-	if len(list) < 2 || len(list) > hotkeys.MaxTallied {
+	if len(list) < 2 || len(list) > 256 {
 		t.Fatalf("%d keys", len(list))
 	}
 	for _, k := range list[:2] {
@@ -50,7 +49,7 @@ func testHotKeys(t *harness.Bubble) {
 	if len(list) > 2 && list[2].Reads > each/2 {
 		t.Errorf("a rare key is hot: %+v", list[2])
 	}
-	time.Sleep(hotkeys.TallyFor + time.Second)
+	time.Sleep(time.Minute + time.Second)
 	for range 200 { // of which some are noted
 		_, _ = c.Get(ctx, here)
 	}

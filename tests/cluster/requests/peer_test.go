@@ -1,4 +1,5 @@
-package server_test
+// Package requests tests how a node answers each request of a peer.
+package requests
 
 import (
 	"testing"

@@ -1,6 +1,0 @@
-package hotkeys
-
-const (
-	MaxTallied = maxTallied
-	TallyFor   = tallyFor
-)

@@ -1,9 +1,0 @@
-package hotkeys_test
-
-import (
-	"testing"
-
-	"github.com/peercache/peercache/tests/tools/harness"
-)
-
-func TestMain(m *testing.M) { harness.Main(m) }
