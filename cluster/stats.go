@@ -105,6 +105,8 @@ type CacheStats struct {
 	Size int64 `json:"size,omitempty"`
 	// Drops counts how often such a cache has dropped all its values by itself. Stats.Local says why.
 	Drops uint64 `json:"drops,omitempty"`
+	// HasVerify says that such a cache has local.Options.Verify on this node.
+	HasVerify bool `json:"has_verify,omitempty"`
 	// Verified counts the values that such a cache has compared with their source, for local.Options.Verify.
 	// Differed counts those that were not the same.
 	Verified uint64 `json:"verified,omitempty"`
@@ -150,7 +152,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		s.Usage = cache.Usage{Entries: int(c.Local.Entries.Load()), Bytes: c.Local.Bytes.Load(), Evictions: c.Local.Evictions.Load()}
 	}
 	if o := c.Local.Options.Load(); o != nil {
-		s.Size = o.Size
+		s.Size, s.HasVerify = o.Size, o.HasVerify
 	}
 	if parts.Members.View().Ring.Backups() == 0 {
 		s.CopiesMissing = 0

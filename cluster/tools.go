@@ -20,7 +20,7 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 	return node.Of(n).Asks.Ask(ctx, member, service, request)
 }
 
-// CacheNames returns the sorted names of the caches that hold entries on any member. It asks one member
+// CacheNames returns the sorted names of the shared caches that hold entries on any member. It asks one member
 // after another. If one does not answer or is of an older version, it returns an error and the names
 // that the others have. It leaves out the cache in which Cache.Change keeps its marks.
 func (n *Node) CacheNames(ctx context.Context) ([]string, error) {

@@ -54,7 +54,7 @@ func TestBrowser(t *testing.T) {
 	b.Eval(answers, &before)
 	b.Await(time.Minute, fmt.Sprintf("%s > %d", answers, before+50))
 	var verdict string
-	if b.Eval(`document.querySelector('#freshness h2').innerText`, &verdict); verdict != "0 stale reads" {
+	if b.Eval(`document.querySelector('#freshness h2').innerText`, &verdict); verdict != "0 stale reads of test keys" {
 		t.Errorf("the page says %q", verdict)
 	}
 

@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/words"
 )
 
@@ -50,12 +52,27 @@ func (d *dashboard) find(ctx context.Context, t target) (*place, error) {
 		}
 		known = known || a.Known || a.Held != nil
 	})
+	if len(p.Copies) == 0 && d.isLocal(ctx, t.Cache) {
+		return nil, errLocal
+	}
 	if !known && len(p.Silent) == 0 {
 		return nil, &problem{http.StatusNotFound, "no node has a cache of that name"}
 	}
 	slices.Sort(p.Silent)
 	slices.SortFunc(p.Copies, func(a, b copyOf) int { return cmp.Compare(a.Node, b.Node) })
 	return p, nil
+}
+
+var errLocal = &problem{http.StatusConflict, listing.ErrLocal.Error()}
+
+// isLocal reports whether a name stands for a local cache. It asks the members only if this node cannot tell.
+func (d *dashboard) isLocal(ctx context.Context, cache string) bool {
+	listings := node.Of(d.node).Listings
+	if listings.KnowsAsShared(cache) {
+		return false
+	}
+	own := d.node.Stats()
+	return applicationCaches(&own)[cache].Local || listings.KindOf(ctx, cache).IsOnlyLocal
 }
 
 // held is what a member has of a key.

@@ -125,6 +125,9 @@ func (d *dashboard) serveDelete(w http.ResponseWriter, r *http.Request) (any, er
 		return nil, &problem{http.StatusForbidden, "this dashboard only shows: Options.AllowDelete lets it delete"}
 	}
 	t, err := readTarget(w, r)
+	if err == nil && d.isLocal(r.Context(), t.Cache) {
+		return nil, errLocal
+	}
 	if err == nil {
 		err = d.node.Delete(r.Context(), t.Cache, t.Key)
 	}

@@ -1,7 +1,9 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -64,8 +66,10 @@ func (s *state) judgeLocal(here []*member) {
 	if len(s.caches(true)) == 0 {
 		return
 	}
-	s.LocalNote = "The entries show the fullest replica against its Size. The other columns add up all replicas for the last 15 minutes. " +
-		"A node's entries and memory leave out its local caches."
+	s.LocalNote = "The entries show the fullest replica against its Size. The other columns add up all replicas for the last 15 minutes."
+	if !s.OnlyLocal {
+		s.LocalNote += " A node's entries and memory leave out its local caches."
+	}
 	dropped, least := "", kept
 	for _, m := range here {
 		age := time.UnixMilli(m.Now).Sub(m.Local.LastDrop)
@@ -78,9 +82,33 @@ func (s *state) judgeLocal(here []*member) {
 	s.LocalNote += dropped
 	s.Safety.Title = strings.Replace(s.Safety.Title, "Every entry", "Every shared entry", 1)
 	s.Zones.Text = strings.Replace(s.Zones.Text, "No entry", "No shared entry", 1)
-	if len(s.caches(false)) == 0 && s.Safety.Text != unknownBackups {
-		s.Safety = verdict{Level: "good", Title: "Local caches need no backups", Text: "Each replica loads its own values, so a crash only costs loads."}
+}
+
+// verification says what local.Options.Verify has found.
+func (r *recent) verification() verdict {
+	var with, without []string
+	for _, name := range slices.Sorted(maps.Keys(r.caches)) {
+		if c := r.caches[name]; c.HasVerify || c.Counts[verified] > 0 {
+			with = append(with, cmp.Or(name, otherCaches))
+		} else if c.Local {
+			without = append(without, name)
+		}
 	}
+	if len(with) == 0 {
+		return verdict{Level: "off", Title: "No cache has Verify", Text: "So no value is compared with your database. A local cache does that with Options.Verify."}
+	}
+	v := verdict{Level: "off", Title: "Verify has compared no value", Text: "That covers a sample of the hits of " + words.Few(with) + " in the last 15 minutes."}
+	if count := r.total(verified); count > 0 {
+		v.Level = "good"
+		v.Title = fmt.Sprintf("Verify: %s of %s differed from the source", words.Number(int(r.total(differed))), words.Plural(count, "value"))
+	}
+	if r.total(differed) > 0 {
+		v.Level = "warn"
+	}
+	if len(without) > 0 {
+		v.Text += " Verify is not set for " + words.Few(without) + "."
+	}
+	return v
 }
 
 // evictionsIn returns the caches of a list that have evicted, and how many entries.

@@ -83,10 +83,45 @@ func TestStatusOfLocalCaches(t *testing.T) {
 			`lists +20 \(weight 100 of 1,000\)`,
 			`Size is reached in users: 1,\d+ evictions made room`,
 			`Local caches need no backups`,
-		}, []string{"Memory is full", "misses of evicted keys", "has a backup", "tags forgotten", "dropped their values"})
+			`(?s)\nlocal cache .*\nnode +state +hits +calls/s`,
+		}, []string{"slots", "Nobody looks", "Memory is full", "misses of evicted keys", "has a backup", "tags forgotten", "dropped their values"})
 
 		harness.FillCache(t, harness.OpenBytes(t, nodes[0], "sessions"), 10)
 		wantStatus(t, all[1], []string{`Every shared entry has a backup`, `\nsessions +20 `, `\nusers +100 of 100`}, []string{"need no backups"})
+	})
+}
+
+func TestStatusSaysWhatWasCheckedForStaleValues(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes, all := start(t, 2, Options{Sampler: true})
+		readLocal(t, nodes[0], "pages", local.Options[int, int]{}, 1)
+		time.Sleep(10 * step)
+		wantStatus(t, all[1], []string{"0 stale reads of test keys", "No cache has Verify"}, nil)
+
+		users := readLocal(t, nodes[0], "users", local.Options[int, int]{Verify: func(key, _, _ int) bool { return key == 0 }}, 0)
+		wantStatus(t, all[1], []string{"Verify has compared no value"}, []string{"No cache has Verify"})
+		for key, want := range []string{`ok +Verify: 0 of 1 value differed`, `! +Verify: 1 of 2 values differed.* users.* not set for pages`} {
+			for range 2 {
+				_, _ = users.Get(t.Context(), key)
+			}
+			time.Sleep(time.Minute)
+			wantStatus(t, all[1], []string{want}, nil)
+		}
+	})
+}
+
+func TestFindSaysThatACacheIsLocal(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes, all := start(t, 2, Options{AllowDelete: true})
+		readLocal(t, nodes[0], "users", local.Options[int, int]{}, 1)
+		for _, d := range all {
+			for _, path := range []string{"/find", "/delete"} {
+				got := text(t, browse(d, http.MethodPost, path, `{"cache":"users","key":"0"}`))
+				if !strings.Contains(got, "the cache is local") {
+					t.Errorf("%s answers %s", path, got)
+				}
+			}
+		}
 	})
 }
 
@@ -154,6 +189,12 @@ func TestPageWithLocalCachesAndLongNames(t *testing.T) {
 	b.Eval(`document.body.innerText`, &shown)
 	if !strings.Contains(shown, "100 of 100") || strings.Contains(shown, "evicted keys") || strings.Contains(shown, "No key is read often") {
 		t.Fatalf("the page says %s", shown)
+	}
+
+	var isFirst bool
+	b.Eval(`document.querySelector('#local').offsetTop < document.querySelector('#ring').offsetTop`, &isFirst)
+	if !isFirst || strings.Contains(shown, "Slots") || strings.Contains(shown, "Memory") {
+		t.Errorf("the page does not begin with the local caches, or shows what only shared ones have: %s", shown)
 	}
 
 	sessions := harness.OpenBytes(t, nodes[0], "sessions")

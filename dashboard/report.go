@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
@@ -92,12 +93,12 @@ func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 	}
 	r.Patterns = patternTrouble(&r.Symptoms)
 	for _, k := range d.node.HotKeys() {
-		if !isOwnCache(k.Cache) && len(r.Hot) < maxHot {
+		if !registry.IsOwn(k.Cache) && len(r.Hot) < maxHot {
 			r.Hot = append(r.Hot, hotRead{k.Cache, []byte(k.Key), k.Reads})
 		}
 	}
 	names := slices.Sorted(maps.Keys(s.Caches))
-	names = slices.DeleteFunc(names, isOwnCache)
+	names = slices.DeleteFunc(names, registry.IsOwn)
 	r.Caches = names[:min(len(names), maxCaches)]
 	d.recorder.mu.Lock()
 	defer d.recorder.mu.Unlock()

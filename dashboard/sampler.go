@@ -11,12 +11,12 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
-	"github.com/peercache/peercache/internal/symptoms"
 )
 
 const (
-	probeCache = symptoms.ProbeCache
+	probeCache = registry.ProbeCache
 
 	// Each node has probeKeys keys. Every probeEvery it writes each of them, and reads it through
 	// probeReaders nodes.

@@ -57,7 +57,7 @@ func testStaleRead(t *harness.Bubble) {
 		d.found(staleRead{int64(i), "n1", i, i + 1})
 	}
 	st := await(t, d, "stale reads", func(s *state) bool { return s.Freshness.Level == "bad" })
-	if st.Freshness.Title != "40 stale reads" || len(st.Wrong) != maxStale || st.Wrong[0].At != 2*maxStale-1 {
+	if st.Freshness.Title != "40 stale reads of test keys" || len(st.Wrong) != maxStale || st.Wrong[0].At != 2*maxStale-1 {
 		t.Errorf("%+v with %d described, the first is %+v", st.Freshness, len(st.Wrong), st.Wrong[0])
 	}
 	if st.Headline.Condition != "stale_reads" {

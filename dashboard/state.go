@@ -26,6 +26,8 @@ type state struct {
 	Safety    verdict                `json:"safety"`
 	Zones     verdict                `json:"zones"` // empty if no node has a zone
 	Freshness verdict                `json:"freshness"`
+	Verify    verdict                `json:"verify"`
+	OnlyLocal bool                   `json:"only_local,omitempty"` // no shared cache is in use
 	Wrong     []staleRead            `json:"wrong"`
 	Nodes     []nodeState            `json:"nodes"`
 	Series    map[string][][]float64 `json:"series"` // points by node, see the columns of a point
@@ -95,6 +97,8 @@ func (d *dashboard) state(since float64) *state {
 func (s *state) judge(v health.Verdict, now time.Time, members map[string]*member, here []*member) {
 	r := gather(now, members, here)
 	s.Table = r.table()
+	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0
+	s.Verify = r.verification()
 	s.Sizing = sizingAdvice(s.Table)
 	s.Safety = s.safety(here)
 	if s.Safety.Level == "good" {
@@ -107,6 +111,9 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 	isLoss := func(c health.Condition) bool { return c.Name == "entries_lost" }
 	if s.Safety.Level == "good" && slices.ContainsFunc(slices.Concat(v.Conditions, v.Earlier), isLoss) {
 		s.Safety.Text = "That holds for those that are left: others were lost."
+	}
+	if s.OnlyLocal && s.Safety.Text != unknownBackups {
+		s.Safety = verdict{Level: "good", Title: "Local caches need no backups", Text: "Each replica loads its own values, so a crash only costs loads."}
 	}
 	s.Zones = s.zones(here)
 	s.judgeLocal(here)

@@ -22,7 +22,7 @@ var levelMarks = map[string]string{"good": "ok ", "busy": "...", "warn": " ! ", 
 func (s *state) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "peercache, as %s sees it at %s\n\n", words.Printable(s.Self), clock(s.Now))
-	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Zones, s.Freshness}) {
+	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Zones, s.Verify, s.Freshness}) {
 		v.print(&b)
 	}
 	if s.Sizing != "" {
@@ -31,31 +31,12 @@ func (s *state) String() string {
 	if s.Starting {
 		return b.String()
 	}
-	b.WriteString("\n")
-	rows := [][]string{{"node", "state", "slots", "backed up", "entries", "hits", "latency", "calls/s", "memory"}}
-	for _, n := range s.Nodes {
-		row := []string{words.Printable(n.Name), words.Printable(n.State), "-", "-", "-", "-", "-", "-", "-"}
-		if n.Budget > 0 {
-			row = append(row[:2], words.Number(n.Slots.Served), words.Number(n.Slots.BackedUp), words.Number(n.Entries), "-", "-", words.Number(int(n.Calls+0.5)), size(n.ownBytes())+" of "+size(n.Budget))
-		}
-		row[5], row[6] = percent(n.Hits), milliseconds(n.Latency)
-		rows = append(rows, row)
-	}
-	align(&b, rows, 2)
-	b.WriteString("A node's entries include its backups, but not its near copies.\n")
-	for _, n := range s.Nodes {
-		if n.MappedBytes > 0 {
-			fmt.Fprintf(&b, "%s has %s outside Go's heap, where no heap profile shows it.\n", words.Printable(n.Name), size(n.MappedBytes))
-		}
-	}
-	if s.hasUnlistedEntries() {
-		b.WriteString("The entries include peercache's own, such as the record of the Redis patterns.\n")
-	}
 	if local := s.caches(true); len(local) > 0 {
 		b.WriteString("\n")
 		align(&b, localRows(local), 1)
 		b.WriteString(s.LocalNote + "\n")
 	}
+	s.printNodes(&b)
 	shared := s.caches(false)
 	if len(shared) > 0 {
 		b.WriteString("\n")
@@ -79,6 +60,36 @@ func (s *state) String() string {
 		fmt.Fprintf(&b, "%s  %s\n", clock(e.At), words.Printable(e.String()))
 	}
 	return b.String()
+}
+
+func (s *state) printNodes(b *strings.Builder) {
+	b.WriteString("\n")
+	rows := [][]string{{"node", "state", "slots", "backed up", "entries", "hits", "latency", "calls/s", "memory"}}
+	for _, n := range s.Nodes {
+		row := []string{words.Printable(n.Name), words.Printable(n.State), "-", "-", "-", "-", "-", "-", "-"}
+		if n.Budget > 0 {
+			row = append(row[:2], words.Number(n.Slots.Served), words.Number(n.Slots.BackedUp), words.Number(n.Entries), "-", "-", words.Number(int(n.Calls+0.5)), size(n.ownBytes())+" of "+size(n.Budget))
+		}
+		row[5], row[6] = percent(n.Hits), milliseconds(n.Latency)
+		rows = append(rows, row)
+	}
+	if s.OnlyLocal { // the other columns are about shared entries
+		for i, row := range rows {
+			rows[i] = []string{row[0], row[1], row[5], row[7]}
+		}
+		align(b, rows, 2)
+		return
+	}
+	align(b, rows, 2)
+	b.WriteString("A node's entries include its backups, but not its near copies.\n")
+	for _, n := range s.Nodes {
+		if n.MappedBytes > 0 {
+			fmt.Fprintf(b, "%s has %s outside Go's heap, where no heap profile shows it.\n", words.Printable(n.Name), size(n.MappedBytes))
+		}
+	}
+	if s.hasUnlistedEntries() {
+		b.WriteString("The entries include peercache's own, such as the record of the Redis patterns.\n")
+	}
 }
 
 func percent(share *float64) string {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/layout"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -34,8 +33,10 @@ const (
 	loaded
 	loadMicros
 	missedEvicted
-	changed // only of local caches, like the next one
+	changed // only of local caches, like the next three
 	droppedAll
+	verified
+	differed
 	kinds
 )
 
@@ -51,6 +52,7 @@ func countsOf(s *cluster.CacheStats) counts {
 	}
 	if s.Local {
 		c[changed], c[droppedAll] = s.Writes, s.Drops
+		c[verified], c[differed] = s.Verified, s.Differed
 	}
 	if s.Protected {
 		c[evictedProtected] = s.Evictions
@@ -75,7 +77,8 @@ type row struct {
 	// Members of v0.7.0 and earlier have no local caches.
 	Local bool `json:"local,omitempty"`
 	// Fill is that of the fullest replica. Members of v0.8.0 send none.
-	Fill fullness `json:"fill,omitzero"`
+	Fill      fullness `json:"fill,omitzero"`
+	HasVerify bool     `json:"has_verify,omitempty"`
 }
 
 // rows are caches by name. The empty name stands for those that did not fit.
@@ -89,6 +92,7 @@ func (all rows) add(name string, r row) {
 	sum.Protected = name != "" && (sum.Protected || r.Protected) // the others are a mix
 	sum.HasLoader = name != "" && (sum.HasLoader || r.HasLoader)
 	sum.Local = name != "" && (sum.Local || r.Local)
+	sum.HasVerify = sum.HasVerify || r.HasVerify
 	if r.Fill.share() > sum.Fill.share() {
 		sum.Fill = r.Fill
 	}
@@ -149,17 +153,12 @@ type period struct {
 	lost   uint64
 }
 
-// isOwnCache reports whether a cache has no values of the application.
-func isOwnCache(name string) bool {
-	return name == probeCache || name == layout.Cache || name == registry.MarksCache
-}
-
 // applicationCaches returns all caches of a node but those of peercache itself.
 func applicationCaches(s *cluster.Stats) map[string]cluster.CacheStats {
 	all := make(map[string]cluster.CacheStats, len(s.Caches)+len(s.Unwritten))
 	maps.Copy(all, s.Caches)
 	maps.Copy(all, s.Unwritten)
-	maps.DeleteFunc(all, func(name string, _ cluster.CacheStats) bool { return isOwnCache(name) })
+	maps.DeleteFunc(all, func(name string, _ cluster.CacheStats) bool { return registry.IsOwn(name) })
 	return all
 }
 
@@ -209,6 +208,7 @@ func (t *tally) sum(s *cluster.Stats) (all rows, lost uint64) {
 		r := row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, HasLoader: c.HasLoader, LostField: c.LostField, Local: c.Local}
 		if c.Local {
 			r.Fill = fullness{Entries: c.Entries, Weight: c.Bytes, Size: c.Size}
+			r.HasVerify = c.HasVerify
 		}
 		all[name] = r
 	}

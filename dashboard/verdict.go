@@ -81,7 +81,8 @@ func freshness(members map[string]*member) (verdict, []staleRead) {
 	}
 	slices.SortFunc(list, func(a, b staleRead) int { return int(b.At - a.At) })
 	list = list[:min(len(list), maxStale)]
-	v := verdict{Level: "good", Title: words.Plural(wrong, "stale read"), Text: words.Plural(right, "answer") + " checked in the last 15 minutes."}
+	v := verdict{Level: "good", Title: words.Plural(wrong, "stale read") + " of test keys"}
+	v.Text = words.Plural(right, "answer") + " checked in the last 15 minutes. The sampler writes these keys itself, so they say nothing about your database."
 	if lost > 0 {
 		v.Text += " " + words.Plural(lost, "read") + " had no answer."
 	}
@@ -89,9 +90,9 @@ func freshness(members map[string]*member) (verdict, []staleRead) {
 	case wrong > 0:
 		v.Level = "bad"
 	case !on:
-		return verdict{Level: "off", Title: "Nobody looks for stale reads", Text: "To start looking, set Options.Sampler, or give the program -sampler on."}, list
+		return verdict{Level: "off", Title: "The sampler is off", Text: "To look for stale reads of test keys, set Options.Sampler, or give the program -sampler on."}, list
 	case right == 0:
-		return verdict{Level: "busy", Title: "Looking for stale reads", Text: "There are no answers yet."}, list
+		return verdict{Level: "busy", Title: "Looking for stale reads of test keys", Text: "There are no answers yet."}, list
 	}
 	return v, list
 }
@@ -132,7 +133,7 @@ func (s *state) zones(here []*member) verdict {
 		return verdict{Level: s.Safety.Level, Title: "Nobody knows whether a zone may fail", Text: s.Safety.Title + "."}
 	case s.Safety.Level != "good":
 		return verdict{Level: s.Safety.Level, Title: no, Text: "First every entry needs a backup."}
-	case exposed > 0:
+	case exposed > 0 && !s.OnlyLocal:
 		return verdict{Level: "busy", Title: no, Text: words.Share(float64(exposed)/float64(s.Slots)) + " of the entries have no backup in another zone."}
 	}
 	return verdict{Level: "good", Title: fmt.Sprintf("Any one of the %d zones may fail now", len(sizes)), Text: "No entry would be lost."}

@@ -97,3 +97,80 @@ func TestUnreachedMemberIsNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestLocalCachesHaveNoEntriesToLose(t *testing.T) {
+	incident(t, func(s *site) {
+		s.startWithLocalCaches()
+		s.kill("b", "c")
+		s.expect(health.Amber, "node_missing")
+		if s.log.Count("entries are missing") > 0 {
+			s.T.Errorf("the log has a false alarm:\n%s", s.log.String())
+		}
+	})
+}
+
+func TestLossBesideLocalCachesIsRed(t *testing.T) {
+	incident(t, func(s *site) {
+		s.startWithLocalCaches()
+		harness.FillCache(s.T, harness.OpenBytes(s.T, s.nodes["b"].Node, "sessions"), 50)
+		s.kill("b", "c")
+		s.expect(health.Red, "entries_lost", "node_missing", "entries_without_backup")
+	})
+}
+
+func TestNodeWithoutJoinSaysSo(t *testing.T) {
+	incident(t, func(s *site) {
+		s.leaveLoopback()
+		s.startLocal("a", nil)
+		s.matches(s.expect(health.Amber, "node_alone").Evidence, "neither Join nor Discover")
+		time.Sleep(3 * time.Minute)
+		if s.log.Count("level=WARN", "reaches no other", "neither Join nor Discover") != 1 {
+			s.T.Errorf("want one warning in:\n%s", s.log.String())
+		}
+
+		s.startLocal("b", s.Addrs()) // so the others do find it
+		s.stop("b")
+		time.Sleep(3 * time.Minute)
+		s.expect(health.Green)
+	})
+}
+
+func TestNodeThatJoinsItselfMayBeAlone(t *testing.T) {
+	incident(t, func(s *site) {
+		s.leaveLoopback()
+		s.startLocal("a", []string{s.hosts["a"].Addr() + harness.SimPort})
+		s.expect(health.Green)
+	})
+}
+
+// startLocal starts a node without the shared caches that the harness opens.
+func (s *site) startLocal(name string, join []string) {
+	host := s.hosts[name]
+	process := host.Process()
+	cfg := s.Config(name, host, process, join)
+	harness.LogTo(&s.log)(&cfg)
+	n, err := harness.Begin(context.Background(), cfg)
+	s.must(err)
+	s.nodes[name] = &harness.SimNode{Node: n, Host: host, Proc: process, Stall: new(harness.Stall)}
+	s.Use(s.nodes[name])
+	harness.WaitActive(s.T, s.nodes[name].Node)
+	s.export(name)
+	s.openLocal(name)
+}
+
+func (s *site) startWithLocalCaches() {
+	s.startLocal("a", nil)
+	s.startLocal("b", s.Addrs())
+	s.startLocal("c", s.Addrs())
+	s.BackedUp(1)
+	for name := range s.nodes {
+		s.must(s.openLocal(name).Delete(s.T.Context(), 1))
+	}
+	s.expect(health.Green)
+}
+
+func (s *site) leaveLoopback() {
+	s.Secret = harness.TestSecret
+	s.hosts["a"] = s.Net.Host("first", "10.0.0.1")
+	s.hosts["b"] = s.Net.Host("second", "10.0.0.2")
+}

@@ -130,6 +130,7 @@ func (m *Monitor) read(event cluster.Event) *facts {
 		Stats: m.node.Stats(), event: event, folderErr: m.folderErr, override: m.parts.Config.DataOverride,
 		symptoms: symptoms.Of(m.node).Report(), growing: growth.Of(m.node).Recent(now),
 	}
+	r.isOnlyLocal = r.Local.Caches > 0 && m.parts.Caches.HasOnlyLocal()
 	restart := m.parts.Restarts.Outcome()
 	r.joined, r.stopped = restart.Joined, restart.Stopped
 	var members []cluster.Member
@@ -147,7 +148,7 @@ func (m *Monitor) read(event cluster.Event) *facts {
 	}
 	if !r.Client {
 		r.readSeeds(m.parts.Gossip, len(members) == 1)
-		r.isolation = m.parts.Joiner.Isolation()
+		r.isolation = node.Of(m.node).Isolation()
 	}
 	m.updateContacts(members, event)
 	maps.DeleteFunc(m.reports, func(_ uint64, r *report) bool { return !m.isRunning(r) && !r.isOfUse(now) })

@@ -40,6 +40,8 @@ type reading struct {
 	dead      []string // the members that the status lists as failed
 	symptoms  symptoms.Report
 	growing   []growth.Collection
+
+	isOnlyLocal bool // the application has no entries that could be lost, or need a backup
 }
 
 // isInTransit reports whether the node is not ready only because it starts or stops.
@@ -200,7 +202,7 @@ func (o *observer) observeBackups(r *reading, x *facts) {
 		o.hold(finding{Name: nodeAlone, Detail: r.isolation + "."})
 	}
 	lacking := max(r.SlotsOwned-r.SlotsBackedUp, r.SlotsWithoutBackup)
-	if r.BackupsWanted == 0 {
+	if r.BackupsWanted == 0 || r.isOnlyLocal {
 		lacking = 0
 	}
 	if lacking == 0 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/layout"
-	"github.com/peercache/peercache/internal/symptoms"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/words"
 )
 
@@ -76,7 +76,7 @@ type counters struct {
 func (r *reading) applicationCaches(yield func(string, cacheStats) bool) {
 	for _, caches := range []map[string]cacheStats{r.Caches, r.Unwritten} {
 		for cache, c := range caches {
-			if cache != layout.Cache && cache != symptoms.ProbeCache && !yield(cache, c) {
+			if cache != layout.Cache && cache != registry.ProbeCache && !yield(cache, c) {
 				return
 			}
 		}
@@ -100,10 +100,10 @@ func (o *observer) observeCounters(r *reading, x *facts) {
 		}
 		o.observeEvictions(cache, r, x)
 	}
-	if lost := excess(r.SlotsLost, o.last.SlotsLost); lost > 0 {
+	if lost := excess(r.SlotsLost, o.last.SlotsLost); lost > 0 && !r.isOnlyLocal {
 		o.note(finding{Name: entriesLost, Count: lost})
 	}
-	if count := excess(r.DroppedInDoubt, o.last.DroppedInDoubt); count > 0 {
+	if count := excess(r.DroppedInDoubt, o.last.DroppedInDoubt); count > 0 && !r.isOnlyLocal {
 		o.note(finding{Name: droppedInDoubt, Count: count})
 	}
 	if count := excess(r.Malformed, o.last.Malformed); count > 0 {

@@ -189,8 +189,8 @@ var table = []rule{
 	{
 		name: nodeAlone, level: Amber, needsNodes: true,
 		title: "{nodes} finds no other node",
-		means: "The addresses to join fail, or refuse this node.",
-		next:  "Check the address, port and secret, and that a node runs there.",
+		means: "The addresses to join are missing, fail, or refuse this node.",
+		next:  "Check the address and port in -join (Config.Join), the secret, and that a node runs there.",
 	},
 	{
 		name: pausesRecur, level: Amber, lasts: 5 * time.Minute,

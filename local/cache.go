@@ -63,7 +63,7 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 	}
 	warnOfUnits(o.durations(), parts.Log, name)
 	counts := parts.Namespace.Counts
-	counts.Local.Options.Store(&registry.LocalOptions{Size: int64(o.Size), KeyShape: keys.fields.shape(), CanHaveKey: keys.fields.canHave})
+	counts.Local.Options.Store(&registry.LocalOptions{Size: int64(o.Size), HasVerify: o.Verify != nil, KeyShape: keys.fields.shape(), CanHaveKey: keys.fields.canHave})
 	c := &Cache[K, V]{
 		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys, shape: keys.fields.shape(),
 		places:  callback.Limit{Size: callback.MaxLoaders},

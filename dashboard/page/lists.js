@@ -72,6 +72,8 @@ function showVerdict(section, v) {
 
 function showVerdicts(s) {
   showVerdict($('#freshness'), s.freshness)
+  if (s.verify) showVerdict($('#verify'), s.verify) // an older node sends none
+  $('#verify').hidden = !s.verify
   showVerdict($('#safety'), s.safety)
   showVerdict($('#zones'), s.zones)
   $('#zones').hidden = !s.zones.title

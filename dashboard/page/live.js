@@ -64,6 +64,7 @@ function show(s) {
     showHeadline(s)
     return
   }
+  document.body.classList.toggle('only-local', s.only_local === true)
   s.nodes.sort((a, b) => byName(a.name, b.name))
   for (const n of s.nodes) colour(n.name)
   const serving = s.nodes.filter(n => n.state === 'alive').length

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -49,11 +50,14 @@ func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
 		case <-ctx.Done():
 			return
 		case e := <-events:
+			if n.members.Active() > 1 {
+				n.wasFound.Store(true)
+			}
 			n.logEvent(&e)
 		case <-t.C:
 			lacking = n.logLack(lacking)
 		case <-isolation.C:
-			why := n.joiner.Isolation()
+			why := n.Isolation()
 			if why != "" && !isolated && !n.quit.Load() {
 				n.log.Warn("cluster: this node reaches no other: " + why)
 			}
@@ -64,6 +68,19 @@ func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
 			}
 		}
 	}
+}
+
+// Isolation says why this member reaches no other. It is empty if it has another one, or may be meant to run alone.
+func (n *Node) Isolation() string {
+	if len(n.cfg.Join) > 0 || n.cfg.Discover != nil {
+		return n.joiner.Isolation()
+	}
+	at, _ := netip.ParseAddrPort(n.GossipAddr())
+	if at.Addr().IsLoopback() || n.wasFound.Load() || n.members.Active() > 1 {
+		return ""
+	}
+	return "Other replicas may serve apart from it, because it has neither Join nor Discover. " +
+		"Set Join (PEERCACHE_JOIN) to their addresses, or to its own if it is meant to run alone"
 }
 
 func (n *Node) logEvent(e *Event) {
@@ -77,7 +94,7 @@ func (n *Node) logEvent(e *Event) {
 		n.log.Info("cluster: member left", "member", e.Name, "members", n.members.Active())
 	case MemberFailed:
 		n.log.Info("cluster: member lost", "member", e.Name, "why", e.Why, "members", n.members.Active())
-		if e.missing != "" {
+		if e.missing != "" && !n.caches.HasOnlyLocal() {
 			n.log.Warn(fmt.Sprintf("cluster: entries are missing: lost %s before their entries had new copies", e.missing), "backups", n.members.View().Backups)
 		}
 	}
@@ -99,7 +116,7 @@ func (n *Node) logGivenUp() {
 	if marks := n.caches.Get(registry.MarksCache); marks != nil { // they protect only values, which are counted themselves
 		count -= n.store.Usage(marks.Number).Entries
 	}
-	if count > 0 && n.hasServed() {
+	if count > 0 && n.hasServed() && !n.caches.HasOnlyLocal() {
 		n.log.Warn("cluster: entries were not handed over, and are lost unless another node has a copy", "name", n.cfg.Name, "entries", count)
 	}
 }

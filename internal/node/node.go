@@ -100,6 +100,7 @@ type Node struct {
 
 	// The stages of the node's life, in order.
 	joined      chan struct{}         // closed when this node first serves
+	wasFound    atomic.Bool           // it has had another member
 	quit        atomic.Bool           // Leave was called
 	handoverErr atomic.Pointer[error] // the result of handing over; nil before that
 	hasLeft     chan struct{}         // closed when Leave has freed the addresses

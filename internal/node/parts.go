@@ -38,7 +38,6 @@ type Parts struct {
 	Members   *members.Members
 	Gossip    *gossip.Gossip // nil on a client
 	Steps     *members.Steps
-	Joiner    *lifecycle.Joiner
 	Restarts  *lifecycle.Restarts
 	Follower  *client.Follower // nil on a member
 	Clients   *client.Clients
@@ -67,7 +66,6 @@ func (n *Node) Parts() *Parts {
 		Members:   n.members,
 		Gossip:    n.gossip,
 		Steps:     n.steps,
-		Joiner:    n.joiner,
 		Restarts:  n.restarts,
 		Follower:  n.follower,
 		Clients:   n.clients,

@@ -15,9 +15,6 @@ import (
 // Kept is how long a report has an event.
 const Kept = 15 * time.Minute
 
-// ProbeCache has the keys of the sampler. Its calls are not the application's.
-const ProbeCache = "peercache-dashboard"
-
 // Report is what the listeners of one node have noticed.
 type Report struct {
 	Stalled   []Stall     `json:"stalled,omitempty"`

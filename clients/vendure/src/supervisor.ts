@@ -33,7 +33,7 @@ export function levelOf(level: Level, message: string, join = ''): Level {
     if (/^health: .* condition="(many_)?refusals_in_doubt"/.test(message)) {
         return 'debug'; // for the same reason
     }
-    if (/^health: .* condition="(node_alone|entries_without_backup)"/.test(message)) {
+    if (/^health: .* condition="(node_alone|entries_without_backup)"|has neither Join nor Discover/.test(message)) {
         return 'info'; // many shops have one instance, and the plugin itself warns if that is not meant
     }
     // An address from the database leads nowhere once its instance has ended.

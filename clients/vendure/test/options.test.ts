@@ -49,3 +49,7 @@ test('conditions that are ordinary in a shop are no warnings', () => {
     const names = ['many_refusals_in_doubt', 'entries_without_backup', 'node_missing'];
     assert.deepEqual(names.map(name => levelOf('warn', `health: a title condition="${name}"`)), ['debug', 'info', 'warn']);
 });
+
+test('the first instance of a shop needs no address to join', () => {
+    assert.equal(levelOf('warn', 'cluster: this node reaches no other: it has neither Join nor Discover'), 'info');
+});

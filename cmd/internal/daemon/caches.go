@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/typed"
 	"github.com/peercache/peercache/session"
 )
@@ -22,16 +23,27 @@ func (a *api) cache(name string) (*cluster.Cache[[]byte], error) {
 	return cluster.NewCache(a.node, name, cluster.Options[[]byte]{})
 }
 
-// change lets f change the cache that a request names.
-func (a *api) change(w http.ResponseWriter, r *request, f func(*cluster.Cache[[]byte]) error) error {
-	c, err := a.cache(r.args[0])
+// change lets f change a shared cache. isShared is false if the name may be that of a local cache too.
+func (a *api) change(name string, isShared bool, f func(*cluster.Cache[[]byte]) error) error {
+	c, err := a.cache(name)
 	if err == nil {
-		err = a.names.add(r.args[0])
+		err = a.names.add(name, isShared)
 	}
 	if err == nil {
 		err = f(c)
 	}
-	return done(w, err)
+	return err
+}
+
+// remove removes the key that a request names, or without one all values. f does that for a shared cache.
+func (a *api) remove(w http.ResponseWriter, r *request, f func(*cluster.Cache[[]byte]) error) error {
+	name, keys := r.args[0], r.args[1:]
+	n := node.Of(a.node)
+	var kind listing.Kind
+	if !a.names.isShared(name) && !n.Listings.KnowsAsShared(name) {
+		kind = n.Listings.KindOf(r.Context(), name)
+	}
+	return done(w, remove(r.Context(), n, kind, keys, nil, func() error { return a.change(name, !kind.MayBeLocal, f) }))
 }
 
 // done answers 204, or returns the error.
@@ -54,7 +66,8 @@ func (a *api) put(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return a.change(w, r, func(c *cluster.Cache[[]byte]) error { return c.Set(r.Context(), r.args[1], body, ttl...) })
+	set := func(c *cluster.Cache[[]byte]) error { return c.Set(r.Context(), r.args[1], body, ttl...) }
+	return done(w, a.change(r.args[0], true, set))
 }
 
 // ttlOf returns the time to live in the query, if there is one.
@@ -120,11 +133,11 @@ func answerItem(w http.ResponseWriter, r *request, contentType string, room int,
 }
 
 func (a *api) delete(w http.ResponseWriter, r *request) error {
-	return a.change(w, r, func(c *cluster.Cache[[]byte]) error { return c.Delete(r.Context(), r.args[1]) })
+	return a.remove(w, r, func(c *cluster.Cache[[]byte]) error { return c.Delete(r.Context(), r.args[1]) })
 }
 
 func (a *api) clearCache(w http.ResponseWriter, r *request) error {
-	return a.change(w, r, func(c *cluster.Cache[[]byte]) error { return c.Clear(r.Context()) })
+	return a.remove(w, r, func(c *cluster.Cache[[]byte]) error { return c.Clear(r.Context()) })
 }
 
 // maxNames is how many caches clients can write to through one node. The cluster has a
@@ -133,23 +146,27 @@ const maxNames = 128
 
 // names has the caches that clients have written to through this node.
 type names struct {
-	mu   sync.Mutex // guards seen
-	seen map[string]bool
+	mu   sync.Mutex      // guards seen
+	seen map[string]bool // whether the cache is known as shared
+}
+
+func (n *names) isShared(name string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.seen[name]
 }
 
 // add adds a cache, or returns an error if there are too many.
-func (n *names) add(name string) error {
+func (n *names) add(name string, isShared bool) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.seen[name] {
-		return nil
-	}
-	if len(n.seen) >= maxNames {
+	wasShared, isSeen := n.seen[name]
+	if !isSeen && len(n.seen) >= maxNames {
 		return fmt.Errorf("%w: clients have written to %d caches through this node, which is the limit", cluster.ErrTooManyCaches, maxNames)
 	}
 	if n.seen == nil {
 		n.seen = make(map[string]bool)
 	}
-	n.seen[name] = true
+	n.seen[name] = wasShared || isShared
 	return nil
 }

@@ -12,10 +12,13 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/typed"
 )
 
 // command is a subcommand of peercache that works on one cache.
@@ -49,7 +52,8 @@ The key of a local cache is its text, such as 7, or 7:3 for a struct whose field
 Prints the keys that have a value, one on each line and in no useful order. A key with control
 characters is in quotes. The keys of sessions are passwords.`},
 	{name: "caches", do: (*tool).caches, help: `
-Prints the names of the caches that have entries, one on each line. The keys of Redis clients are in
+Prints the names of the shared caches that have entries and of the local caches, one on each line.
+Clients, and members of v0.9.0 or older, do not tell their local caches. The keys of Redis clients are in
 redis-0 to redis-15, unless a pattern puts them elsewhere. "peercache status" has the figures of each.`},
 	{name: "clear", form: "CACHE", least: 1, most: 1, asks: true, do: (*tool).clear, help: `
 Removes every value of the cache on all members. It asks first.`},
@@ -82,6 +86,9 @@ var (
 const maxValue = 16 << 20
 
 func (t *tool) set(ctx context.Context) (err error) {
+	if err := t.refuseLocal(ctx); err != nil {
+		return err
+	}
 	var value []byte
 	if len(t.args) > 2 {
 		value = []byte(t.args[2])
@@ -126,6 +133,7 @@ func (t *tool) delete(ctx context.Context) error {
 	}
 	kind := t.findKind(ctx)
 	count, found := 0, 0
+	warned := make(map[string]bool)
 	for ; len(keys) == 0 || count < len(keys); count++ {
 		var key string
 		var err error
@@ -136,11 +144,18 @@ func (t *tool) delete(ctx context.Context) error {
 		}
 		had := false
 		if err == nil {
-			had, err = t.removeKey(ctx, kind, key)
+			err = remove(ctx, node.Of(t.node), kind, []string{key}, nil, func() (err error) {
+				had, err = t.cache.Remove(ctx, key)
+				return err
+			})
+		}
+		if slip := slipIn(key); slip != "" && !had && !warned[slip] {
+			warned[slip] = true
+			t.say("key %d %s, so it may not be the key that you mean", count+1, slip)
 		}
 		if err != nil {
 			return fmt.Errorf("key %d, after all before it were deleted: %w", count+1, err)
-		} else if had {
+		} else if had || kind.Shape != "" { // a local cache does not tell whether it had a value
 			found++
 		}
 	}
@@ -148,6 +163,19 @@ func (t *tool) delete(ctx context.Context) error {
 		t.say("%d of %d keys had no value", count-found, count)
 	}
 	return nil
+}
+
+// slipIn names what an editor may have done to a key, or returns "". The key stays as it is, because a key may have any byte.
+func slipIn(key string) string {
+	switch {
+	case strings.Contains(key, "\r"):
+		return "has a CR in it, and only LF or CR LF ends a line"
+	case strings.TrimFunc(key, typed.Blank) != key:
+		return "has blanks or invisible characters around it, which count as a part of it"
+	case !utf8.ValidString(key) || strings.ContainsRune(key, 0):
+		return "is not UTF-8 text"
+	}
+	return ""
 }
 
 // nextKey reads the next line that is not empty, or returns io.EOF.
@@ -164,7 +192,7 @@ func nextKey(lines *bufio.Scanner) (string, error) {
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return "", fmt.Errorf("the line is over the limit of a key, %d bytes", cluster.MaxKey)
+		return "", fmt.Errorf("the line is over the limit of a key, %d bytes: want LF or CR LF after each key, and not CR alone", cluster.MaxKey)
 	} else if lines.Err() != nil {
 		return "", lines.Err()
 	}
@@ -173,26 +201,18 @@ func nextKey(lines *bufio.Scanner) (string, error) {
 
 func (t *tool) clear(ctx context.Context) error {
 	kind := t.findKind(ctx)
-	err := t.confirm(ctx, kind, "ALL values")
-	if err == nil && !kind.IsOnlyLocal {
-		err = t.cache.Clear(ctx)
-	}
-	if err != nil {
+	if err := t.confirm(ctx, kind, "ALL values"); err != nil {
 		return err
 	}
-	return t.removeLocal(ctx, kind, nil, nil)
+	return remove(ctx, node.Of(t.node), kind, nil, nil, func() error { return t.cache.Clear(ctx) })
 }
 
 func (t *tool) invalidate(ctx context.Context) error {
 	kind, tags := t.findKind(ctx), t.args[1:]
-	err := t.confirm(ctx, kind, fmt.Sprintf("all values with one of the tags %q", tags))
-	if err == nil && !kind.IsOnlyLocal {
-		err = t.cache.InvalidateTags(ctx, tags...)
-	}
-	if err != nil {
+	if err := t.confirm(ctx, kind, fmt.Sprintf("all values with one of the tags %q", tags)); err != nil {
 		return err
 	}
-	return t.removeLocal(ctx, kind, nil, tags)
+	return remove(ctx, node.Of(t.node), kind, nil, tags, func() error { return t.cache.InvalidateTags(ctx, tags...) })
 }
 
 // confirm asks before values are removed. It names the members, so that a wrong cluster is noticed. A

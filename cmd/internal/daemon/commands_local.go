@@ -10,23 +10,47 @@ import (
 	"github.com/peercache/peercache/internal/words"
 )
 
-// The removal from a local cache needs every member. So the commands first ask what kind of cache a name stands for, and
+// The removal from a local cache needs every member. So the commands and the HTTP API first ask what kind of cache a name stands for, and
 // spare a shared cache that wait.
 
 func (t *tool) findKind(ctx context.Context) listing.Kind {
 	return node.Of(t.node).Listings.KindOf(ctx, t.args[0])
 }
 
-// removeLocal ends the values of some keys or tags in a local cache, or all values if it gets neither.
-func (t *tool) removeLocal(ctx context.Context, kind listing.Kind, keys, tags []string) error {
+// refuseLocal returns an error if a command for shared caches is given a local one.
+func (t *tool) refuseLocal(ctx context.Context) error {
+	if t.findKind(ctx).IsOnlyLocal {
+		return listing.ErrLocal
+	}
+	return nil
+}
+
+// remove removes some keys or tags from either kind of cache, or all values if it gets neither. fromShared does that for a shared cache.
+func remove(ctx context.Context, n *node.Node, kind listing.Kind, keys, tags []string, fromShared func() error) error {
+	if !kind.IsOnlyLocal {
+		if err := fromShared(); err != nil {
+			return err
+		}
+	}
+	if err := removeLocal(ctx, n, kind, keys, tags); err != nil {
+		return err
+	}
+	for _, key := range keys {
+		if err := n.Listings.CheckKey(ctx, kind, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func removeLocal(ctx context.Context, n *node.Node, kind listing.Kind, keys, tags []string) error {
 	if !kind.MayBeLocal {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	ctx, cancel := context.WithTimeout(ctx, n.Gate.Timeout(ctx))
 	defer cancel()
-	n, name := node.Of(t.node), t.args[0]
-	counts := n.Parts().Caches.GetOrUnlisted(name).Counts
-	removal := n.Journal.Removal(name, counts, keys, tags, len(keys)+len(tags) == 0)
+	counts := n.Parts().Caches.GetOrUnlisted(kind.Cache).Counts
+	removal := n.Journal.Removal(kind.Cache, counts, keys, tags, len(keys)+len(tags) == 0)
 	if len(keys) > 0 && kind.Shape != "" { // during a deploy, other replicas may give the row another text
 		removal = removal.WithShape(kind.Shape)
 	}
@@ -38,17 +62,4 @@ func (t *tool) removeLocal(ctx context.Context, kind listing.Kind, keys, tags []
 		return fmt.Errorf("local caches of this name may still serve old values: %w", err)
 	}
 	return nil
-}
-
-// removeKey deletes a key from either kind of cache. A local cache does not tell whether it had a value, and counts as if it had.
-func (t *tool) removeKey(ctx context.Context, kind listing.Kind, key string) (had bool, err error) {
-	if !kind.IsOnlyLocal {
-		if had, err = t.cache.Remove(ctx, key); err != nil {
-			return false, err
-		}
-	}
-	if err := t.removeLocal(ctx, kind, []string{key}, nil); err != nil {
-		return false, err
-	}
-	return had || kind.Shape != "", node.Of(t.node).Listings.CheckKey(ctx, kind, key)
 }

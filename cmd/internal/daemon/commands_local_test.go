@@ -147,3 +147,80 @@ func TestClearReachesLocalCachesOfOlderMembers(t *testing.T) {
 		}
 	})
 }
+
+func TestCommandsSayThatACacheIsLocal(t *testing.T) {
+	nodes := clustertest.Start(t, 2)
+	s := &shell{t: t, env: variables("PEERCACHE_JOIN", nodes[0].GossipAddr())}
+	openRows(t, nodes[1])
+	for _, args := range [][]string{{"get", "rows", "1"}, {"keys", "rows"}, {"set", "rows", "1", "v"}} {
+		s.run(exitRefused, "the cache is local", "", args...)
+	}
+	s.run(exitOK, "", "", "set", "shared", "a", "1")
+	if got := s.run(exitOK, "", "", "caches"); got != "rows\nshared\n" {
+		t.Errorf("the caches are %q", got)
+	}
+	if got, err := nodes[0].CacheNames(t.Context()); err != nil || !slices.Equal(got, []string{"shared"}) {
+		t.Errorf("the shared caches are %q, error %v", got, err)
+	}
+}
+
+func TestDeleteWarnsOfStrayCharacters(t *testing.T) {
+	n := clustertest.Start(t, 1)[0]
+	s := &shell{t: t, env: variables("PEERCACHE_JOIN", n.GossipAddr())}
+	load := func(context.Context, string) (int, error) { return 0, nil }
+	if _, err := local.New(n, "words", local.Options[string, int]{Load: load}); err != nil {
+		t.Fatal(err)
+	}
+	for input, want := range map[string]string{
+		"a\rb\r":    "key 1 has a CR",
+		"a\nb \n":   "key 2 has blanks",
+		"\"a\"\t\n": "key 1 has blanks",
+		"\u00a0a\n": "key 1 has blanks",
+		"caf\xe9\n": "key 1 is not UTF-8",
+	} {
+		s.run(exitOK, want, input, "delete", "words")
+		s.run(exitOK, want, input, "delete", "shared")
+	}
+	s.run(exitFailed, "CR", strings.Repeat("a\r", 3000), "delete", "shared")
+	s.run(exitFailed, "CR", strings.Repeat("a\r", 40000), "delete", "words")
+	s.run(exitOK, "", "a\r\nb c\r\n", "delete", "words")
+	s.run(exitOK, "", "", "set", "shared", "a ", "1")
+	s.run(exitOK, "", "a \n", "delete", "shared")
+}
+
+func TestHTTPDeleteReachesLocalCaches(t *testing.T) {
+	sidecar := startTestNode(t, "sidecar")
+	replica := startTestNode(t, "replica", sidecar)
+	awaitSlots(t, sidecar, replica)
+	rows := openRows(t, replica.node)
+	sidecar.want(404, "GET", "/v1/caches/rows/2", "") // opens the name as a shared cache
+	rows.wantEnded(func() { sidecar.want(204, "DELETE", "/v1/caches/rows/2", "") }, 2)
+	rows.wantEnded(func() { sidecar.want(204, "DELETE", "/v1/caches/rows", "") }, 1, 2, 3)
+	sidecar.wantProblem(400, "bad_request", "no key of the local cache", "DELETE", "/v1/caches/rows/02", "")
+	if _, isShared := sidecar.node.Stats().Caches["rows"]; isShared {
+		t.Error("the requests have made a shared cache")
+	}
+
+	sidecar.want(204, "PUT", "/v1/caches/c/k", "v")
+	var questions atomic.Int64
+	replica.node.Handle("\x00kind", func(context.Context, string) ([]byte, error) {
+		questions.Add(1)
+		return []byte("{}"), nil
+	})
+	for _, path := range []string{"c/k", "c", "c/k", "unknown/k"} {
+		sidecar.want(204, "DELETE", "/v1/caches/"+path, "")
+	}
+	if got := questions.Load(); got != 1 {
+		t.Errorf("%d questions about the kind, want only that for the unknown cache", got)
+	}
+}
+
+// No member knows of a client's cache. The first request must not make the name count as shared.
+func TestHTTPDeleteReachesALocalCacheOfClients(t *testing.T) {
+	member := startTestNode(t, "member")
+	client := startTestNodeWith(t, cluster.Config{Client: true, Join: []string{member.node.GossipAddr()}, RequestTimeout: harness.Slowest})
+	rows := openRows(t, client.node)
+	for range 2 {
+		rows.wantEnded(func() { member.want(204, "DELETE", "/v1/caches/rows/2", "") }, 2)
+	}
+}

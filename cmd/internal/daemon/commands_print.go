@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,9 +13,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/peercache/peercache/internal/layout"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/redisfront"
 )
 
@@ -22,7 +24,7 @@ func (t *tool) get(ctx context.Context) error {
 	value, err := t.cache.Get(ctx, t.args[1])
 	switch {
 	case miss.Is(err):
-		return errNoValue
+		return cmp.Or(t.refuseLocal(ctx), errNoValue)
 	case err != nil:
 		return err
 	case t.raw:
@@ -62,6 +64,9 @@ func (t *tool) printValue(value []byte) (err error) {
 }
 
 func (t *tool) keys(ctx context.Context) error {
+	if err := t.refuseLocal(ctx); err != nil {
+		return err
+	}
 	out, keys := bufio.NewWriter(t.out), t.cache.Keys(ctx)
 	if len(t.tags) > 0 {
 		keys = t.cache.KeysWithTag(ctx, t.tags[0])
@@ -77,16 +82,17 @@ func (t *tool) keys(ctx context.Context) error {
 	return out.Flush()
 }
 
-// ownCaches are those that the Redis listener and the dashboard keep for themselves.
-var ownCaches = []string{layout.Cache, "peercache-dashboard"}
-
 func (t *tool) caches(ctx context.Context) error {
 	names, err := t.node.CacheNames(ctx)
+	localNames, localErr := node.Of(t.node).Listings.LocalCacheNames(ctx)
+	names = append(names, localNames...)
+	slices.Sort(names)
+	err = cmp.Or(err, localErr)
 	if err != nil {
 		err = fmt.Errorf("the list is incomplete: %w", err)
 	}
 	out := bufio.NewWriter(t.out)
-	for _, name := range slices.DeleteFunc(names, func(name string) bool { return slices.Contains(ownCaches, name) }) {
+	for _, name := range slices.DeleteFunc(slices.Compact(names), registry.IsOwn) {
 		_ = printLine(out, name) // Flush returns the error
 	}
 	return errors.Join(err, out.Flush())

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/session"
 )
 
@@ -47,6 +48,7 @@ var kinds = []struct {
 	{cluster.ErrMaybeDeleted, http.StatusConflict, "deleted", ""},
 	{cluster.ErrDeleted, http.StatusConflict, "deleted", "it was deleted a short time ago"},
 	{session.ErrInvalid, http.StatusBadRequest, "bad_request", ""},
+	{listing.ErrKeyText, http.StatusBadRequest, "bad_request", ""},
 	{cluster.ErrTooLarge, http.StatusRequestEntityTooLarge, "too_large", ""},
 	{cluster.ErrClosed, http.StatusServiceUnavailable, "closed", ""},
 	{cluster.ErrOverloaded, http.StatusServiceUnavailable, "overloaded", ""},

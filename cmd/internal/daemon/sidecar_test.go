@@ -147,7 +147,7 @@ func TestCommandListsNoOwnCaches(t *testing.T) {
 	dialRedis(t, p.redis.addr()).want("SET k v", "+OK")
 	(&inProcess{t: t}).until("written by the listener and the sampler", func() bool {
 		names, _ := p.node.CacheNames(t.Context()) // there is no other member to fail
-		return slices.Equal(names, append(slices.Sorted(slices.Values(ownCaches)), "redis-0"))
+		return slices.Equal(names, []string{"peercache-dashboard", "peercache-redis", "redis-0"})
 	})
 	if got := (&shell{t: t, env: variables("PEERCACHE_JOIN", p.node.GossipAddr())}).run(exitOK, "", "", "caches"); got != "redis-0\n" {
 		t.Errorf("it lists %q", got)

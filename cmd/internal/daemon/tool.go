@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cmd/internal/transfer"
+	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/typed"
 )
@@ -100,7 +101,8 @@ func statusOf(err error) int {
 		return exitOK
 	case errors.Is(err, errNoValue), errors.Is(err, errNoKeys):
 		return exitNotFound
-	case errors.Is(err, errNoTerminal), errors.Is(err, errDeclined), errors.Is(err, cluster.ErrDeleted), errors.Is(err, transfer.ErrNotEmpty):
+	case errors.Is(err, errNoTerminal), errors.Is(err, errDeclined), errors.Is(err, cluster.ErrDeleted), errors.Is(err, transfer.ErrNotEmpty),
+		errors.Is(err, listing.ErrLocal):
 		return exitRefused
 	case errors.Is(err, errMissing):
 		return exitMissing

@@ -98,3 +98,4 @@ func (p Peer) HasAnnouncements() bool { return p.minor >= 9 } // KindChanges; ol
 // Protocol 5.10.
 
 func (p Peer) HasCompanions() bool { return p.minor >= 10 } // a node's terms name members that it has never dropped
+func (p Peer) HasLocalNames() bool { return p.minor >= 10 } // the service of KindAsk that lists local caches

@@ -3,18 +3,26 @@ package listing
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/peercache/peercache/internal/node/compat"
-	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // kindService is the service of Ask by which a member says what kind of cache has a name. It exists since protocol 5.9.
 const kindService = "\x00kind"
+
+var (
+	// ErrLocal is the answer of a tool that works only on shared caches.
+	ErrLocal = errors.New(`the cache is local, so each replica keeps its values to itself: ` +
+		`"peercache delete CACHE KEY" deletes a key on all replicas, and local.Options.Verify finds stale values`)
+	// ErrKeyText is the error of CheckKey for a text that does not fit.
+	ErrKeyText = errors.New("no key of the local cache can have this text")
+)
 
 // kindRequest has bytes, because JSON would change a string that is not UTF-8.
 type kindRequest struct {
@@ -30,6 +38,7 @@ type kindAnswer struct {
 
 // Kind is what the members know of a cache's name. A tool needs it, because it opens no local cache.
 type Kind struct {
+	Cache string
 	// IsOnlyLocal says that a member has a local cache of that name, and none has a shared one.
 	IsOnlyLocal bool
 	// MayBeLocal is also true for a name that no member knows, because a client or a member without an answer may have the cache.
@@ -37,17 +46,24 @@ type Kind struct {
 	Shape      string   // of the keys on one member that has the local cache, or empty
 	Silent     []string // the members that have not answered
 
-	cache, holder string
+	holder string
 }
 
-// KindOf asks all members at once, and waits for a failover at most.
+// KnowsAsShared reports whether this node can tell by itself that a cache is shared.
+func (ls *Lister) KnowsAsShared(cache string) bool {
+	ns := ls.cfg.Caches.Get(cache)
+	return ns != nil && ls.cfg.Caches.IsShared(ns)
+}
+
+// KindOf asks all other members at once, and waits for a failover at most.
 func (ls *Lister) KindOf(ctx context.Context, cache string) Kind {
 	ctx, cancel := context.WithTimeout(ctx, ls.cfg.Members.View().Times.Failover)
 	defer cancel()
+	others := ls.cfg.Members.Others()
 	var mu sync.Mutex // guards the next three
-	k := Kind{cache: cache}
-	isShared, allowsLocal := false, false
-	tasks.Each(slices.Values(ls.cfg.Members.Others()), func(m roster.Record) {
+	k := Kind{Cache: cache}
+	isShared, allowsLocal := false, len(others) == 0 // a lone member may have clients
+	tasks.Each(slices.Values(others), func(m roster.Record) {
 		var a kindAnswer
 		var err error
 		speaks := compat.ForPeer(m.Speaks)
@@ -76,9 +92,9 @@ func (ls *Lister) CheckKey(ctx context.Context, k Kind, text string) error {
 	if k.holder == "" {
 		return nil
 	}
-	a, err := ls.askKind(ctx, k.holder, k.cache, text)
+	a, err := ls.askKind(ctx, k.holder, k.Cache, text)
 	if err == nil && !a.FitsKey {
-		return fmt.Errorf("no key of the local cache can have this text: its keys are (%s)", k.Shape)
+		return fmt.Errorf("%w: its keys are (%s)", ErrKeyText, k.Shape)
 	}
 	return err
 }
@@ -99,13 +115,11 @@ func (ls *Lister) onKind(_ context.Context, request string) ([]byte, error) {
 		return nil, fmt.Errorf("cluster: a question about the kind of a cache is malformed: %w", err)
 	}
 	var a kindAnswer
-	for _, ns := range append(ls.cfg.Caches.AllUnlisted(), ls.cfg.Caches.All()...) {
+	for _, ns := range ls.cfg.Caches.Known() {
 		if ns.Name != string(r.Cache) {
 			continue
 		}
-		opened := ns.Opened.Load()
-		hasEntries := ns.Number != registry.Unlisted && ls.cfg.Store.Usage(ns.Number).Entries > 0
-		a.IsShared = hasEntries || opened != nil && !opened.Local
+		a.IsShared = ls.cfg.Caches.IsShared(ns)
 		if o := ns.Counts.Local.Options.Load(); o != nil {
 			a.Shape, a.FitsKey = o.KeyShape, o.CanHaveKey(string(r.Key))
 		}

@@ -56,7 +56,8 @@ type Lister struct {
 // New returns a Lister, and lets it answer the other members.
 func New(cfg Config) *Lister {
 	ls := &Lister{cfg}
-	cfg.Asks.Handle(namesService, ls.onCacheNames)
+	cfg.Asks.Handle(namesService, ls.serveNames(cfg.Caches.HasEntries))
+	cfg.Asks.Handle(localNamesService, ls.serveNames((*registry.Namespace).IsLocal))
 	cfg.Asks.Handle(kindService, ls.onKind)
 	cfg.Asks.Handle(tallyService, ls.onTally)
 	cfg.Asks.Handle(tallyCopiesService, ls.onTallyCopies)

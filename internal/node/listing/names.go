@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -14,13 +15,16 @@ import (
 // The answer has some of the names after it, in order, each behind a byte with its length. It is empty at the end.
 const namesService = "\x00caches"
 
+// localNamesService is the same for local caches.
+const localNamesService = "\x00local caches"
+
 // CacheNames is documented at cluster.Node.CacheNames.
 func (ls *Lister) CacheNames(ctx context.Context) ([]string, error) {
 	if err := ls.cfg.Gate.Check(ctx); err != nil {
 		return nil, err
 	}
 	failed := []error{ls.cfg.Gate.AwaitQuorum(ctx)}
-	names := ls.ownCacheNames()
+	names := ls.ownCacheNames(ls.cfg.Caches.HasEntries)
 	for _, m := range ls.cfg.Members.Others() {
 		if !m.InTable() {
 			continue
@@ -29,7 +33,7 @@ func (ls *Lister) CacheNames(ctx context.Context) ([]string, error) {
 			failed = append(failed, err)
 			continue
 		}
-		more, err := ls.cacheNamesOf(ctx, m.Name)
+		more, err := ls.cacheNamesOf(ctx, m.Name, namesService)
 		names = append(names, more...)
 		failed = append(failed, err)
 	}
@@ -38,9 +42,21 @@ func (ls *Lister) CacheNames(ctx context.Context) ([]string, error) {
 	return slices.Compact(names), errors.Join(failed...)
 }
 
-func (ls *Lister) ownCacheNames() (names []string) {
-	for _, ns := range ls.cfg.Caches.All() {
-		if ls.cfg.Store.Usage(ns.Number).Entries > 0 {
+// LocalCacheNames returns the names of the local caches of each other member, except those that are too old to tell.
+func (ls *Lister) LocalCacheNames(ctx context.Context) (names []string, failed error) {
+	for _, m := range ls.cfg.Members.Others() {
+		if m.InTable() && compat.ForPeer(m.Speaks).HasLocalNames() {
+			more, err := ls.cacheNamesOf(ctx, m.Name, localNamesService)
+			names = append(names, more...)
+			failed = errors.Join(failed, err)
+		}
+	}
+	return names, failed
+}
+
+func (ls *Lister) ownCacheNames(wanted func(*registry.Namespace) bool) (names []string) {
+	for _, ns := range ls.cfg.Caches.Known() {
+		if wanted(ns) {
 			names = append(names, ns.Name)
 		}
 	}
@@ -48,9 +64,9 @@ func (ls *Lister) ownCacheNames() (names []string) {
 	return names
 }
 
-func (ls *Lister) cacheNamesOf(ctx context.Context, member string) (names []string, err error) {
+func (ls *Lister) cacheNamesOf(ctx context.Context, member, service string) (names []string, err error) {
 	for last := ""; ; last = names[len(names)-1] {
-		page, err := ls.cfg.Asks.Ask(ctx, member, namesService, last)
+		page, err := ls.cfg.Asks.Ask(ctx, member, service, last)
 		if err != nil || len(page) == 0 {
 			return names, err
 		}
@@ -64,15 +80,17 @@ func (ls *Lister) cacheNamesOf(ctx context.Context, member string) (names []stri
 	}
 }
 
-// onCacheNames answers namesService.
-func (ls *Lister) onCacheNames(_ context.Context, after string) (page []byte, _ error) {
-	for _, name := range ls.ownCacheNames() {
-		if len(page) > 0 && ls.cfg.Gate.CheckValue(len(page)+1+len(name)) != nil {
-			break
+// serveNames returns the handler of a service that lists the wanted caches.
+func (ls *Lister) serveNames(wanted func(*registry.Namespace) bool) func(context.Context, string) ([]byte, error) {
+	return func(_ context.Context, after string) (page []byte, _ error) {
+		for _, name := range ls.ownCacheNames(wanted) {
+			if len(page) > 0 && ls.cfg.Gate.CheckValue(len(page)+1+len(name)) != nil {
+				break
+			}
+			if name > after {
+				page = append(append(page, byte(len(name))), name...)
+			}
 		}
-		if name > after {
-			page = append(append(page, byte(len(name))), name...)
-		}
+		return page, nil
 	}
-	return page, nil
 }

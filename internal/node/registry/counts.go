@@ -52,6 +52,7 @@ type LocalUsage struct {
 // LocalOptions are what the tools of an operator need to know of a local cache.
 type LocalOptions struct {
 	Size       int64
+	HasVerify  bool
 	KeyShape   string
 	CanHaveKey func(text string) bool
 }
