@@ -84,15 +84,21 @@ func (s *state) judgeLocal(here []*member) {
 	s.Zones.Text = strings.Replace(s.Zones.Text, "No entry", "No shared entry", 1)
 }
 
-// verification says what local.Options.Verify has found.
+// verification says what local.Options.Verify has found. The verdict is empty if no cache has a loader, as with only Redis clients.
 func (r *recent) verification() verdict {
 	var with, without []string
+	hasLoader := false
 	for _, name := range slices.Sorted(maps.Keys(r.caches)) {
-		if c := r.caches[name]; c.HasVerify || c.Counts[verified] > 0 {
+		c := r.caches[name]
+		hasLoader = hasLoader || c.HasLoader
+		if c.HasVerify || c.Counts[verified] > 0 {
 			with = append(with, cmp.Or(name, otherCaches))
 		} else if c.Local {
 			without = append(without, name)
 		}
+	}
+	if len(with) == 0 && !hasLoader {
+		return verdict{}
 	}
 	if len(with) == 0 {
 		return verdict{Level: "off", Title: "No cache has Verify", Text: "So no value is compared with your database. A local cache does that with Options.Verify."}

@@ -94,6 +94,7 @@ func TestStatusOfLocalCaches(t *testing.T) {
 func TestStatusSaysWhatWasCheckedForStaleValues(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, all := start(t, 2, Options{Sampler: true})
+		wantStatus(t, all[1], nil, []string{"Verify"})
 		readLocal(t, nodes[0], "pages", local.Options[int, int]{}, 1)
 		time.Sleep(10 * step)
 		wantStatus(t, all[1], []string{"0 stale reads of test keys", "No cache has Verify"}, nil)

@@ -187,8 +187,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The addresses to join fail, or refuse this node."
-          description: "Start the nodes that are missing, if any. Check the address, port and secret, and that a node runs there. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The addresses to join are missing, fail, or refuse this node."
+          description: "Start the nodes that are missing, if any. Check the address and port in -join (Config.Join), the secret, and that a node runs there. The status and the log have the details."
 
       - alert: PeercachePausesRecur
         expr: max by (job, cache, member) (peercache_condition{condition="pauses_recur"})

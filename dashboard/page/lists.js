@@ -73,7 +73,7 @@ function showVerdict(section, v) {
 function showVerdicts(s) {
   showVerdict($('#freshness'), s.freshness)
   if (s.verify) showVerdict($('#verify'), s.verify) // an older node sends none
-  $('#verify').hidden = !s.verify
+  $('#verify').hidden = !s.verify?.title
   showVerdict($('#safety'), s.safety)
   showVerdict($('#zones'), s.zones)
   $('#zones').hidden = !s.zones.title
