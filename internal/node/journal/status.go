@@ -75,6 +75,9 @@ type dropLine struct {
 
 // countDrops counts the ledger's drops that concern an open cache, and returns those to log. The caller holds mu.
 func (j *Journal) countDrops() (lines []dropLine) {
+	if len(j.ledger.drops) > 0 && j.cfg.Gate.IsShut() { // nobody says goodbye to a node that has left, and it serves no reads
+		j.ledger.drops = nil
+	}
 	for _, c := range j.ledger.drops {
 		line, concerned := dropLine{why: c.why}, false
 		for name, cache := range j.caches {
