@@ -28,10 +28,33 @@ var forRuntime string
 // A map with addresses as keys gets one hash for all of them, so its order depends only on its history.
 const forMaps = `
 func replayHash(typ *abi.MapType, key unsafe.Pointer, seed uintptr) uintptr {
-	if kind := typ.Key.Kind(); kind == abi.Pointer || kind == abi.Interface || kind == abi.Chan {
+	if replayHasAddress(typ.Key) {
 		return 0
 	}
 	return (typ.Hasher)(key, seed)
+}
+
+func replayHasAddress(t *abi.Type) bool {
+	if s := t.StructType(); s != nil {
+		for _, f := range s.Fields {
+			if replayHasAddress(f.Typ) {
+				return true
+			}
+		}
+	}
+	return t.Kind() == abi.Pointer || t.Kind() == abi.Interface || t.Kind() == abi.Chan
+}
+`
+
+// So do the pointers among the keys of a sync.Map.
+const forSyncMaps = `
+if mapType.Key == abi.TypeFor[any]() {
+	ht.keyHash = func(key unsafe.Pointer, seed uintptr) uintptr {
+		if t := abi.TypeOf(*(*any)(key)); t != nil && t.Kind() == abi.Pointer {
+			return 0
+		}
+		return mapType.Hasher(key, seed)
+	}
 }
 `
 
@@ -44,6 +67,10 @@ var edits = []struct{ files, old, new string }{
 	{"math/rand/v2/rand.go", "runtime_rand runtime.rand", "runtime_rand runtime.replayRand"},
 	{"runtime/select.go", "cheaprandn(uint32(norder + 1))", "uint32(replayRand()) % uint32(norder + 1)"},
 	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(replayNext())"},
+	// A select starts the timers of its channels in the order of their addresses.
+	{"runtime/chan.go", "elemsize uint16", "§; serial uintptr"},
+	{"runtime/chan.go", "c.dataqsiz = uint(size)", "§; c.serial = atomic.Xadduintptr(&replay.channels, 1)"},
+	{"runtime/select.go", "return uintptr(unsafe.Pointer(c))", "return c.serial"},
 
 	{"runtime/proc.go", "func runqput(pp *p, gp *g, next bool) {", "§ if replays(gp) { replayReady(gp); return };"},
 	{"runtime/proc.go", "if preempted && sched.gcwaiting.Load() {", "if replays(gp) { replayQueue(gp, preempted) } else §"},
@@ -53,6 +80,7 @@ var edits = []struct{ files, old, new string }{
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "§ if replay.on { return 1 };"},
 
 	{"internal/runtime/maps/*.go", "typ.Hasher(", "replayHash(typ, "},
+	{"internal/sync/hashtriemap.go", "ht.keyHash = mapType.Hasher", "§" + forSyncMaps},
 	// Keys with one hash must fit into one table.
 	{"internal/runtime/maps/table.go", "const maxTableCapacity = 1024", "const maxTableCapacity = 8192\n" + forMaps},
 }
