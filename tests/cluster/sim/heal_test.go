@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/local"
 )
 
 const (
@@ -115,7 +116,21 @@ func (w *world) probeProcess(p *process) error {
 			return fmt.Errorf("on %v, %w", p, err)
 		}
 	}
+	if err := w.probeNewCache(p); err != nil {
+		return fmt.Errorf("on %v, %w", p, err)
+	}
 	return nil
+}
+
+// probeNewCache opens a local cache, whatever the workloads are. Its changes need all members to agree, so it shows
+// damage that other calls do not notice.
+func (w *world) probeNewCache(p *process) error {
+	if w.older || w.memory < ampleMemory { // local caches keep nothing, or do not open
+		return nil
+	}
+	load := func(context.Context, string) (int, error) { return 0, nil }
+	c := must(local.New(p.Node, "local-probe", local.Options[string, int]{Load: load}))
+	return errors.Join(w.probeChange(p, c.ForKeys(p.Name())), probeKeeping(c.Name(), c.Get, c.Stats))
 }
 
 // quickly returns an error unless a write succeeds within a few round trips.
