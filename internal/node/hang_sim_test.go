@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // writesWithin is the WriteTimeout of the session stores.
@@ -84,6 +85,7 @@ func (h *hang) resume() {
 
 // The paused node is the owner of some keys, the backup of others, and has a lease on the rest.
 func TestSimWritesOutlastAPause(t *testing.T) {
+	slow.Test(t)
 	for name, change := range map[string]func(*cluster.Config){
 		"default": nil,
 		"fence":   func(c *cluster.Config) { c.Fence = 2 },

@@ -17,6 +17,7 @@ import (
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Where many loaders hang, the keys that wait for their turn do not start more of them when
@@ -83,6 +84,7 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 
 // Reads of slots that the node is still taking wait in its memory. Those of one GetMany must not fill that.
 func TestSimGetManyWaitsForAHandoff(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) {
 			c.Memory, c.RequestTimeout, c.Fence = 8<<20, time.Minute, 2

@@ -91,6 +91,7 @@ func TestSimOldInvalidationAfterPause(t *testing.T) {
 
 // A cache with too many invalidated tags loses its own tagged entries, and says so. Other caches keep theirs.
 func TestSimTooManyTags(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = func(c *cluster.Config) { c.Memory, c.Logger = 16<<20, log.Logger() }
@@ -140,6 +141,7 @@ func TestSimTagsTravel(t *testing.T) {
 
 // A node with less memory forgets tags first. Then the others remove the same entries.
 func TestSimWatermarkSpreads(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		large := s.Join("large")
 		s.JoinWith(s.Host(), "small", func(c *cluster.Config) { c.Memory = 16 << 20 })
@@ -155,6 +157,7 @@ func TestSimWatermarkSpreads(t *testing.T) {
 // A node that joins gets many tags over a slow link. No call fails meanwhile. The tags take
 // longer than RequestTimeout on this link, and the handoff of the slots takes much less.
 func TestSimJoinWithManyTags(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.Link{Latency: time.Millisecond, Bandwidth: 1 << 20}, func(s *harness.Simulation) {
 		ctx := context.Background()
 		room := func(c *cluster.Config) { c.Memory = 256 << 20 }

@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // hang is a cluster in which one member hangs.
@@ -24,6 +25,7 @@ type hang struct {
 }
 
 func TestSimWritesOutlastAHangWithinFailover(t *testing.T) {
+	slow.Test(t)
 	const usual = cluster.DefaultFailover
 	for name, h := range map[string]hang{
 		"two nodes":           {nodes: 2, backups: 1, within: usual},

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // departures returns a function that counts the members that the nodes have dropped since now.
@@ -34,6 +35,7 @@ func departures(nodes []*harness.SimNode) func() int {
 }
 
 func TestSimPausesDropNobody(t *testing.T) {
+	slow.Test(t)
 	type pauses struct {
 		of          int // members
 		lasts, runs time.Duration

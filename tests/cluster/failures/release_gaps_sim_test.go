@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // withEmptiedExtras stores locks that only two new replicas hold, and then fills the old ones, which empties their extra backups.
@@ -43,6 +44,7 @@ func withEmptiedExtras(t *testing.T, story func(r release, fresh []*harness.SimN
 }
 
 func TestSimEmptiedExtraBackupIsNoCopy(t *testing.T) {
+	slow.Test(t)
 	withEmptiedExtras(t, func(r release, fresh []*harness.SimNode, locks *cluster.Cache[string], keys []string) {
 		ctx := context.Background()
 		for _, n := range fresh {
@@ -67,6 +69,7 @@ func TestSimEmptiedExtraBackupIsNoCopy(t *testing.T) {
 }
 
 func TestSimLossBesideEmptiedExtraBackupsIsCounted(t *testing.T) {
+	slow.Test(t)
 	withEmptiedExtras(t, func(r release, fresh []*harness.SimNode, _ *cluster.Cache[string], _ []string) {
 		r.Crash(false, fresh...)
 		r.Agreed()
@@ -78,6 +81,7 @@ func TestSimLossBesideEmptiedExtraBackupsIsCounted(t *testing.T) {
 
 // Only the first replica is old when the deploy begins.
 func TestSimDeployAfterAStaggeredStartSparesTheFirst(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		r := release{s, s.Cluster(1)}
 		time.Sleep(20 * time.Second)
