@@ -92,7 +92,7 @@ func (r *replica) serve(any) (any, error) {
 // callEvery begins calls at a steady rate, however long the earlier ones take. It ends with the process.
 func (r *replica) callEvery(period time.Duration, call func(id int) error) {
 	time.Sleep(rand.N(period))
-	for range time.Tick(period) {
+	for ticks := time.Tick(period); ; <-ticks {
 		go func() { r.count(call(rand.N(entries))) }() // the node gives each call a deadline
 	}
 }

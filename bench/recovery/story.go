@@ -15,8 +15,8 @@ const (
 	firstPort = 21_000
 	pausesFor = 6 * time.Second
 	// A member is no witness of a failure until it has run on time for a while, so the pauses wait for both of these.
-	warmFor = 2 * time.Second
-	calmFor = 3 * time.Second
+	warmFor = 3 * time.Second
+	calmFor = 4 * time.Second
 
 	pollEvery   = time.Second
 	wholeFor    = 2 * time.Second  // before the repair counts as over
