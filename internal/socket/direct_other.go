@@ -16,5 +16,8 @@ func NewWriter(net.Conn) *Direct { return nil }
 // Some does nothing.
 func (*Direct) Some([]byte) (int, error) { return 0, nil }
 
+// Ended returns false.
+func (*Direct) Ended() bool { return false }
+
 // UseRawCalls does nothing.
 func UseRawCalls() {}

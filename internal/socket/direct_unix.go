@@ -84,3 +84,13 @@ func (d *Direct) Read(b []byte) (int, error) {
 	}
 	return n, err
 }
+
+// Ended reports whether a reader has read all that the peer sent before it closed. It does not wait.
+func (d *Direct) Ended() (ended bool) {
+	_ = d.ready(func(fd uintptr) bool { // the next Read has the same error
+		n, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
+		ended = n == 0 && err == nil
+		return true
+	})
+	return ended
+}

@@ -37,6 +37,23 @@ func eachNetwork(t *testing.T, test func(t *testing.T, a, b net.Conn)) {
 	}
 }
 
+func TestEndedOnlyAfterTheLastByte(t *testing.T) {
+	eachNetwork(t, func(t *testing.T, a, b net.Conn) {
+		r := NewReader(b)
+		if r.Ended() {
+			t.Error("an open connection has ended")
+		}
+		_, _ = a.Write([]byte("x"))
+		_ = a.Close()
+		if r.Ended() {
+			t.Error("it has ended with a byte left")
+		}
+		if got, err := io.ReadAll(r); string(got) != "x" || err != nil || !r.Ended() {
+			t.Errorf("read %q, %v; ended: %v", got, err, r.Ended())
+		}
+	})
+}
+
 func TestWriterNeverWaits(t *testing.T) {
 	eachNetwork(t, func(t *testing.T, a, b net.Conn) {
 		w, chunk := NewWriter(a), bytes.Repeat([]byte("0123456"), maxCall)

@@ -37,6 +37,8 @@ var (
 type Credentials struct {
 	key ed25519.PrivateKey
 	now atomic.Pointer[trust]
+	// signed is the last result of Sign. A node sends its record with each meeting, and the record seldom changes.
+	signed atomic.Pointer[signed]
 
 	mu    sync.Mutex // guards conns
 	conns map[*Conn]struct{}
@@ -86,6 +88,7 @@ func (c *Credentials) Change(secret string, old []string) error {
 		// verify does it: only the authority matters, not names or times
 		InsecureSkipVerify:          true,
 		VerifyConnection:            func(s tls.ConnectionState) error { return t.verify(s.PeerCertificates) },
+		GetConfigForClient:          skipAbandoned,
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
 	}
@@ -104,7 +107,16 @@ func (c *Credentials) Identity() ed25519.PublicKey { return c.key.Public().(ed25
 
 // Sign signs a message with the identity's key. The message must not look like one that TLS
 // signs.
-func (c *Credentials) Sign(message []byte) []byte { return ed25519.Sign(c.key, message) }
+func (c *Credentials) Sign(message []byte) []byte {
+	last := c.signed.Load()
+	if last == nil || last.message != string(message) {
+		last = &signed{string(message), string(ed25519.Sign(c.key, message))}
+		c.signed.Store(last)
+	}
+	return []byte(last.signature)
+}
+
+type signed struct{ message, signature string }
 
 // maxCertificates is how many certificates of a peer are checked, which takes 0.1 ms each.
 const maxCertificates = 100

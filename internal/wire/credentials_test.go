@@ -40,6 +40,17 @@ func TestAuthorityIsDeterministic(t *testing.T) {
 	}
 }
 
+func TestEachMessageGetsItsOwnSignature(t *testing.T) {
+	c := secured(t, secretA)
+	for _, message := range []string{"a", "a", "b", "a"} {
+		signature := c.Sign([]byte(message))
+		if !ed25519.Verify(c.Identity(), []byte(message), signature) {
+			t.Errorf("%s has a wrong signature", message)
+		}
+		clear(signature)
+	}
+}
+
 var secretA, secretB, secretC = NewSecret(), NewSecret(), NewSecret()
 
 func TestRotation(t *testing.T) {

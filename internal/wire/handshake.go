@@ -91,6 +91,17 @@ func (e *established) encrypt(dialing bool) error {
 	return fmt.Errorf("wire: TLS: %w", err)
 }
 
+// skipAbandoned ends a handshake before the key exchange if the dialer has given up. A process that was paused finds
+// several such connections from each member.
+func skipAbandoned(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	if s, ok := hello.Conn.(*sealed); ok {
+		if d, ok := s.from.(*socket.Direct); ok && d.Ended() {
+			return nil, io.EOF
+		}
+	}
+	return nil, nil
+}
+
 // explain recognizes a peer that refuses this side's certificate. With TLS 1.3 the dialing side
 // may learn of that only when it reads the opening frame.
 func explain(err error) error {

@@ -35,7 +35,13 @@ func NewIdentity(secret string, old []string) (protocol.Member, *wire.Credential
 // everything is believed. The roster ignores records of another major version.
 func (m *Members) Believes(rec *roster.Record) bool {
 	return m.cfg.Peers.Credentials() == nil || !compat.SameMajor(rec.Speaks, codec.Protocol) ||
-		Query(m, func(r *roster.Roster) bool { return r.Members.Has(rec) }) || rec.Signed()
+		Query(m, func(r *roster.Roster) bool { return r.Members.Has(rec) }) || m.isOwn(rec) || rec.Signed()
+}
+
+// isOwn reports whether a record is this node's present one, which comes back in each exchange.
+func (m *Members) isOwn(rec *roster.Record) bool {
+	self := Query(m, (*roster.Roster).Self)
+	return rec.ID == self.ID && rec.Raw == string(self.Append(nil, m.cfg.Peers.Credentials()))
 }
 
 var errNotItself = fmt.Errorf("%w: a record is not from the member that it is about", codec.ErrMalformed)
