@@ -48,12 +48,7 @@ func (j *Journal) tellMembers(ctx context.Context, r *round, m message) error {
 	j.mu.RUnlock()
 	for pause := backoff.New(firstAskAgain, gate.LastRetry); !j.cfg.Gate.IsShut(); {
 		asked := j.cfg.Members.View()
-		j.ask(ctx, asked, r, m, func(from protocol.Member, a *message) {
-			r.noteAnswer(from, a, j.cfg.Clock.Uptime())
-			if m.kind == catchUp {
-				j.update(func(t *table, now time.Duration) { j.ledger.take(from, a, t, now) })
-			}
-		})
+		r.askLacking(j.tableOf(asked), func(ids []protocol.Member) { j.ask(ctx, asked, ids, r, m) })
 		hasAuthority := j.cfg.Authority.MayAnswer()
 		t := j.tableOf(j.cfg.Members.View())
 		if r.isOver(t, hasAuthority, j.cfg.Clock.Uptime()) {
@@ -68,8 +63,8 @@ func (j *Journal) tellMembers(ctx context.Context, r *round, m message) error {
 	return failure.ErrClosed
 }
 
-// ask sends a message at once to the members that a round lacks. It returns when all have answered or failed, or when v is replaced.
-func (j *Journal) ask(ctx context.Context, v *members.View, r *round, m message, answered func(protocol.Member, *message)) {
+// ask sends a message to these members at once. It returns when all have answered or failed, or when v is replaced.
+func (j *Journal) ask(ctx context.Context, v *members.View, ids []protocol.Member, r *round, m message) {
 	ctx, cancel := requestctx.WithCancel(ctx)
 	defer cancel()
 	go func() { // ends with this call
@@ -80,7 +75,7 @@ func (j *Journal) ask(ctx context.Context, v *members.View, r *round, m message,
 		}
 	}()
 	requests := make(map[protocol.Member]*peers.Request, len(v.Table.Members))
-	for _, id := range r.lacking(j.tableOf(v)) {
+	for _, id := range ids {
 		p := j.cfg.Peers.Get(id)
 		if p == nil {
 			continue
@@ -102,7 +97,10 @@ func (j *Journal) ask(ctx context.Context, v *members.View, r *round, m message,
 			j.cfg.Peers.NoteMalformed(id, err)
 			continue
 		}
-		answered(id, a)
+		r.noteAnswer(id, a, j.cfg.Clock.Uptime())
+		if m.kind == catchUp {
+			j.update(func(t *table, now time.Duration) { j.ledger.take(id, a, t, now) })
+		}
 	}
 }
 

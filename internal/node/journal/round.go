@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // round collects the answers to one announcement, and says when no node can return a value without knowing of it.
@@ -73,6 +74,28 @@ func (r *round) lacking(t *table) (list []protocol.Member) {
 		}
 	}
 	return list
+}
+
+// askLacking calls ask for the lacking members. One answer with an obstacle is enough to keep the round open. So in a
+// crowd only the first such member is asked again, and the others follow as soon as its answer counts.
+func (r *round) askLacking(t *table, ask func([]protocol.Member)) {
+	var first, later []protocol.Member
+	var watched protocol.Member
+	for _, id := range r.lacking(t) {
+		switch {
+		case !r.told[id] || len(t.members) <= timing.FewNodes:
+			first = append(first, id)
+		case watched == 0:
+			watched = id
+			first = append(first, id)
+		default:
+			later = append(later, id)
+		}
+	}
+	ask(first)
+	if len(later) > 0 && r.obstacleIn(watched, t) == 0 {
+		ask(later)
+	}
 }
 
 // isOver needs a table that was read after the authority.
