@@ -119,7 +119,7 @@ var known = map[string]string{
 	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry KeepsAge Bounded Reports Expires refreshes Pinned Reserve Stamp Offer Keep Deadline ends",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty expects loader until waiters over newest",
-	"take":          "phase nonce waiting grants resend after oneHistory origin granted fetching newestEntries",
+	"take":          "phase nonce waiting grants resend delayed after oneHistory origin granted fetching newestEntries",
 	"grant":         "Message from bit shrunk ofOwner fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",

@@ -72,6 +72,9 @@ func (s *taker) hurry(now time.Duration, out *Out) {
 	if len(s.server.parked) == 0 && s.writer.writing == 0 && !s.backup.Pending() {
 		return
 	}
+	if s.take != nil && s.take.delayed {
+		s.sendTakes(out)
+	}
 	if s.take != nil {
 		for _, from := range s.take.fetching {
 			out.Urgent = append(out.Urgent, s.fetchOf(s.take.giver(from)))

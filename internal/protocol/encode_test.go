@@ -307,6 +307,7 @@ func (e *encoder) take(t *take) {
 	e.set(t.waiting)
 	e.u8(uint8(t.phase))
 	e.bit(t.oneHistory)
+	e.bit(t.delayed)
 	e.bit(t.after > now)
 	if x, ok := t.newestEntries[ref.Hash]; ok {
 		e.num(x.version)

@@ -149,6 +149,7 @@ type tableSpec struct {
 	digest  uint64
 
 	mayReturn memberSet // dropped members that may still run
+	unsettled bool      // its takes are delayed
 }
 
 // need is what must happen before a member goes on to its next table.
@@ -217,7 +218,7 @@ func (sc *scenario) prepare() {
 		sc.built = append(sc.built, &Table{
 			Digest: digest, Members: membersOf(t.members), Active: membersOf(t.members &^ t.leaving),
 			Reach: membersOf(t.members | t.joining), Older: membersOf(t.members & sc.config.older), MaxNear: nearFor,
-			MayReturn: membersOf(t.mayReturn), Place: func(int) []Member { return place },
+			MayReturn: membersOf(t.mayReturn), Unsettled: t.unsettled, Place: func(int) []Member { return place },
 		})
 	}
 	if sc.calls.readers == 0 {
@@ -271,7 +272,7 @@ func (r *runner) begin() *world {
 	w := &world{core: core{
 		gets: sc.calls.reads, evict: sc.faults.evictions, floors: sc.faults.otherEvictions, expire: sc.faults.expiries, retry: sc.calls.retries,
 		deadlines: sc.faults.deadlines, lose: sc.faults.lostMessages, dup: sc.faults.doubledMessages, turns: sc.faults.silentLoaders,
-		lostOne: sc.apart.secondSide|sc.apart.brokenLink != 0, renewals: sc.config.leaseRenewals, unsure: sc.faults.earlyUnsure,
+		lostOne: sc.apart.secondSide|sc.apart.brokenLink != 0 || sc.delaysTakes(), renewals: sc.config.leaseRenewals, unsure: sc.faults.earlyUnsure,
 	}}
 	for x := range w.nodes {
 		w.nodes[x] = nobody

@@ -662,6 +662,14 @@ func soloCases() []scenario {
 			want:  promises{setSurvives: true},
 		},
 		{
+			name:   "two alone meet, the take is delayed",
+			tables: []tableSpec{aloneA, aloneB, unsettled(abB)}, tableOrder: [4][]int{{0, 2}, {1, 2}},
+			start: initial{written: true},
+			calls: workload{writes: ops{doSet, doSet}, writers: inA, reads: 1},
+			apart: partition{meetAgain: inAB},
+			want:  promises{setSurvives: true},
+		},
+		{
 			name:   "two alone meet, C joins",
 			tables: []tableSpec{aloneA, aloneB, abA, ownA}, tableOrder: [4][]int{{0, 2, 3}, {1, 2, 3}, {3}},
 			calls:   workload{writes: ops{doSet}, writers: inB, reads: 0},

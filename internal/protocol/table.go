@@ -23,6 +23,8 @@ type Table struct {
 	Older []Member
 	// MayReturn were dropped without a goodbye, and their processes may still run.
 	MayReturn []Member
+	// Unsettled says that another table is about to void the takes of this one, so they are delayed. It is only a hint.
+	Unsettled bool
 	// MaxNear is the longest lease that a member of this table or the last one may have.
 	MaxNear time.Duration
 	// Lease is how long a silent member goes on using its near copies, see Readers.NearUntil.

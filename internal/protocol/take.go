@@ -13,6 +13,7 @@ type take struct {
 	waiting []Member // members that have not granted yet
 	grants  []grant
 	resend  repeat
+	delayed bool          // no member has been asked yet, see Table.Unsettled
 	after   time.Duration // by then, all members that a giver has removed have stopped serving
 
 	// Once all have granted, grants has only the copies that count. This node's own is the first
@@ -69,11 +70,17 @@ func (s *taker) TakeWaitsFor() []Member {
 
 // startTake asks every member of the table for the slot.
 func (s *taker) startTake(now time.Duration, out *Out) {
+	s.delayTake(now)
+	s.sendTakes(out)
+	s.tryActivate(now, out)
+}
+
+// delayTake starts a take as if its first messages were lost. A call that waits for the slot has them sent, see hurry.
+func (s *taker) delayTake(now time.Duration) {
 	s.nonces++
 	s.take = &take{nonce: s.nonces, after: s.lender.barred(), waiting: without(slices.Clone(s.table.Members), s.shared.Self)}
 	s.take.resend.start(now, s.takeResend())
-	s.sendTakes(out)
-	s.tryActivate(now, out)
+	s.take.delayed = true
 }
 
 // cancelTake ends the take without a result.
@@ -88,6 +95,7 @@ func (s *taker) tickTake(now time.Duration, out *Out) {
 }
 
 func (s *taker) sendTakes(out *Out) {
+	s.take.delayed = false
 	m := Message{Kind: Take, Slot: s.num, Nonce: s.take.nonce, Digest: s.table.Digest, Clears: s.shared.Generations.Digest()}
 	for _, to := range s.take.waiting {
 		out.send(to, m)

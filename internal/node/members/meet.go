@@ -2,6 +2,8 @@ package members
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -9,13 +11,31 @@ import (
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Two active members compare their terms before either is in the other's table. Package
 // roster says why.
 
 // Meetings asks for terms and tells them. The roster keeps the results.
-type Meetings struct{ m *Members }
+type Meetings struct {
+	m *Members
+	// behind has the members whose last terms said so, with the Record.Resets that they had at first. Members.mu guards it.
+	behind map[protocol.Member]uint64
+}
+
+// expectsReturns reports whether further members of a crowd are back, and will each make a table that takes all slots anew.
+// Either they are not admitted yet, or they have yet to offer their copies. It is called with Members.mu held.
+func (mt *Meetings) expectsReturns(v *View) bool {
+	others := mt.m.cfg.Peers.All()
+	maps.DeleteFunc(mt.behind, func(id protocol.Member, _ uint64) bool { return others[id] == nil })
+	isBehind := func(rec roster.Record) bool {
+		resets, ok := mt.behind[rec.ID]
+		return ok && resets == rec.Resets
+	}
+	lacksSome := len(v.Table.Reach) < len(others)+1
+	return len(v.Table.Members) > timing.FewNodes && (lacksSome || slices.ContainsFunc(v.Records(), isBehind))
+}
 
 // terms returns this node's record and what it tells a member.
 func (mt *Meetings) terms(id protocol.Member) (roster.Record, roster.Terms) {
@@ -31,6 +51,11 @@ func (mt *Meetings) met(rec roster.Record, theirs roster.Terms) (self roster.Rec
 		mt.m.Update(func(r *roster.Roster, now time.Duration) {
 			mine = r.Met(now, rec, theirs, mt.m.cfg.Slots.EverServed(), mt.m.cfg.Authority.Behind())
 			self = r.Self()
+			if !theirs.Behind {
+				delete(mt.behind, rec.ID)
+			} else if _, known := mt.behind[rec.ID]; !known {
+				mt.behind[rec.ID] = rec.Resets
+			}
 		})
 		// A slot may have become active before the slots had the new table.
 		if mt.m.cfg.Slots.EverServed() == mine.Served {

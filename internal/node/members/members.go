@@ -148,7 +148,7 @@ func New(cfg Config) (*Members, Parts) {
 	m.pinger = Pinger{m: m, uncounted: make(map[protocol.Member]codec.Pong)}
 	m.reach = reach.New(reach.Config{Name: cfg.Name, Log: cfg.Log, Now: cfg.Clock.Uptime, Peers: cfg.Peers, Self: m.Self, Stall: cfg.Stall})
 	m.differences = Differences{m: m}
-	m.meetings = Meetings{m: m}
+	m.meetings = Meetings{m: m, behind: make(map[protocol.Member]uint64)}
 	m.nextRings = NextRings{m: m}
 	m.detector = detector{m: m, beats: make(chan struct{}, 1)}
 	m.watchdog = watchdog{m: m}

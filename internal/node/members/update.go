@@ -183,6 +183,7 @@ func (m *Members) switchTable(t *roster.Table, gaps Gaps) (finish func()) {
 	v := newView(m.cfg.ID, t, m.cfg.Rings, m.cfg.Peers.Get)
 	v.Outline = m.roster.Outline(m.cfg.Clock.Uptime())
 	v.Gaps = gaps
+	t.Unsettled = m.meetings.expectsReturns(v) && t.Anew
 	if !t.Anew {
 		m.inheritGivers(v, old)
 	}
