@@ -125,7 +125,7 @@ func (dt *detector) awaitReturn(rec roster.Record) {
 				pause.Shorten(awaitedReturn)
 			}
 			tasks.Sleep(ctx, pause.Next())
-			switch err := dt.m.cfg.Peers.ReachDropped(ctx, rec.ID, rec.Peer); {
+			switch err := dt.m.cfg.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
 			case err == nil:
 				dt.m.Heard(roster.FromDial, rec)
 			case errors.Is(err, peers.ErrReplaced):

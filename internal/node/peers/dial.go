@@ -66,17 +66,12 @@ func (s *Peers) dialWith(ctx context.Context, set wire.Config, id protocol.Membe
 
 // Reach returns nil if a member answers, directly or through another one.
 func (s *Peers) Reach(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) error {
-	return s.reach(ctx, id, addr, timeout, s.ifStrained(askFew, askAll)) // a drop may follow, and only one member may reach it
-}
-
-// ReachDropped is Reach for a caller that tries again and again.
-func (s *Peers) ReachDropped(ctx context.Context, id protocol.Member, addr string) error {
-	return s.reach(ctx, id, addr, DialFor, s.ifStrained(askSample, askAll))
-}
-
-func (s *Peers) reach(ctx context.Context, id protocol.Member, addr string, timeout time.Duration, atATime int) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	atATime := askAll // a drop may follow, and only one member may reach it
+	if s.strained.Load() {
+		atATime = askFew
+	}
 	var through *wire.Conn
 	var trying sync.WaitGroup
 	trying.Go(func() { // ends with ctx

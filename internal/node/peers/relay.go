@@ -27,17 +27,7 @@ const pollFor = 500 * time.Millisecond
 const (
 	askFew = 4
 	askAll = math.MaxInt
-	// askSample asks a few, and then no more. It suits attempts that are repeated until one succeeds.
-	askSample = -1
 )
-
-// ifStrained chooses between two of these.
-func (s *Peers) ifStrained(strained, otherwise int) int {
-	if s.strained.Load() {
-		return strained
-	}
-	return otherwise
-}
 
 // direct reports whether there is a direct connection to a member. Only then this node can relay to it.
 func direct(p *Peer) bool { return p != nil && p.Connected() && !p.relayed.Load() }
@@ -70,21 +60,13 @@ func (s *Peers) OthersReach(ctx context.Context, id protocol.Member) bool {
 func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member, timeout time.Duration, atATime int) *Peer {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	isCrowd := len(s.All()) > timing.FewNodes
 	var candidates []*Peer
 	for other, p := range s.All() {
-		if isCrowd && kind == codec.KindRelay && p.Overdue() { // after its pause it would dial for hundreds of old questions
-			continue
-		}
 		if other != id && (direct(p) || kind == codec.KindReach && p.Connected()) {
 			candidates = append(candidates, p)
 		}
 	}
-	if atATime == askSample {
-		atATime = askFew
-		candidates = candidates[:min(len(candidates), askFew)] // the map has given them in a random order
-	}
-	if !isCrowd {
+	if len(s.All()) <= timing.FewNodes {
 		atATime = askAll
 	}
 	question := binary.BigEndian.AppendUint64(nil, uint64(id))
@@ -124,16 +106,11 @@ func (s *Peers) OnReach(_ protocol.Member, id []byte) ([]byte, error) {
 
 // OnRelay answers another member's question whether this node can relay to a third one.
 func (s *Peers) OnRelay(_ protocol.Member, id []byte) ([]byte, error) {
-	d := codec.NewDecoder(id)
-	p := s.Get(d.Member())
-	if direct(p) && s.strained.Load() {
+	if s.relay(id) != "" && s.strained.Load() {
 		tasks.Sleep(s.cfg.Tasks.Context(), timing.LeastDial/2) // so that a member wins that has dialed
-		if p.Overdue() {                                       // a no would make the asker go on to the next member, so it takes as long as a failed dial
-			tasks.Sleep(s.cfg.Tasks.Context(), timing.LeastDial/2)
-		}
-		return say(!p.Overdue()), nil
+		return say(true), nil
 	}
-	return say(direct(p) && s.reachAgain(id) == nil), nil
+	return say(s.relay(id) != "" && s.reachAgain(id) == nil), nil
 }
 
 // reachAgain makes a new connection to a member, as a relay does. The one that there is may be older than a

@@ -27,7 +27,7 @@ func (p *Peer) dial(ctx context.Context, timeout time.Duration) (c *wire.Conn, r
 		return c, false, nil
 	}
 	p.peers.cfg.Failed(p, err)
-	if c = p.peers.dialThrough(ctx, p.ID, p.Addr, relayFor, p.peers.ifStrained(askSample, askFew)); c != nil {
+	if c = p.peers.dialThrough(ctx, p.ID, p.Addr, relayFor, askFew); c != nil {
 		return c, true, nil
 	}
 	return nil, false, err

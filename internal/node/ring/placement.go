@@ -4,7 +4,6 @@ import (
 	"math/bits"
 	"slices"
 	"strconv"
-	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -97,35 +96,6 @@ func (p point) place() uint32  { return uint32(p >> 16) }
 // groupcache's consistenthash makes the same ring, and a test compares the two. We do not
 // use it here because it also fills a map with all points, which makes a table five times as slow to work out.
 func pointsOf(names []string) []point {
-	all := lastHashed.Load()
-	isLeftOut := func(name string) bool { return !slices.Contains(names, name) }
-	if all == nil || !slices.Equal(names, slices.DeleteFunc(slices.Clone(all.names), isLeftOut)) {
-		all = &hashed{slices.Clone(names), hashPoints(names)}
-		lastHashed.Store(all)
-	}
-	index := make([]int, len(all.names))
-	for i, name := range all.names {
-		index[i] = slices.Index(names, name)
-	}
-	points := make([]point, 0, len(names)*virtualNodes)
-	for _, p := range all.points {
-		if i := index[p.member()]; i >= 0 {
-			points = append(points, pointAt(p.place(), uint16(i)))
-		}
-	}
-	return slices.CompactFunc(points, func(a, b point) bool { return a.place() == b.place() })
-}
-
-// hashed has the sorted points of these members, with duplicate places. It never changes.
-type hashed struct {
-	names  []string
-	points []point
-}
-
-// lastHashed saves the hashing and sorting for each ring that has no new member, as when members fail and return.
-var lastHashed atomic.Pointer[hashed]
-
-func hashPoints(names []string) []point {
 	points := make([]point, 0, len(names)*virtualNodes)
 	var buf []byte
 	for i, name := range names {
@@ -136,7 +106,7 @@ func hashPoints(names []string) []point {
 		}
 	}
 	slices.Sort(points)
-	return points
+	return slices.CompactFunc(points, func(a, b point) bool { return a.place() == b.place() })
 }
 
 // firstFrom returns the index of the first point at a place or after it. It wraps around.

@@ -189,21 +189,6 @@ func TestPointsAreThoseOfGroupcache(t *testing.T) {
 	}
 }
 
-func TestPointsDoNotDependOnEarlierRings(t *testing.T) {
-	var all []string
-	for i := range 300 { // so that some points have the same place
-		all = append(all, fmt.Sprint("node", i))
-	}
-	for _, names := range [][]string{all[1:], all[100:250], {all[7], all[3]}} {
-		lastHashed.Store(nil)
-		want := pointsOf(names)
-		pointsOf(all)
-		if !slices.Equal(pointsOf(names), want) {
-			t.Errorf("the points of %d members differ after a larger ring", len(names))
-		}
-	}
-}
-
 func TestRecentKeepsTheLastUsed(t *testing.T) {
 	var r Recent
 	first := r.InZones([]string{"b", "a"}, nil, 1)

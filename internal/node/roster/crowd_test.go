@@ -105,19 +105,6 @@ func TestWhenACrowdIsStrained(t *testing.T) {
 	}
 }
 
-func TestDroppedMembersStrainACrowdForAFailover(t *testing.T) {
-	r := among("abcdefghijklmnop", Active)
-	for _, id := range "abcde" {
-		r.drop(0, r.Members.others[protocol.Member(id)], fellSilent)
-	}
-	for _, now := range []time.Duration{beat, time.Minute} {
-		r.Beat(now, beat, true, func(protocol.Member) bool { return true })
-		if got := r.Detector.Strained(); got != (now == beat) {
-			t.Errorf("strained after %v: %v", now, got)
-		}
-	}
-}
-
 // The member's own goodbye may never come then, because its connection is closed.
 func TestGoodbyeByGossipEndsLeases(t *testing.T) {
 	r := among("ab", Active)

@@ -180,14 +180,7 @@ func (d *Detector) IgnoresGossipOf(id protocol.Member) bool {
 }
 
 // Strained reports whether a crowd seems to lack CPU time: this node has been late, or several others have been silent.
-// Those that it has just dropped for their silence still count.
 func (d *Detector) Strained() bool {
 	isUnsteady := func(o *other) bool { return o.watch.unsteadyFor > 0 }
-	silent := d.members.countOthers(isUnsteady)
-	for _, g := range d.members.gone {
-		if g.fate == fellSilent && d.beatAt < g.at+d.times.Failover {
-			silent++
-		}
-	}
-	return d.members.isCrowd() && (d.Late() || silent > timing.FewNodes/2)
+	return d.members.isCrowd() && (d.Late() || d.members.countOthers(isUnsteady) > timing.FewNodes/2)
 }
