@@ -73,7 +73,7 @@ func (s *taker) hurry(now time.Duration, out *Out) {
 		return
 	}
 	if s.take != nil && s.take.delayed {
-		s.sendTakes(out)
+		s.endDelay(now, out)
 	}
 	if s.take != nil {
 		for _, from := range s.take.fetching {

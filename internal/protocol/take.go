@@ -71,16 +71,24 @@ func (s *taker) TakeWaitsFor() []Member {
 // startTake asks every member of the table for the slot.
 func (s *taker) startTake(now time.Duration, out *Out) {
 	s.delayTake(now)
-	s.sendTakes(out)
+	s.endDelay(now, out)
 	s.tryActivate(now, out)
 }
 
 // delayTake starts a take as if its first messages were lost. A call that waits for the slot has them sent, see hurry.
+// Listings and deferred writes do not, and the next table may never come, so the delay is short.
 func (s *taker) delayTake(now time.Duration) {
 	s.nonces++
 	s.take = &take{nonce: s.nonces, after: s.lender.barred(), waiting: without(slices.Clone(s.table.Members), s.shared.Self)}
-	s.take.resend.start(now, s.takeResend())
+	s.take.resend.start(now, 2*s.shared.Resend)
 	s.take.delayed = true
+}
+
+// endDelay sends the first messages of a take.
+func (s *taker) endDelay(now time.Duration, out *Out) {
+	s.take.delayed = false
+	s.take.resend.start(now, s.takeResend())
+	s.sendTakes(out)
 }
 
 // cancelTake ends the take without a result.
@@ -88,14 +96,15 @@ func (s *taker) cancelTake() { s.take = nil }
 
 // tickTake asks again, and goes on when the leases of dropped members are over.
 func (s *taker) tickTake(now time.Duration, out *Out) {
-	if s.take != nil && s.take.resend.due(now, s.shared.Resend) {
+	if s.take != nil && s.take.delayed && now >= s.take.resend.at {
+		s.endDelay(now, out)
+	} else if s.take != nil && s.take.resend.due(now, s.shared.Resend) {
 		s.sendTakes(out)
 	}
 	s.tryActivate(now, out)
 }
 
 func (s *taker) sendTakes(out *Out) {
-	s.take.delayed = false
 	m := Message{Kind: Take, Slot: s.num, Nonce: s.take.nonce, Digest: s.table.Digest, Clears: s.shared.Generations.Digest()}
 	for _, to := range s.take.waiting {
 		out.send(to, m)

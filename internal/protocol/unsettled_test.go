@@ -27,7 +27,7 @@ func TestDelayedTakeLeavesForACallOrAfterItsTime(t *testing.T) {
 		if len(sent(&out, Take)) > 0 || n.slot.Active() {
 			t.Fatal("the take has not waited, or the slot is still served")
 		}
-		at := now + time.Hour
+		at := now + 2*n.shared.Resend
 		if forCall {
 			n.slot.Get(read(1, nodeB, 0), now, &out)
 			at = now
