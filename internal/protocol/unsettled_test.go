@@ -3,7 +3,6 @@ package protocol
 import (
 	"slices"
 	"testing"
-	"time"
 )
 
 func unsettled(t tableSpec) tableSpec {
