@@ -42,6 +42,7 @@ func openCache[V any](n *Node, name string, o typedcache.Options[V]) (*Cache[V],
 	if err != nil {
 		return nil, err
 	}
+	c.Namespace().Counts.IsShared.Store(true)
 	return &Cache[V]{cache: c, n: n, cacheRef: node.RefTo(c)}, nil
 }
 

@@ -212,3 +212,16 @@ func TestPageWithLocalCachesAndLongNames(t *testing.T) {
 		t.Errorf("the browser complains: %q", problems)
 	}
 }
+
+func TestNoCrashIsCalledHarmlessAfterALoss(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		d := New(nodes[0].Node, Options{})
+		readLocal(s.T, nodes[0].Node, "users", local.Options[int, int]{}, 1)
+		wantStatus(s.T, d, []string{"users"}, nil)
+		s.Kill(nodes[1])
+		s.Kill(nodes[2])
+		time.Sleep(time.Minute)
+		wantStatus(s.T, d, []string{"were lost"}, []string{"only costs loads"})
+	})
+}

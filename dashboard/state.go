@@ -97,7 +97,9 @@ func (d *dashboard) state(since float64) *state {
 func (s *state) judge(v health.Verdict, now time.Time, members map[string]*member, here []*member) {
 	r := gather(now, members, here)
 	s.Table = r.table()
-	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0
+	isLoss := func(c health.Condition) bool { return c.Name == "entries_lost" }
+	hasLoss := slices.ContainsFunc(slices.Concat(v.Conditions, v.Earlier), isLoss)
+	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0 && !hasLoss // a cache that was lost whole has no row
 	s.Verify = r.verification()
 	s.Sizing = sizingAdvice(s.Table)
 	s.Safety = s.safety(here)
@@ -108,8 +110,7 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 		}
 		s.Safety = s.safetyOfCopies(r, members)
 	}
-	isLoss := func(c health.Condition) bool { return c.Name == "entries_lost" }
-	if s.Safety.Level == "good" && slices.ContainsFunc(slices.Concat(v.Conditions, v.Earlier), isLoss) {
+	if s.Safety.Level == "good" && hasLoss {
 		s.Safety.Text = "That holds for those that are left: others were lost."
 	}
 	if s.OnlyLocal && s.Safety.Text != unknownBackups {

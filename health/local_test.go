@@ -118,6 +118,23 @@ func TestLossBesideLocalCachesIsRed(t *testing.T) {
 	})
 }
 
+func TestLossOfACacheThatTheSurvivorNeverHeldIsRed(t *testing.T) {
+	incident(t, func(s *site) {
+		s.startWithLocalCaches()
+		survivor, key := s.nodes["a"].Node, "k"
+		for slices.Contains(survivor.Holders(survivor.Where("sessions", key).Slot), "a") {
+			key += "k"
+		}
+		s.must(harness.OpenBytes(s.T, s.nodes["b"].Node, "sessions").Set(s.T.Context(), key, []byte("v")))
+		time.Sleep(3 * time.Minute) // gossip picks its partners at random
+		s.kill("b", "c")
+		s.expect(health.Red, "entries_lost", "node_missing", "entries_without_backup")
+		if s.log.Count("entries are missing") == 0 {
+			s.T.Error("the log does not mention the loss")
+		}
+	})
+}
+
 func TestNodeWithoutJoinSaysSo(t *testing.T) {
 	incident(t, func(s *site) {
 		s.leaveLoopback()

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/listing"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/typed"
 	"github.com/peercache/peercache/session"
 )
@@ -18,16 +20,16 @@ import (
 // fromHeader is a header in answers to GET. It says where the value came from.
 const fromHeader = "Peercache-From"
 
-// cache opens a cache for reading. That does not create it in the cluster.
-func (a *api) cache(name string) (*cluster.Cache[[]byte], error) {
-	return cluster.NewCache(a.node, name, cluster.Options[[]byte]{})
+// cache opens a cache for reading. That does not create it in the cluster. Unlike cluster.NewCache, it does not make the name count as shared.
+func (a *api) cache(name string) (*typedcache.Cache[[]byte], error) {
+	return typedcache.NewCache(node.Of(a.node).Typed, name, typedcache.Options[[]byte]{LoadTimeout: cluster.DefaultLoadTimeout})
 }
 
-// change lets f change a shared cache. isShared is false if the name may be that of a local cache too.
-func (a *api) change(name string, isShared bool, f func(*cluster.Cache[[]byte]) error) error {
+// change lets f change a shared cache.
+func (a *api) change(name string, f func(*typedcache.Cache[[]byte]) error) error {
 	c, err := a.cache(name)
 	if err == nil {
-		err = a.names.add(name, isShared)
+		err = a.names.add(name)
 	}
 	if err == nil {
 		err = f(c)
@@ -36,14 +38,15 @@ func (a *api) change(name string, isShared bool, f func(*cluster.Cache[[]byte]) 
 }
 
 // remove removes the key that a request names, or without one all values. f does that for a shared cache.
-func (a *api) remove(w http.ResponseWriter, r *request, f func(*cluster.Cache[[]byte]) error) error {
+func (a *api) remove(w http.ResponseWriter, r *request, f func(*typedcache.Cache[[]byte]) error) error {
 	name, keys := r.args[0], r.args[1:]
 	n := node.Of(a.node)
 	var kind listing.Kind
-	if !a.names.isShared(name) && !n.Listings.KnowsAsShared(name) {
-		kind = n.Listings.KindOf(r.Context(), name)
+	if !n.Listings.KnowsAsShared(name) {
+		r.Request = r.WithContext(context.WithoutCancel(r.Context())) // a logout must run even if its caller gives up during the question
+		kind = n.Listings.QuickKindOf(r.Context(), name)
 	}
-	return done(w, remove(r.Context(), n, kind, keys, nil, func() error { return a.change(name, !kind.MayBeLocal, f) }))
+	return done(w, remove(r.Context(), n, kind, keys, nil, func() error { return a.change(name, f) }))
 }
 
 // done answers 204, or returns the error.
@@ -66,12 +69,17 @@ func (a *api) put(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	set := func(c *cluster.Cache[[]byte]) error { return c.Set(r.Context(), r.args[1], body, ttl...) }
-	return done(w, a.change(r.args[0], true, set))
+	return done(w, a.change(r.args[0], func(c *typedcache.Cache[[]byte]) error {
+		err := c.Set(r.Context(), r.args[1], body, ttl...)
+		if err == nil {
+			c.Namespace().NoteValue()
+		}
+		return err
+	}))
 }
 
 // ttlOf returns the time to live in the query, if there is one.
-func ttlOf(u *url.URL) ([]cluster.SetOption, error) {
+func ttlOf(u *url.URL) ([]typedcache.SetOption, error) {
 	value, given, err := parameter(u, "ttl")
 	if err != nil || !given {
 		return nil, err
@@ -80,7 +88,7 @@ func ttlOf(u *url.URL) ([]cluster.SetOption, error) {
 	if ttl <= 0 {
 		return nil, badRequest(fmt.Sprintf("ttl is %.40q: %swant a duration above zero, like 30s", value, fault))
 	}
-	return []cluster.SetOption{cluster.TTL(ttl)}, nil
+	return []typedcache.SetOption{typedcache.TTL(ttl)}, nil
 }
 
 // parameter returns a parameter of the query. It may be given only once, in upper or lower case.
@@ -106,7 +114,7 @@ func (a *api) get(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	return answerItem(w, r, "application/octet-stream", a.node.MaxValue(), func() ([]byte, string, error) {
-		item, err := node.Behind(c).Find(r.Context(), r.args[1])
+		item, err := c.Find(r.Context(), r.args[1])
 		if errors.Is(err, cluster.ErrNotFound) && errors.Is(err, cluster.ErrUnavailable) {
 			// Without a quorum a read is a miss. That of a session is an error, because a miss would hide a logout.
 			err = &problem{status: http.StatusNotFound, Code: "not_found", Message: err.Error(), InDoubt: true}
@@ -133,11 +141,11 @@ func answerItem(w http.ResponseWriter, r *request, contentType string, room int,
 }
 
 func (a *api) delete(w http.ResponseWriter, r *request) error {
-	return a.remove(w, r, func(c *cluster.Cache[[]byte]) error { return c.Delete(r.Context(), r.args[1]) })
+	return a.remove(w, r, func(c *typedcache.Cache[[]byte]) error { return c.Delete(r.Context(), r.args[1]) })
 }
 
 func (a *api) clearCache(w http.ResponseWriter, r *request) error {
-	return a.remove(w, r, func(c *cluster.Cache[[]byte]) error { return c.Clear(r.Context()) })
+	return a.remove(w, r, func(c *typedcache.Cache[[]byte]) error { return c.Clear(r.Context()) })
 }
 
 // maxNames is how many caches clients can write to through one node. The cluster has a
@@ -146,27 +154,23 @@ const maxNames = 128
 
 // names has the caches that clients have written to through this node.
 type names struct {
-	mu   sync.Mutex      // guards seen
-	seen map[string]bool // whether the cache is known as shared
-}
-
-func (n *names) isShared(name string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.seen[name]
+	mu   sync.Mutex // guards seen
+	seen map[string]bool
 }
 
 // add adds a cache, or returns an error if there are too many.
-func (n *names) add(name string, isShared bool) error {
+func (n *names) add(name string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	wasShared, isSeen := n.seen[name]
-	if !isSeen && len(n.seen) >= maxNames {
+	if n.seen[name] {
+		return nil
+	}
+	if len(n.seen) >= maxNames {
 		return fmt.Errorf("%w: clients have written to %d caches through this node, which is the limit", cluster.ErrTooManyCaches, maxNames)
 	}
 	if n.seen == nil {
 		n.seen = make(map[string]bool)
 	}
-	n.seen[name] = wasShared || isShared
+	n.seen[name] = true
 	return nil
 }

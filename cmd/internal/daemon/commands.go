@@ -86,8 +86,8 @@ var (
 const maxValue = 16 << 20
 
 func (t *tool) set(ctx context.Context) (err error) {
-	if err := t.refuseLocal(ctx); err != nil {
-		return err
+	if t.isLocal(ctx) {
+		return listing.ErrLocal
 	}
 	var value []byte
 	if len(t.args) > 2 {

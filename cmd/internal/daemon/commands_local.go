@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -17,22 +18,23 @@ func (t *tool) findKind(ctx context.Context) listing.Kind {
 	return node.Of(t.node).Listings.KindOf(ctx, t.args[0])
 }
 
-// refuseLocal returns an error if a command for shared caches is given a local one.
-func (t *tool) refuseLocal(ctx context.Context) error {
-	if t.findKind(ctx).IsOnlyLocal {
-		return listing.ErrLocal
-	}
-	return nil
+// isLocal is for the commands that work only on shared caches. In doubt it is false, so it need not wait long.
+func (t *tool) isLocal(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout/20)
+	defer cancel()
+	return node.Of(t.node).Listings.QuickKindOf(ctx, t.args[0]).IsOnlyLocal
 }
 
 // remove removes some keys or tags from either kind of cache, or all values if it gets neither. fromShared does that for a shared cache.
 func remove(ctx context.Context, n *node.Node, kind listing.Kind, keys, tags []string, fromShared func() error) error {
+	var sharedErr error
 	if !kind.IsOnlyLocal {
-		if err := fromShared(); err != nil {
-			return err
-		}
+		sharedErr = fromShared()
 	}
-	if err := removeLocal(ctx, n, kind, keys, tags); err != nil {
+	if sharedErr != nil && kind.Shape == "" {
+		return sharedErr
+	}
+	if err := cmp.Or(removeLocal(ctx, n, kind, keys, tags), sharedErr); err != nil {
 		return err
 	}
 	for _, key := range keys {

@@ -152,9 +152,9 @@ func TestCommandsSayThatACacheIsLocal(t *testing.T) {
 	nodes := clustertest.Start(t, 2)
 	s := &shell{t: t, env: variables("PEERCACHE_JOIN", nodes[0].GossipAddr())}
 	openRows(t, nodes[1])
-	for _, args := range [][]string{{"get", "rows", "1"}, {"keys", "rows"}, {"set", "rows", "1", "v"}} {
-		s.run(exitRefused, "the cache is local", "", args...)
-	}
+	s.run(exitNotFound, "the cache is local", "", "get", "rows", "1")
+	s.run(exitOK, "the cache is local", "", "keys", "rows")
+	s.run(exitRefused, "the cache is local", "", "set", "rows", "1", "v")
 	s.run(exitOK, "", "", "set", "shared", "a", "1")
 	if got := s.run(exitOK, "", "", "caches"); got != "rows\nshared\n" {
 		t.Errorf("the caches are %q", got)
@@ -202,6 +202,7 @@ func TestHTTPDeleteReachesLocalCaches(t *testing.T) {
 	}
 
 	sidecar.want(204, "PUT", "/v1/caches/c/k", "v")
+	harness.OpenBytes(t, sidecar.node, "c")
 	var questions atomic.Int64
 	replica.node.Handle("\x00kind", func(context.Context, string) ([]byte, error) {
 		questions.Add(1)

@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/redisfront"
 )
@@ -23,8 +24,10 @@ import (
 func (t *tool) get(ctx context.Context) error {
 	value, err := t.cache.Get(ctx, t.args[1])
 	switch {
+	case miss.Is(err) && t.isLocal(ctx):
+		return fmt.Errorf("%w that a command can read: %w", errNoValue, listing.ErrLocal)
 	case miss.Is(err):
-		return cmp.Or(t.refuseLocal(ctx), errNoValue)
+		return errNoValue
 	case err != nil:
 		return err
 	case t.raw:
@@ -64,8 +67,8 @@ func (t *tool) printValue(value []byte) (err error) {
 }
 
 func (t *tool) keys(ctx context.Context) error {
-	if err := t.refuseLocal(ctx); err != nil {
-		return err
+	if t.isLocal(ctx) {
+		t.say("%v", listing.ErrLocal)
 	}
 	out, keys := bufio.NewWriter(t.out), t.cache.Keys(ctx)
 	if len(t.tags) > 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -39,7 +40,7 @@ type kindAnswer struct {
 // Kind is what the members know of a cache's name. A tool needs it, because it opens no local cache.
 type Kind struct {
 	Cache string
-	// IsOnlyLocal says that a member has a local cache of that name, and none has a shared one.
+	// IsOnlyLocal says that a member has a local cache of that name, and all have said that they have no shared one.
 	IsOnlyLocal bool
 	// MayBeLocal is also true for a name that no member knows, because a client or a member without an answer may have the cache.
 	MayBeLocal bool
@@ -55,14 +56,31 @@ func (ls *Lister) KnowsAsShared(cache string) bool {
 	return ns != nil && ls.cfg.Caches.IsShared(ns)
 }
 
-// KindOf asks all other members at once, and waits for a failover at most.
+// KindOf asks all other members at once, and waits for a failover or the request timeout at most.
 func (ls *Lister) KindOf(ctx context.Context, cache string) Kind {
-	ctx, cancel := context.WithTimeout(ctx, ls.cfg.Members.View().Times.Failover)
+	return ls.kindOf(ctx, cache, func() {})
+}
+
+// lateAnswers is how long QuickKindOf waits to hear of a local cache that has the name of a shared one.
+const lateAnswers = 100 * time.Millisecond
+
+// QuickKindOf is KindOf, but does not let a shared cache wait for a member that hangs.
+func (ls *Lister) QuickKindOf(ctx context.Context, cache string) Kind {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	others := ls.cfg.Members.Others()
-	var mu sync.Mutex // guards the next three
+	return ls.kindOf(ctx, cache, sync.OnceFunc(func() { time.AfterFunc(lateAnswers, cancel) }))
+}
+
+// kindOf calls onProof for each answer after it is certain that a shared cache has the name.
+func (ls *Lister) kindOf(ctx context.Context, cache string, onProof func()) Kind {
+	ctx, cancel := context.WithTimeout(ctx, min(ls.cfg.Members.View().Times.Failover, ls.cfg.Gate.Timeout(ctx)))
+	defer cancel()
+	others, ns := ls.cfg.Members.Others(), ls.cfg.Caches.Get(cache)
+	var mu sync.Mutex // guards the variables below
 	k := Kind{Cache: cache}
-	isShared, allowsLocal := false, len(others) == 0 // a lone member may have clients
+	isShared := ns != nil && ns.HadValue()
+	isProved, hasAllAnswers := isShared, true
+	allowsLocal := len(others) == 0 // a lone member may have clients
 	tasks.Each(slices.Values(others), func(m roster.Record) {
 		var a kindAnswer
 		var err error
@@ -73,6 +91,11 @@ func (ls *Lister) KindOf(ctx context.Context, cache string) Kind {
 		mu.Lock()
 		defer mu.Unlock()
 		isShared = isShared || a.IsShared
+		isProved = isProved || a.IsShared && speaks.HasLocalNames() // an older member says so of any name that its HTTP API has read
+		if isProved {
+			onProof()
+		}
+		hasAllAnswers = hasAllAnswers && err == nil && speaks.HasAnnouncements()
 		allowsLocal = allowsLocal || speaks.HasKeyTags() // local caches came with the same protocol
 		if err != nil {
 			k.Silent = append(k.Silent, m.Name)
@@ -82,14 +105,17 @@ func (ls *Lister) KindOf(ctx context.Context, cache string) Kind {
 		}
 	})
 	slices.Sort(k.Silent)
-	k.IsOnlyLocal = k.holder != "" && !isShared
+	if ns != nil && isProved && hasAllAnswers && k.holder == "" {
+		ns.Counts.IsShared.Store(true)
+	}
+	k.IsOnlyLocal = k.holder != "" && !isShared && hasAllAnswers
 	k.MayBeLocal = k.holder != "" || allowsLocal && !isShared
 	return k
 }
 
 // CheckKey returns an error if no key of a member's local cache can have this text, or if that member does not answer.
 func (ls *Lister) CheckKey(ctx context.Context, k Kind, text string) error {
-	if k.holder == "" {
+	if !k.IsOnlyLocal { // a shared cache can have any key
 		return nil
 	}
 	a, err := ls.askKind(ctx, k.holder, k.Cache, text)
@@ -119,7 +145,7 @@ func (ls *Lister) onKind(_ context.Context, request string) ([]byte, error) {
 		if ns.Name != string(r.Cache) {
 			continue
 		}
-		a.IsShared = ls.cfg.Caches.IsShared(ns)
+		a.IsShared = ls.cfg.Caches.IsShared(ns) || ns.HadValue()
 		if o := ns.Counts.Local.Options.Load(); o != nil {
 			a.Shape, a.FitsKey = o.KeyShape, o.CanHaveKey(string(r.Key))
 		}

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -57,6 +58,9 @@ func (df *Differences) CompareOpened(member string, d *codec.Decoder) {
 		}
 		if part := theirs.TTL.Seconds(); len(name) == 0 && part > 0 && part <= 1 && len(theirs.Codec) <= codec.MaxCacheName {
 			_ = df.m.cfg.Caches.Reserve(theirs.Codec, part, false) // beyond the limit, this node's own reserves count
+		}
+		if theirs.Codec != registry.LocalCodec {
+			df.m.cfg.Caches.NoteShared(cmp.Or(codec.Text(name), theirs.Codec))
 		}
 		if s == nil {
 			continue

@@ -36,6 +36,8 @@ type counters struct {
 	Local                     LocalUsage
 	mix                       callMix
 	HasLoader                 atomic.Bool // the application here has opened it with one
+	IsShared                  atomic.Bool // the application here has opened it as a shared cache, or the members have proved it one
+	hadValue                  atomic.Bool // see Namespace.NoteValue
 	keepsDeleted              atomic.Bool // see Namespace.NoteKeepDeleted
 }
 

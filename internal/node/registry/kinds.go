@@ -5,8 +5,8 @@ import "slices"
 const (
 	// ProbeCache has the keys that the dashboard's sampler writes.
 	ProbeCache = "peercache-dashboard"
-	// NoCodec is the Opened.Codec of a cache of plain bytes or strings.
-	NoCodec = "none"
+	// LocalCodec is the Opened.Codec of a local cache.
+	LocalCodec = "local"
 )
 
 // IsOwn reports whether peercache keeps a cache for itself, so that it has no values of the application.
@@ -25,12 +25,24 @@ func (r *Registry) HasEntries(s *Namespace) bool {
 	return s.Number != Unlisted && r.store.Usage(s.Number).Entries > 0
 }
 
-// IsShared reports whether this node knows that a name is that of a shared cache. To be open without a codec
-// or a loader is no proof, because tools and the HTTP API open every name like that.
-func (r *Registry) IsShared(s *Namespace) bool {
-	opened := s.Opened.Load()
-	isOfApplication := opened != nil && !opened.Local && (opened.Codec != NoCodec || s.Counts.HasLoader.Load())
-	return isOfApplication || r.HasEntries(s)
+// NoteValue notes that a shared value was written. A name is listed by a mere delete too, so that tells nothing of its kind.
+func (s *Namespace) NoteValue() {
+	if !s.Counts.hadValue.Load() {
+		s.Counts.hadValue.Store(true)
+	}
+}
+
+// HadValue reports whether NoteValue was called. That may have been a mistaken write to the name of a local cache.
+func (s *Namespace) HadValue() bool { return s.Counts.hadValue.Load() }
+
+// IsShared reports whether this node knows that a name is that of a shared cache.
+func (r *Registry) IsShared(s *Namespace) bool { return s.Counts.IsShared.Load() || r.HasEntries(s) }
+
+// NoteShared notes that another node has a shared cache of this name.
+func (r *Registry) NoteShared(name string) {
+	if !IsOwn(name) {
+		r.othersShare.Store(true)
+	}
 }
 
 // HasOnlyLocal reports whether this node has local caches, and has never heard of any other cache of the application.
@@ -38,5 +50,5 @@ func (r *Registry) IsShared(s *Namespace) bool {
 func (r *Registry) HasOnlyLocal() bool {
 	known := slices.DeleteFunc(r.Known(), func(s *Namespace) bool { return IsOwn(s.Name) })
 	mayBeShared := func(s *Namespace) bool { return !s.IsLocal() || r.HasEntries(s) }
-	return len(known) > 0 && !slices.ContainsFunc(known, mayBeShared)
+	return len(known) > 0 && !r.othersShare.Load() && !slices.ContainsFunc(known, mayBeShared)
 }

@@ -44,6 +44,8 @@ type Registry struct {
 	// digest is the sum of the hashes of all generations.
 	digest  atomic.Uint64
 	cleared atomic.Pointer[cleared]
+	// othersShare says that another node has told of a shared cache of the application.
+	othersShare atomic.Bool
 	// UnlistedCalls counts the calls for all unlisted caches.
 	UnlistedCalls Waiting
 

@@ -33,7 +33,7 @@ func (all *Caches) ReserveLocalName(name string) (*registry.Namespace, error) {
 	if ns.Number != registry.Unlisted {
 		all.cfg.Log.Warn("cluster: a local cache has the name of a shared cache of other replicas, whose changes do not reach it: rename it", "cache", name)
 	}
-	ns.Opened.Store(&registry.Opened{Codec: "local", Local: true})
+	ns.Opened.Store(&registry.Opened{Codec: registry.LocalCodec, Local: true})
 	ns.Counts.HasLoader.Store(true)
 	return ns, nil
 }

@@ -131,7 +131,7 @@ func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
 		p.Codec = fmt.Sprintf("%T", o.Codec)
 		p.Codec = p.Codec[:min(len(p.Codec), maxCodecName)]
 	} else if raw {
-		p.Codec = registry.NoCodec
+		p.Codec = "none"
 	}
 	return p
 }

@@ -1,0 +1,150 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http/httptest"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// deleteRow sends the API a DELETE for the cache "rows".
+func deleteRow(ctx context.Context, s *harness.Simulation, a *api, key string) {
+	s.T.Helper()
+	r := &request{Request: httptest.NewRequestWithContext(ctx, "DELETE", "/", nil), args: []string{"rows", key}}
+	if err := a.delete(httptest.NewRecorder(), r); err != nil {
+		s.T.Errorf("DELETE: %v", err)
+	}
+}
+
+// rowAvoiding returns a key of "rows" that a member does not hold.
+func rowAvoiding(n *cluster.Node) string {
+	key := "k"
+	for slices.Contains(n.Holders(n.Where("rows", key).Slot), n.Name()) {
+		key += "k"
+	}
+	return key
+}
+
+func writeRow(s *harness.Simulation, key string) *cluster.Cache[[]byte] {
+	c := harness.OpenBytes(s.T, s.StartClient("writer", s.Addrs()).Node, "rows")
+	if err := c.Set(s.T.Context(), key, []byte("v")); err != nil {
+		s.T.Fatal(err)
+	}
+	return c
+}
+
+func wantNoRow(s *harness.Simulation, c *cluster.Cache[[]byte], key string) {
+	s.T.Helper()
+	if _, err := c.Get(s.T.Context(), key); !errors.Is(err, cluster.ErrNotFound) {
+		s.T.Errorf("got %v, want a miss", err)
+	}
+}
+
+func TestKindsSharedDeleteIgnoresAHungMember(t *testing.T) {
+	for _, isOnlyOpen := range []bool{false, true} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			nodes := settledCluster(s)
+			key := rowAvoiding(nodes[2].Node)
+			var c *cluster.Cache[[]byte]
+			if isOnlyOpen {
+				c = harness.OpenBytes(s.T, nodes[0].Node, "rows")
+			} else {
+				c = writeRow(s, key)
+			}
+			a := &api{node: s.StartClient("sidecar", s.Addrs()).Node}
+			nodes[2].Freeze()
+			defer nodes[2].Thaw()
+			began := time.Now()
+			impatient, cancel := context.WithTimeout(s.T.Context(), 20*time.Millisecond)
+			defer cancel()
+			deleteRow(impatient, s, a, key)
+			wantNoRow(s, c, key)
+			deleteRow(s.T.Context(), s, a, key) // the cache is empty
+			if took := time.Since(began); took > 500*time.Millisecond {
+				s.Errorf("two deletes took %v", took)
+			}
+		})
+	}
+}
+
+func TestKindsCommandsWaitForNoFailover(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := settledCluster(s)
+		command := simulatedTool(s)
+		command.args = []string{"rows", rowAvoiding(nodes[2].Node), "v"}
+		nodes[2].Freeze()
+		defer nodes[2].Thaw()
+		began := time.Now()
+		if err := command.set(s.T.Context()); err != nil || time.Since(began) > 700*time.Millisecond {
+			s.Errorf("got %v after %v", err, time.Since(began))
+		}
+	})
+}
+
+func TestKindsBothAreDeleted(t *testing.T) {
+	for _, areOwnersSilent := range []bool{false, true} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			nodes := settledCluster(s)
+			rows, key := openRows(s.T, nodes[2].Node), rowAvoiding(nodes[2].Node)
+			c := writeRow(s, key)
+			if areOwnersSilent {
+				for _, n := range nodes[:2] {
+					n.Handle("\x00kind", func(context.Context, string) ([]byte, error) { return nil, io.EOF })
+				}
+			}
+			a := &api{node: s.StartClient("sidecar", s.Addrs()).Node}
+			deleteRow(s.T.Context(), s, a, key)
+			wantNoRow(s, c, key)
+			for range 2 {
+				rows.wantEnded(func() { deleteRow(s.T.Context(), s, a, "2") }, 2)
+			}
+		})
+	}
+}
+
+func TestKindsOnlyProofsAreRemembered(t *testing.T) {
+	for _, test := range []struct {
+		speaks    wire.Version
+		otherErr  error
+		questions int64
+	}{
+		{questions: 2}, // the first delete lists the name
+		{otherErr: io.EOF, questions: 4},
+		{speaks: wire.Version{Major: 5, Minor: 9}, questions: 4},
+	} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			var questions atomic.Int64
+			s.Cluster(1)[0].Handle("\x00kind", func(context.Context, string) ([]byte, error) {
+				questions.Add(1)
+				return []byte("{}"), test.otherErr
+			})
+			witness := s.JoinWith(s.Host(), "witness", func(c *cluster.Config) { harness.Env(c).Speaks = test.speaks })
+			s.Agreed()
+			harness.OpenBytes(s.T, witness.Node, "rows")
+			a := &api{node: s.StartClient("sidecar", s.Addrs()).Node}
+			for range 4 {
+				deleteRow(s.T.Context(), s, a, "2")
+			}
+			if got := questions.Load(); got != test.questions {
+				s.Errorf("%+v: got %d questions", test, got)
+			}
+		})
+	}
+}
+
+// settledCluster returns three members whose writes no longer need the former holders of a slot.
+func settledCluster(s *harness.Simulation) []*harness.SimNode {
+	nodes := s.Cluster(3)
+	s.BackedUp(1)
+	time.Sleep(time.Minute)
+	return nodes
+}
