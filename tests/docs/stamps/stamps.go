@@ -19,7 +19,7 @@ type source interface {
 // shop is one replica of the application.
 type shop struct {
 	db     source
-	stamps *local.Cache[int64, int64]
+	stamps *local.Cache[int64, uint64]
 
 	mu     sync.Mutex // guards prices
 	prices map[int64]entry
@@ -38,12 +38,15 @@ func (s *shop) store(id int64, e entry) {
 	s.prices[id] = e
 }
 
-type entry struct{ price, stamp int64 } // in your map
+type entry struct { // in your map
+	price int64
+	stamp uint64
+}
 
 func (s *shop) openStamps(node *cluster.Node) (err error) {
-	var counter atomic.Int64
-	next := func(context.Context, int64) (int64, error) { return counter.Add(1), nil }
-	s.stamps, err = local.New(node, "stamps", local.Options[int64, int64]{Load: next})
+	var counter atomic.Uint64
+	next := func(context.Context, int64) (uint64, error) { return counter.Add(1), nil }
+	s.stamps, err = local.New(node, "stamps", local.Options[int64, uint64]{Load: next})
 	return err
 }
 
