@@ -74,6 +74,7 @@ func TestConfigFromEnvNamesTheWrongVariable(t *testing.T) {
 func TestConfigFromEnvWarns(t *testing.T) {
 	for variable, want := range map[string]string{
 		"JOIN=a":              "",
+		"HTTP=a":              "variable=PEERCACHE_HTTP\n",
 		"JION=a":              "variable=PEERCACHE_JION nearest=PEERCACHE_JOIN",
 		"BIND=127.0.0.1:7946": "PEERCACHE_JOIN is not set",
 		"JOIN= , ":            "PEERCACHE_JOIN is not set",

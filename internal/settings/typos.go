@@ -48,8 +48,10 @@ func WarnOfVariables(warn Warner, environ []string, env func(string) string, opt
 		switch best, edits := Nearest(upper, known); {
 		case shown != name && strings.HasPrefix(upper, Prefix):
 			warn("a variable is ignored, because its name has blanks or other stray characters", "variable", shown, "nearest", best)
-		case edits <= MaxTypo || strings.HasPrefix(upper, Prefix):
+		case edits <= MaxTypo || strings.HasPrefix(upper, Prefix) && areRelated(upper, best):
 			warn("an unknown variable is ignored", "variable", shown, "nearest", best)
+		case strings.HasPrefix(upper, Prefix):
+			warn("an unknown variable is ignored", "variable", shown)
 		}
 	}
 }
@@ -80,14 +82,16 @@ func WarnOfName(warn Warner, setting, name string) {
 func Nearest(name string, known []string) (best string, edits int) {
 	byDistance := func(a, b string) int { return distance(name, a) - distance(name, b) }
 	best = slices.MinFunc(known, byDistance)
-	related := slices.DeleteFunc(slices.Clone(known), func(k string) bool {
-		a, b := strings.TrimPrefix(name, Prefix), strings.TrimPrefix(k, Prefix)
-		return !strings.Contains(a, b) && !strings.Contains(b, a)
-	})
+	related := slices.DeleteFunc(slices.Clone(known), func(k string) bool { return !areRelated(name, k) })
 	if distance(name, best) > MaxTypo && len(related) > 0 {
 		best = slices.MinFunc(related, byDistance)
 	}
 	return best, distance(name, best)
+}
+
+func areRelated(a, b string) bool {
+	a, b = strings.TrimPrefix(a, Prefix), strings.TrimPrefix(b, Prefix)
+	return strings.Contains(a, b) || strings.Contains(b, a)
 }
 
 // distance is the Levenshtein distance: how many bytes must be added, removed or replaced.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -80,12 +81,17 @@ func TestKindsCommandsWaitForNoFailover(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := settledCluster(s)
 		command := simulatedTool(s)
+		var said strings.Builder
+		command.err = &said
 		command.args = []string{"rows", rowAvoiding(nodes[2].Node), "v"}
 		nodes[2].Freeze()
 		defer nodes[2].Thaw()
 		began := time.Now()
 		if err := command.set(s.T.Context()); err != nil || time.Since(began) > 700*time.Millisecond {
 			s.Errorf("got %v after %v", err, time.Since(began))
+		}
+		if !strings.Contains(said.String(), "no answer from "+nodes[2].Name()) {
+			s.Errorf("it does not name the silent member: %q", said.String())
 		}
 	})
 }

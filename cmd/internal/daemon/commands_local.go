@@ -22,7 +22,11 @@ func (t *tool) findKind(ctx context.Context) listing.Kind {
 func (t *tool) isLocal(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout/20)
 	defer cancel()
-	return node.Of(t.node).Listings.QuickKindOf(ctx, t.args[0]).IsOnlyLocal
+	kind := node.Of(t.node).Listings.QuickKindOf(ctx, t.args[0])
+	if kind.MayBeLocal && len(kind.Silent) > 0 {
+		t.say("the cache may be local, and this command sees only shared ones: no answer from %s", words.Few(kind.Silent))
+	}
+	return kind.IsOnlyLocal
 }
 
 // remove removes some keys or tags from either kind of cache, or all values if it gets neither. fromShared does that for a shared cache.
