@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick one beside build node micro vet
+.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick one beside recovery base build node micro vet
 
 bench: build node ## all published tables and charts, in 37 minutes at most, or 54 with TRACES; rewrites results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),53m15s -traces "$(TRACES)",36m45s) -node $(BIN)/peercache $(ARGS)
@@ -33,15 +33,21 @@ bench-quick: build ## one short round of everything (5 minutes); writes results/
 one: build ## one of them: make one BENCH=remote
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
-beside: build ## the same with the library of another commit first: make beside BASE=338b518b BENCH=idle
-	rm -rf $(BIN)/base && mkdir $(BIN)/base
+beside: build base ## the same with the library of another commit first: make beside BASE=338b518b BENCH=idle
+	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
+	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
+	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
+
+recovery: base ## many replicas pause and return, first with the library of the commit BASE
+	$(GO) run -modfile $(BIN)/base/bench/go.mod ./recovery $(ARGS)
+	$(GO) run ./recovery $(ARGS)
+
+base:
+	rm -rf $(BIN)/base && mkdir -p $(BIN)/base
 	git -C .. archive $(or $(BASE),$(error set BASE to a commit)) | tar -x -C $(BIN)/base
 	cd $(BIN)/base/internal/node && { grep -q '^func Behind' access.go || echo 'func Behind[T any](f Facade[T]) *T { return Of(f) }' >>access.go; }
 	cp go.mod go.sum $(BIN)/base/bench
 	$(GO) mod edit -replace github.com/peercache/peercache=$(BIN)/base $(BIN)/base/bench/go.mod
-	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
-	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
-	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
 build:
 	$(GO) build -o $(BIN)/ .
