@@ -12,16 +12,21 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-// deleteRow sends the API a DELETE for the cache "rows".
+// tryDeleteRow sends the API a DELETE for the cache "rows".
+func tryDeleteRow(ctx context.Context, a *api, key string) error {
+	r := &request{Request: httptest.NewRequestWithContext(ctx, "DELETE", "/", nil), args: []string{"rows", key}}
+	return a.delete(httptest.NewRecorder(), r)
+}
+
 func deleteRow(ctx context.Context, s *harness.Simulation, a *api, key string) {
 	s.T.Helper()
-	r := &request{Request: httptest.NewRequestWithContext(ctx, "DELETE", "/", nil), args: []string{"rows", key}}
-	if err := a.delete(httptest.NewRecorder(), r); err != nil {
+	if err := tryDeleteRow(ctx, a, key); err != nil {
 		s.T.Errorf("DELETE: %v", err)
 	}
 }
@@ -69,9 +74,8 @@ func TestKindsSharedDeleteIgnoresAHungMember(t *testing.T) {
 			defer cancel()
 			deleteRow(impatient, s, a, key)
 			wantNoRow(s, c, key)
-			deleteRow(s.T.Context(), s, a, key) // the cache is empty
 			if took := time.Since(began); took > 500*time.Millisecond {
-				s.Errorf("two deletes took %v", took)
+				s.Errorf("the delete took %v", took)
 			}
 		})
 	}
@@ -108,13 +112,29 @@ func TestKindsBothAreDeleted(t *testing.T) {
 				}
 			}
 			a := &api{node: s.StartClient("sidecar", s.Addrs()).Node}
-			deleteRow(s.T.Context(), s, a, key)
+			// Without a proof of the shared cache, the key may be a mistyped one of the local cache.
+			if err := tryDeleteRow(s.T.Context(), a, key); areOwnersSilent && !errors.Is(err, listing.ErrKeyText) || !areOwnersSilent && err != nil {
+				s.Errorf("with silent owners %v: %v", areOwnersSilent, err)
+			}
 			wantNoRow(s, c, key)
 			for range 2 {
 				rows.wantEnded(func() { deleteRow(s.T.Context(), s, a, "2") }, 2)
 			}
 		})
 	}
+}
+
+// Only a client has the local cache, so no member can tell that the write was a mistake.
+func TestKindsMistakenWriteEndsWithItsValue(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		settledCluster(s)
+		rows := openRows(s.T, s.StartClient("worker", s.Addrs()).Node)
+		if err := writeRow(s, "1").Delete(s.T.Context(), "1"); err != nil {
+			s.T.Fatal(err)
+		}
+		a := &api{node: s.StartClient("sidecar", s.Addrs()).Node}
+		rows.wantEnded(func() { deleteRow(s.T.Context(), s, a, "2") }, 2)
+	})
 }
 
 func TestKindsOnlyProofsAreRemembered(t *testing.T) {

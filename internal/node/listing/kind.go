@@ -47,7 +47,8 @@ type Kind struct {
 	Shape      string   // of the keys on one member that has the local cache, or empty
 	Silent     []string // the members that have not answered
 
-	holder string
+	holder   string
+	isProved bool // a shared cache has the name
 }
 
 // KnowsAsShared reports whether this node can tell by itself that a cache is shared.
@@ -108,6 +109,7 @@ func (ls *Lister) kindOf(ctx context.Context, cache string, onProof func()) Kind
 	if ns != nil && isProved && hasAllAnswers && k.holder == "" {
 		ns.Counts.IsShared.Store(true)
 	}
+	k.isProved = isProved
 	k.IsOnlyLocal = k.holder != "" && !isShared && hasAllAnswers
 	k.MayBeLocal = k.holder != "" || allowsLocal && !isShared
 	return k
@@ -115,7 +117,7 @@ func (ls *Lister) kindOf(ctx context.Context, cache string, onProof func()) Kind
 
 // CheckKey returns an error if no key of a member's local cache can have this text, or if that member does not answer.
 func (ls *Lister) CheckKey(ctx context.Context, k Kind, text string) error {
-	if !k.IsOnlyLocal { // a shared cache can have any key
+	if k.holder == "" || k.isProved { // a shared cache can have any key
 		return nil
 	}
 	a, err := ls.askKind(ctx, k.holder, k.Cache, text)

@@ -25,7 +25,7 @@ func (r *Registry) HasEntries(s *Namespace) bool {
 	return s.Number != Unlisted && r.store.Usage(s.Number).Entries > 0
 }
 
-// NoteValue notes that a shared value was written. A name is listed by a mere delete too, so that tells nothing of its kind.
+// NoteValue notes that this node's HTTP API has written a value. A name is listed by a mere delete too, so that tells nothing of its kind.
 func (s *Namespace) NoteValue() {
 	if !s.Counts.hadValue.Load() {
 		s.Counts.hadValue.Store(true)

@@ -131,9 +131,6 @@ func (s *Server) onWrite(from protocol.Member, c *wire.Conn, r wire.Request) err
 		return err
 	}
 	s.cfg.Caches.Numbered(w.Ref.Cache).Counts.WritesServed.Add(1)
-	if len(w.Value) > 0 {
-		s.cfg.Caches.Numbered(w.Ref.Cache).NoteValue()
-	}
 	if w.Keep > 0 {
 		s.cfg.Caches.Numbered(w.Ref.Cache).NoteKeepDeleted()
 	}
