@@ -22,6 +22,7 @@ const (
 	announced                     // the members know the running changes of local caches
 	rightTime                     // ages are right, such as that of a deletion
 	served                        // calls succeed
+	admitted                      // no queue is full
 	timely                        // calls keep their deadlines
 	upgraded                      // no feature waits for the end of an upgrade
 	supported                     // no call returns ErrUnsupported
@@ -54,6 +55,7 @@ func (w *world) exceptions() (list []exception) {
 	}
 	if w.memory < ampleMemory {
 		lift(unevicted|reserved, ever, "Full nodes")
+		lift(admitted, ever, "Queues, in the reference: writes in flight")
 	}
 	if w.memory <= tinyMemory {
 		lift(served, ever, "Full nodes: tombstones do not fit")

@@ -146,7 +146,7 @@ const monitorEvery = 20 * time.Millisecond
 
 // monitor looks at all members until the run is over.
 func (w *world) monitor() {
-	activeSince, drops := make(map[*process]time.Duration), make(map[*process]uint64)
+	drops := make(map[*process]uint64)
 	for round := 1; w.life.Err() == nil; round++ {
 		time.Sleep(monitorEvery)
 		members := w.members()
@@ -156,15 +156,7 @@ func (w *world) monitor() {
 				w.say("%v drops entries in doubt", p)
 				w.begin(incident{kind: droppedInDoubt, untilWhole: true})
 			}
-			if activeSince[p] > 0 || !p.inTable() {
-				continue
-			}
-			for _, o := range members {
-				if activeSince[o] > 0 && o.inTable() && !p.lists(o) && !sharesMember(p, o) {
-					w.noteSplit(p, o)
-				}
-			}
-			activeSince[p] = w.now()
+			w.noteArrival(p)
 		}
 		w.noteRepairs(members)
 		if round%50 == 0 {
@@ -172,6 +164,18 @@ func (w *world) monitor() {
 		}
 		if round%1000 == 0 {
 			replay.Collect()
+		}
+	}
+}
+
+// noteArrival notes a split if a process has turned active without finding the members.
+func (w *world) noteArrival(p *process) {
+	if p.host.client || !p.inTable() || p.hasArrived.Swap(true) {
+		return
+	}
+	for _, o := range w.members() {
+		if o != p && o.hasArrived.Load() && o.inTable() && !p.lists(o) && !sharesMember(p, o) {
+			w.noteSplit(p, o)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -49,6 +50,8 @@ type process struct {
 	started   chan struct{} // closed when it serves, or never will
 	ended     chan struct{} // closed when the host is free for the next process
 	committed chan struct{} // gets a value just after a commit, if a step waits for that
+
+	hasArrived atomic.Bool // see noteArrival
 
 	// These are set while it boots.
 	*cluster.Node
@@ -321,6 +324,9 @@ func (w *world) leave(p *process) {
 		return
 	}
 	w.begin(incident{kind: outOfService, of: p})
+	for _, member := range w.members() { // a lone member may be gone before the monitor looks again
+		w.noteArrival(member)
+	}
 	w.tasks.Go(func() {
 		p.stall.Wait()
 		s := w.newStory()

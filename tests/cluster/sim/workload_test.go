@@ -186,6 +186,8 @@ func (s *story) failed(call string, err error) bool {
 		s.claim("calls are supported", supported, false, "%s: %v", call, err)
 	case errors.Is(err, cluster.ErrMaybeDeleted):
 		s.since(0, s.used...).claim("no new key is refused", kept|reserved|upgraded|served, false, "%s: %v", call, err)
+	case errors.Is(err, cluster.ErrOverloaded):
+		s.claim("calls succeed", served|admitted, false, "%s: %v", call, err)
 	default:
 		s.claim("calls succeed", served, false, "%s: %v", call, err)
 	}
