@@ -37,6 +37,8 @@ type exception struct {
 	lifts promise
 	only  *process // nil: it holds for the calls of all
 	why   string   // a section of that page, or a row of its table
+	// passes says that it does no lasting harm, so it excuses no claim that ends after it.
+	passes bool
 }
 
 const (
@@ -48,8 +50,13 @@ const (
 
 // exceptions says which exceptions apply, after all that has happened. Nothing else excuses a wrong result.
 func (w *world) exceptions() (list []exception) {
-	lift := func(p promise, in harness.Span, why string) { list = append(list, exception{in, p, nil, why}) }
+	lift := func(p promise, in harness.Span, why string) {
+		list = append(list, exception{Span: in, lifts: p, why: why})
+	}
 	ever := harness.Always[0]
+	if w.fence > 0 {
+		lift(served, harness.Span{To: w.formedAt}, "With a quorum: the first nodes lack it")
+	}
 	if w.with("full") {
 		lift(unevicted, ever, "Full nodes")
 	}
@@ -74,11 +81,11 @@ func (w *world) exceptions() (list []exception) {
 		}
 		switch i.kind {
 		case dead:
-			list = append(list, exception{i.Span, ^promise(0), i.of, "the caller is dead"})
+			list = append(list, exception{Span: i.Span, lifts: ^promise(0), only: i.of, why: "the caller is dead"})
 		case outOfService:
-			list = append(list, exception{i.Span, served, i.of, "the caller is not in service"})
+			list = append(list, exception{Span: i.Span, lifts: served, only: i.of, why: "the caller is not in service"})
 		case pause:
-			list = append(list, exception{i.Span, timely, i.of, "the caller is paused"})
+			list = append(list, exception{Span: i.Span, lifts: timely, only: i.of, why: "the caller is paused"})
 		case wrongClock:
 			lift(rightTime, ever, "Writes refused as a precaution: clock skew")
 		case tooManyFailed, failedLeave:
@@ -107,6 +114,10 @@ func (w *world) exceptions() (list []exception) {
 				lift(kept|mostKept, in, "nodes fail or restart during a partition; Upgrades: beside v0.4.0")
 			}
 			if w.fence > 0 {
+				if from, ok := w.givesUpOnCopies(i); ok {
+					misses := harness.Span{From: from, To: in.To}
+					list = append(list, exception{Span: misses, lifts: kept | mostKept, passes: true, why: "With a quorum: misses after Patience"})
+				}
 				continue
 			}
 			if nodesWent || beside(wrongClock) {
@@ -149,9 +160,25 @@ func (w *world) isBriefAbsence(i *incident) bool {
 	return f.kind&(partition|pause) != 0 && f.To-f.From < briefly && 2*len(f.hosts) < f.members
 }
 
+// givesUpOnCopies returns from when the members may no longer wait, if all copies of some entries are away during i.
+func (w *world) givesUpOnCopies(i *incident) (from time.Duration, ok bool) {
+	from, away := harness.ForEver, 0
+	for _, f := range w.around(i, networkFault|pause) {
+		away += len(f.hosts)
+		if w.isImpatient() || f.kind == firewall {
+			from = min(from, f.From)
+		}
+		from = min(from, f.From+briefly)
+	}
+	return from, away > w.backups && from <= i.To
+}
+
 // excuse returns why a claim was not promised, or "".
 func excuse(exceptions []exception, c *claim) string {
 	for _, e := range exceptions {
+		if e.passes && c.To > e.To {
+			continue
+		}
 		if e.lifts&c.needs != 0 && e.From <= c.To && c.From <= e.To && (e.only == nil || slices.Contains(c.used, e.only)) {
 			return e.why
 		}

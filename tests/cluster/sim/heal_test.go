@@ -84,6 +84,9 @@ func (w *world) probe() error {
 		return err
 	}
 	for _, p := range w.running() {
+		if p.parts.Members.AwaitsSince() != 0 {
+			return fmt.Errorf("%v still waits for silent members", p)
+		}
 		for _, m := range p.Members() {
 			if m.State != "dead" && w.runningOn(m.Name) == nil {
 				return fmt.Errorf("%v still lists %s as %s", p, m.Name, m.State)

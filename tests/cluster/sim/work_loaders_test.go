@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -13,12 +14,12 @@ import (
 // loaders makes all calls on caches with a loader, each of whose loads returns a new value.
 //
 // A loaded value is stored only if nothing was written since its load began. So the history has it as a Set of unknown
-// outcome that depends on that moment. A caller that asked before may get a value that is not stored. Its read says
+// outcome that depends on that moment. A caller that waits for the load may get a value that is not stored. Its read says
 // nothing about the cache, and is left out. So is a miss, which is the loader's answer.
 type loaders struct {
 	apps[[]*cluster.Cache[[]byte]]
 	w     *world
-	begun sync.Map // when the load of each value began
+	loads sync.Map // by value: the harness.Span of its load
 }
 
 // loadsWithin is how long a read may take. Its loader takes 64 ms at most, but another may have to lose its lease first.
@@ -49,9 +50,9 @@ func (x *loaders) load(p *process, key string) ([]byte, error) {
 	set.Kind, set.Value, set.After, set.Pending = harness.CallSet, s.log.Next(), &start, true
 	set.Tags = tagsOf(set.Value)
 	s.log.Add(key, set)
-	x.begun.Store(set.Value, s.begun)
 	s.sleep(time.Millisecond, 64*time.Millisecond)
 	p.stall.Wait()
+	x.loads.Store(set.Value, harness.Span{From: s.begun, To: s.now() + x.w.roundTrip()})
 	if s.oneIn(7) {
 		return nil, cluster.ErrNotFound
 	}
@@ -66,8 +67,7 @@ func (x *loaders) call(s *story) {
 	c := s.logged(p, in.Name(), loadsWithin)
 	defer c.cancel()
 	end := func(key string, d harness.CallRecord, err error) {
-		begun, loaded := x.begun.Load(d.Value)
-		if d.Kind == harness.CallGet && (d.Value == "" && !d.Failed(err) || loaded && begun.(time.Duration) >= d.Call) {
+		if d.Kind == harness.CallGet && (d.Value == "" && !d.Failed(err) || x.sharesLoad(in.Name()+"/"+key, d)) {
 			s.claimInTime("a load", d.Call, c.limit)
 			return
 		}
@@ -87,6 +87,18 @@ func (x *loaders) call(s *story) {
 	default:
 		s.log.RandomCall(c.ctx, p.Name(), in, key, s.id, s.r, end)
 	}
+}
+
+// sharesLoad reports whether a read began before the load of its value was over, and before any write had outdated that load.
+func (x *loaders) sharesLoad(key string, read harness.CallRecord) bool {
+	stored, _ := x.loads.Load(read.Value)
+	load, isLoaded := stored.(harness.Span)
+	if !isLoaded || read.Call > load.To {
+		return false
+	}
+	return read.Call <= load.From || !slices.ContainsFunc(x.w.log.On(key), func(d harness.CallRecord) bool {
+		return d.Kind != harness.CallGet && !d.Pending && load.From <= d.Ret && d.Ret <= read.Call
+	})
 }
 
 func (x *loaders) probe(p *process) error { return x.w.probeOwners(p, x.on(p)[0]) }

@@ -43,7 +43,7 @@ type world struct {
 	diary       []string
 
 	// Only the goroutine that plays the plan writes these, and only while no caller runs.
-	healedAt time.Duration
+	formedAt, healedAt time.Duration
 	outcome
 }
 
@@ -166,6 +166,7 @@ func (w *world) form(first step) bool {
 		w.fail("the first nodes form a cluster", "they have these tables:%s", w.describeTables())
 		return false
 	}
+	w.formedAt = w.now()
 	return true
 }
 
