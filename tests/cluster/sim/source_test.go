@@ -15,12 +15,16 @@ import (
 )
 
 const (
-	changeTimeout = 300 * time.Millisecond
-	standbyLag    = 200 * time.Millisecond
-	queryTakes    = 20 * time.Millisecond // at most, both before and after it reads
+	standbyLag = 200 * time.Millisecond
+	queryTakes = 20 * time.Millisecond // at most, both before and after it reads
 	// absent stands for a miss.
 	absent = -1
 )
+
+// changeTimeout is short, so that faults outlast it. But the marks must fit into it on a healthy cluster.
+func (w *world) changeTimeout() time.Duration {
+	return max(300*time.Millisecond, fewRoundTrips*w.roundTrip())
+}
 
 var rowKeys = []string{"key0", "key1", "key2", "key3", "key4", "key5"}
 
@@ -193,9 +197,9 @@ func (s *story) announceFirst(p *process, commit func(context.Context) error, ta
 	}
 	defer change.Rollback()
 	if s.oneIn(3) {
-		s.sleep(changeTimeout/2, 4*changeTimeout)
+		s.sleep(s.changeTimeout()/2, 4*s.changeTimeout())
 	} else {
-		s.sleep(time.Millisecond, changeTimeout)
+		s.sleep(time.Millisecond, s.changeTimeout())
 	}
 	p.stall.Wait()
 	if s.oneIn(8) {
@@ -210,7 +214,7 @@ func (s *story) announceFirst(p *process, commit func(context.Context) error, ta
 // commit takes effect before its deadline or never. Some do so after their error.
 func (s *story) commit(ctx context.Context, p *process, takeEffect func()) error {
 	deadline, _ := ctx.Deadline()
-	takes := harness.Between(s.r, 5*time.Millisecond, changeTimeout-time.Millisecond)
+	takes := harness.Between(s.r, 5*time.Millisecond, s.changeTimeout()-time.Millisecond)
 	p.stall.Wait()
 	if s.stateOf(p) > leaving || time.Until(deadline) < takes {
 		return context.DeadlineExceeded

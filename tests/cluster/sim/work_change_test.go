@@ -31,7 +31,7 @@ type changeApp struct {
 func newChanges(w *world) workload { return &changes{w: w, rows: newSource(w), lists: newSource(w)} }
 
 func (x *changes) open(p *process) {
-	o := cluster.Options[int]{LoadMany: x.rows.loadMany, NegativeTTL: time.Hour, ChangeTimeout: changeTimeout, SourceLag: x.rows.lag}
+	o := cluster.Options[int]{LoadMany: x.rows.loadMany, NegativeTTL: time.Hour, ChangeTimeout: x.w.changeTimeout(), SourceLag: x.rows.lag}
 	if x.w.with("fresh") {
 		o.NegativeTTL, o.Fresh = 0, 100*time.Millisecond
 	}

@@ -33,7 +33,7 @@ type localApp struct {
 func newLocals(w *world) workload { return &locals{w: w, db: newSource(w)} }
 
 func (x *locals) open(p *process) {
-	o := local.Options[string, int]{LoadMany: x.db.loadMany, ChangeTimeout: changeTimeout, SourceLag: x.db.lag}
+	o := local.Options[string, int]{LoadMany: x.db.loadMany, ChangeTimeout: x.w.changeTimeout(), SourceLag: x.db.lag}
 	a := new(localApp)
 	if x.w.with("fresh") {
 		o.Verify = func(_ string, cached, loaded int) bool { return cached == loaded }
@@ -48,7 +48,7 @@ func (x *locals) open(p *process) {
 		o.Tags = func(key string, _ int) []string { return []string{tagOf(key)} }
 	}
 	a.lists = must(local.New(p.Node, "local-lists", o))
-	a.shared = must(cluster.NewCache(p.Node, "viewed", cluster.Options[int]{Load: x.db.load, ChangeTimeout: changeTimeout, SourceLag: x.db.lag}))
+	a.shared = must(cluster.NewCache(p.Node, "viewed", cluster.Options[int]{Load: x.db.load, ChangeTimeout: x.w.changeTimeout(), SourceLag: x.db.lag}))
 	a.views = must(local.New(p.Node, "local-views", local.Options[string, int]{Load: a.shared.Get}))
 	x.put(p, a)
 }
