@@ -205,15 +205,15 @@ func (n *Node) connectCallers() {
 		Errors: cfg.Errors, ExtendsNear: cfg.ExtendsNear, Budget: cfg.Memory, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
 		Authority: n.authority, Caches: n.caches, Callbacks: n.callbacks, Clock: n.clock, Follower: n.follower, Gate: n.Gate,
 		HotKeys: n.HotKeys, ID: n.id, Log: n.log, Members: n.members, Memory: &n.memory, Server: n.server, Slots: n.slots, Store: n.store,
-		Tasks: n.tasks,
+		Peers: n.peers, Tasks: n.tasks,
 	})
 	n.Listings = listing.New(listing.Config{
 		Name: cfg.Name, Asks: n.Asks, Authority: n.authority, Caches: n.caches, Callbacks: n.callbacks, Clock: n.clock, Gate: n.Gate, ID: n.id,
 		Log: n.log, Members: n.members, Peers: n.peers, Server: n.server, Slots: n.slots, Store: n.store,
 	})
 	n.loads = loading.New(loading.Config{
-		Errors: cfg.Errors, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Log: n.log, Peers: n.peers,
-		Server: n.server, Slots: n.slots, Tasks: n.tasks,
+		Errors: cfg.Errors, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Log: n.log,
+		Slots: n.slots, Tasks: n.tasks,
 	})
 	n.remover = removal.New(removal.Config{
 		Client: cfg.Client, Errors: cfg.Errors, Fence: cfg.Fence, HandleTimeout: cfg.HandleTimeout, Authority: n.authority, Caches: n.caches,

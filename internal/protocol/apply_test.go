@@ -260,7 +260,7 @@ func (r *runner) fallDue(w *world, st step) {
 		}
 	case deadline:
 		w.deadlines--
-	case turnEnds:
+	case turnEnds, turnDeclined:
 		w.turns = max(w.turns, 1) - 1
 	case turnsUnsure:
 		w.unsure--
@@ -298,6 +298,9 @@ func (r *runner) due1(n *node, st step) {
 				k.write.wait[i].until = now
 			}
 		}
+	case turnDeclined:
+		s.Handle(member(st.y), &Message{Kind: NotLoading, Ref: ref}, now, &r.out)
+		return
 	case turnEnds:
 		for _, l := range k.loads {
 			l.until = now

@@ -118,7 +118,7 @@ var known = map[string]string{
 	"offer":         "ref op value tags ttl version generation since",
 	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry KeepsAge Bounded Reports Expires refreshes Pinned Reserve Stamp Offer Keep Deadline ends",
 	"Basis":         "Entry Newest Count Owner Taken",
-	"load":          "turn version generation dirty expects loader until waiters over newest",
+	"load":          "turn version generation dirty expects loader until renewed waiters over newest",
 	"take":          "phase nonce waiting grants resend delayed after oneHistory origin granted fetching newestEntries",
 	"grant":         "Message from bit shrunk ofOwner fetched highest",
 	"asker":         "member msg",

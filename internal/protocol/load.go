@@ -24,6 +24,7 @@ type load struct {
 	expects    []uint64      // the tags of an earlier result; no reader joins after their invalidation
 	loader     Member        // 0 until a reader has the turn
 	until      time.Duration // the turn ends then, unless the loader says that it still loads
+	renewed    bool          // it has said so
 	waiters    []Get
 	over       uint64 // the version of the value to replace
 	newest     uint64 // when that turn was given; tags that were invalidated later have higher versions
@@ -238,8 +239,28 @@ func (s *writer) storeLoaded(k *key, l *load, r *Loaded, now time.Duration, out 
 // onStillLoading lets a loader keep its turn.
 func (s *server) onStillLoading(from Member, m *Message, now time.Duration) {
 	if l := s.keys.get(m.Ref).findLoad(m.Nonce, from); l != nil {
-		l.until = now + turnFor
+		l.until, l.renewed = now+turnFor, true
 	}
+}
+
+// onNotLoading ends the turns that have not reached a member, and the wait that would bring it one.
+// If a turn is just on its way to another of its readers, that one's result is not stored.
+func (s *server) onNotLoading(from Member, m *Message, now time.Duration, out *Out) {
+	k := s.keys.get(m.Ref)
+	if k == nil {
+		return
+	}
+	for _, l := range k.loads {
+		if l.loader == from && l.turn > m.Nonce && !l.renewed {
+			l.until = now
+		}
+		if l.loader == 0 && len(l.waiters) > 0 && l.waiters[0].From == from && !l.waiters[0].Wait {
+			out.answer(Answer{Call: l.waiters[0].Call, Status: NotExecuted}) // a reader that is still there asks again
+			l.waiters = l.waiters[1:]
+		}
+	}
+	s.tickLoads(k, now, out)
+	s.keys.tidy(k)
 }
 
 // tickLoads answers readers that have waited long enough, and ends the turns of silent

@@ -288,6 +288,30 @@ func TestSilentLoaderLosesItsTurn(t *testing.T) {
 	}
 }
 
+// A member declines only its own turn, and only one that it has neither received nor renewed.
+func TestDeclinedTurnPassesOn(t *testing.T) {
+	for _, state := range []string{"lost", "received", "renewed", "foreign"} {
+		n := serving(t, nil)
+		var out Out
+		n.slot.Get(loadBy(1, 1), now, &out)
+		first := turn(t, &out)
+		n.slot.Get(loadBy(2, 2), now, &out)
+		from, declines := member(1), Message{Kind: NotLoading, Ref: ref}
+		switch state {
+		case "received":
+			declines.Nonce = first
+		case "renewed":
+			n.slot.Handle(from, &Message{Kind: StillLoading, Ref: ref, Nonce: first}, now, &out)
+		case "foreign":
+			from = member(2)
+		}
+		n.slot.Handle(from, &declines, now, &out)
+		if passed := len(turns(&out)) == 1; passed != (state == "lost") {
+			t.Errorf("a %s turn passes on: %v", state, passed)
+		}
+	}
+}
+
 // One reader at a time replaces a value that stays readable. What was written meanwhile stays.
 func TestRefresh(t *testing.T) {
 	for _, tt := range []struct {

@@ -76,6 +76,8 @@ func (r *runner) name(w *world, st step) string {
 		return fmt.Sprintf("%s: load %d ends", x, w.sides[st.x].load.w)
 	case turnEnds:
 		return x + ": ends a silent loader's turn"
+	case turnDeclined:
+		return x + ": hears that a read of " + y + " has given up"
 	case deadline:
 		return fmt.Sprintf("%s: the deadline of %d passes", x, st.y)
 	case resend:

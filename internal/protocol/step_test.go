@@ -42,6 +42,7 @@ const (
 	expireIt
 	loadEnds
 	turnEnds
+	turnDeclined // x gets a NotLoading of y
 	deadline
 	resend
 	copyAhead
@@ -158,6 +159,11 @@ func (r *runner) nextOf(w *world, x uint8) {
 	}
 	if w.turns > 0 && n.slot.loaded() {
 		r.add(turnEnds, x, 0, nil)
+	}
+	for y := range uint8(len(w.sides)) {
+		if g := w.sides[y].get; w.turns > 0 && g.open && g.target == x {
+			r.add(turnDeclined, x, y, nil)
+		}
 	}
 	if sc.members.copyAhead>>x&1 == 1 && side.copied == 0 {
 		r.add(copyAhead, x, sc.tables[0].owner, nil)

@@ -169,6 +169,7 @@ func (e *Engine) finish(ctx context.Context, o *Op, a *protocol.Answer, t *attem
 		t.err = e.awaitHere(ctx, t.local, t.call, a, deadline, giveUp)
 		e.locals.Put(t.local)
 		t.local = nil
+		e.declineLateGrant(o, t.owner, t.err)
 		return
 	}
 	if !t.sent {
@@ -180,6 +181,7 @@ func (e *Engine) finish(ctx context.Context, o *Op, a *protocol.Answer, t *attem
 		err = e.takeReply(reply, o, a, t)
 	}
 	t.err = err
+	e.declineLateGrant(o, t.owner, err)
 	if err != nil && o.kind == codec.KindGet && server.IsPutOff(err) {
 		t.notePutOff(o, gate.Timing{Now: e.cfg.Clock.Uptime(), Deadline: deadline})
 	}

@@ -115,6 +115,9 @@ func (b *Batch) finishTogether(g readGroup, t *groupAttempt) (putOff bool) {
 	defer e.buffers.Give(t.buf)
 	reply, err := t.request.Finish()
 	if err != nil {
+		for _, c := range g.calls {
+			e.declineLateGrant(&c.Op, g.owner, err)
+		}
 		return server.IsPutOff(err)
 	}
 	*t.buf = reply // the next reply of this size has room

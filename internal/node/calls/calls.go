@@ -9,6 +9,7 @@
 //   - attempt.go routes, begins and finishes one attempt. here.go does that at this node.
 //   - hedge.go also asks a backup if the owner is slow.
 //   - batch.go makes the first attempts of many calls together.
+//   - grant.go tells an owner whether its turn to load a key is used.
 //   - decide.go has the decisions of all these, as functions of plain values.
 //   - errors.go turns the last answer into the caller's error.
 //   - older.go has what is done only for members of an older version.
@@ -21,6 +22,8 @@ import (
 	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
@@ -32,6 +35,7 @@ import (
 	"github.com/peercache/peercache/internal/node/hotkeys"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
+	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/server"
@@ -60,6 +64,7 @@ type Config struct {
 	Log       *slog.Logger
 	Members   *members.Members
 	Memory    *memory.Reader
+	Peers     *peers.Peers
 	Server    *server.Server
 	Slots     *slots.Slots
 	Store     *cache.Store
@@ -75,12 +80,14 @@ type Engine struct {
 	batches sync.Pool // of *batch
 	timers  timerPool
 	flights flights
+	grants  *lru.Cache[uint64, TurnID] // by the hash of the key
 }
 
 // New returns an engine.
 func New(cfg Config) *Engine {
 	e := &Engine{cfg: cfg}
 	e.locals.New = func() any { return make(server.LocalCall, 1) }
+	e.grants, _ = lru.New[uint64, TurnID](recentGrants) // fails only for a size below 1
 	return e
 }
 

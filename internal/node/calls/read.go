@@ -103,19 +103,6 @@ type Found struct {
 	ForUpdate      bool             // set before the read: an update may repeat it, and counts a failure itself
 }
 
-// Grant is an owner's answer that this node has the turn to load a value.
-type Grant struct {
-	Owner  *members.Holder
-	Number uint64
-}
-
-// TurnID names a turn in the cluster. Its number is 0 if the owner has not named it.
-type TurnID struct {
-	Owner  protocol.Member
-	Hash   uint64
-	Number uint64
-}
-
 // Read asks a key's owner for its value. *f is zero before.
 func (e *Engine) Read(ctx context.Context, o *Op, f *Found) error {
 	if place := e.flights.placeOf(o.Hash); o.mayLead() && place.lead(o.Ref(), e.cfg.Clock.Uptime()) {
@@ -139,6 +126,7 @@ func (e *Engine) heard(o *Op, h *members.Holder, a *protocol.Answer, err error, 
 		return fmt.Errorf("%w: %s speaks of a loader, and this call has none", failure.ErrUnavailable, h.Name)
 	case a.Status == protocol.YourTurn:
 		f.Grant = &Grant{Owner: h, Number: a.Turn}
+		e.grants.Add(o.Hash, TurnID{Owner: h.ID, Hash: o.Hash, Number: a.Turn})
 	case a.Status == protocol.Loading:
 		f.Loading = true
 		f.Awaited = &TurnID{Owner: h.ID, Hash: o.Hash, Number: a.Turn}

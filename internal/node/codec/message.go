@@ -63,7 +63,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 	case protocol.Done, protocol.Held:
 		fixed(c, &m.Digest)
 		c.term(&m.Term)
-	case protocol.Revoke, protocol.Revoked, protocol.StillLoading:
+	case protocol.Revoke, protocol.Revoked, protocol.StillLoading, protocol.NotLoading:
 		c.known(&m.Ref)
 	case protocol.Stage:
 		c.known(&m.Ref)

@@ -1,6 +1,6 @@
 // Package loading runs loaders under load leases, which it calls turns. It owns the turns of this node, their recent
 // failures, and the pace of refreshes. It gets loaders as functions that return bytes, so it knows no types of values.
-// It may call gate, callback and calls, and tells the owner of a turn itself how that goes, through slots, server or peers.
+// It may call gate, callback and calls, and gives a result to the owner itself, through slots or its peer.
 //
 //   - turn.go loads one key, and batch.go several.
 //   - run.go runs the loader, and gives its result to the owner. caller.go makes its context.
@@ -18,8 +18,6 @@ import (
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
-	"github.com/peercache/peercache/internal/node/peers"
-	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -35,8 +33,6 @@ type Config struct {
 	Gate      *gate.Gate
 	ID        protocol.Member
 	Log       *slog.Logger
-	Peers     *peers.Peers
-	Server    *server.Server
 	Slots     *slots.Slots
 	Tasks     *tasks.Group
 }

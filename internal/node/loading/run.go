@@ -151,14 +151,8 @@ func (ls *Loads) keepTurns(turns []*Turn, ended <-chan struct{}, overdue <-chan 
 		case <-tick.C:
 		}
 		for _, t := range turns {
-			if t.Number == 0 || t.over() {
-				continue
-			}
-			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.Hash), Nonce: t.Number, Ref: t.Ref()}
-			if t.Owner.Peer == nil {
-				ls.cfg.Slots.Handle(ls.cfg.ID, []protocol.Message{m}, ls.cfg.Server.Act)
-			} else {
-				ls.cfg.Peers.Send([]protocol.Envelope{{To: t.Owner.ID, Message: m}})
+			if t.Number != 0 && !t.over() {
+				ls.cfg.Calls.TellOfTurn(protocol.StillLoading, &t.Op, t.Grant)
 			}
 		}
 	}
