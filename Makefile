@@ -156,7 +156,7 @@ race-core: ## the race detector, on the store, the wire, local caches, and the c
 
 RACE_SEEDS ?= 1
 sim-race: ## the race detector, on the simulations with the most calls
-	$(RACE) $(FEWSLOTS) -run '^TestSim(SplitClears)?$$|^TestSimPlans$$/^(orderly|crashes)$$' ./tests/cluster/sim ./tests/cluster/failures -seeds $(RACE_SEEDS)
+	$(RACE) $(FEWSLOTS) -run '^TestSim(SplitClears)?$$|^TestSimPlans$$/^(orderly|crashes|locks|losses)$$' ./tests/cluster/sim ./tests/cluster/failures -seeds $(RACE_SEEDS)
 
 search-short: ## the model checker, for 30,000 states of each case
 	$(TEST) -run 'TestSearch$$|TestReductionsChangeNothing|TestFenceIsNeeded' ./internal/protocol -search.max 30000

@@ -21,7 +21,6 @@ var absences = map[string]func(*harness.Simulation, *harness.SimNode) func(){
 		return n.Thaw
 	},
 	"is cut off": cutOff,
-	"is refused": func(s *harness.Simulation, n *harness.SimNode) func() { return partition(s, n, sim.Refuse) },
 }
 
 func cutOff(s *harness.Simulation, n *harness.SimNode) (heal func()) {
@@ -52,8 +51,7 @@ func expectSoon(t *testing.T, sub *pubsub.Subscription, want ...string) {
 }
 
 func TestAbsenceDelaysMessagesAndOneCall(t *testing.T) {
-	for _, absence := range []string{"is paused", "is cut off"} {
-		goAway := absences[absence]
+	for absence, goAway := range absences {
 		for _, length := range []time.Duration{2500 * time.Millisecond, 4 * time.Second, 20 * time.Second} {
 			t.Run(fmt.Sprint("a node ", absence, " for ", length), func(t *testing.T) {
 				simulate(t, func(t *testing.T, s *harness.Simulation) {

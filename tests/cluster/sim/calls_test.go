@@ -19,6 +19,7 @@ var expectations = map[string]struct {
 	do   func(*world, step) error
 }{
 	"settle":  {"d?h*", (*world).settle}, // within the duration
+	"gone":    {"h+", (*world).awaitEnd},
 	"probe":   {"h*", onEach((*world).probeProcess)},
 	"dropped": {"h+", onEach(hasDroppedInDoubt)},
 	"hits":    {"h+", onEach(func(w *world, p *process) error { return workOf[*locals](w).stillKeeps(p) })},
@@ -31,6 +32,18 @@ var expectations = map[string]struct {
 	"logout":  {"d", (*world).logOut},
 	"clear":   {"h", onEach(clearAndInvalidate)},
 	"recover": {"()", (*world).recover},
+
+	// These need the workload messages.
+	"open":     {"h+", onEach(openBusLate)},
+	"publish":  {"h+n?", (*world).publishOnce}, // to so many receivers
+	"warned":   {"d?h", expectLoss(true)},      // within the duration, or a minute
+	"unwarned": {"d?h", expectLoss(false)},
+
+	"races": {"()", (*world).beginLogouts}, // needs the workload sessions
+
+	// These need the workload locks.
+	"turns":    {"dh*", (*world).awaitTurns}, // the duration is the TTL
+	"unharmed": {"h+", onEach(hasKeptItsLocks)},
 }
 
 func init() {
@@ -98,6 +111,17 @@ func (w *world) settle(s step) error {
 	w.deploys.Wait()
 	if !await(cmp.Or(s.time, healsWithin), func() bool { return w.areWhole(s.means) }) {
 		return fmt.Errorf("the members have these tables:%s", w.describeTables())
+	}
+	return nil
+}
+
+func (w *world) awaitEnd(s step) error {
+	for _, p := range w.runningOn(s.hosts...) {
+		select {
+		case <-p.ended:
+		case <-time.After(leavesWithin + closesWithin):
+			return fmt.Errorf("%v still runs", p)
+		}
 	}
 	return nil
 }

@@ -21,6 +21,8 @@
 //	heal_test.go        checks that the cluster heals
 //	workload_test.go    what a workload is, and the list of all
 //	history_test.go     checks that the calls on a key are linearizable
+//	inbox_test.go       checks what a subscriber gets
+//	logouts_test.go     races logouts against slow requests
 //	source_test.go      a database, and its transactions
 //	work_*_test.go      one workload each
 package sim

@@ -38,6 +38,7 @@ type settings struct {
 	minor                    byte
 	features                 []string
 	demanded                 []string // claims
+	busless                  []string // hosts that open no pubsub bus
 }
 
 // features are the words of the setting "with".
@@ -61,7 +62,18 @@ var features = []string{
 
 // demands are the words of the setting "demand", and the claims that no fault of the plan excuses then. The exceptions
 // must fit any mix of faults, so they excuse more than a particular story may do.
-var demands = map[string]string{"reads": stale, "entries": lost, "merges": lastWins, "deploys": deployed, "goodbyes": noCrash}
+var demands = map[string][]string{
+	"reads":    {stale},
+	"entries":  {lost},
+	"merges":   {lastWins},
+	"deploys":  {deployed},
+	"goodbyes": {noCrash},
+	"logouts":  {loggedOut},
+	"locks":    {oneHolder, tokensRise},
+	"gaps":     {gapInTime, gapIfLate, lossIsTold, inOwnOrder},
+	"delivery": {onlyDelayed, onlyDoubts},
+	"calm":     {noWait, noGap, noDelay, inOrder, "calls succeed"},
+}
 
 const (
 	stale    = "reads are current"
@@ -74,7 +86,7 @@ const (
 
 func (c *settings) demand(s step) {
 	for _, word := range s.words {
-		c.demanded = append(c.demanded, demands[word])
+		c.demanded = append(c.demanded, demands[word]...)
 	}
 }
 
@@ -93,6 +105,7 @@ var setters = map[string]struct {
 	"run":      {"w+", func(c *settings, s step) { c.workloads = append(c.workloads, s.words...) }}, // without it, all run
 	"with":     {"w+", func(c *settings, s step) { c.features = append(c.features, s.words...) }},
 	"demand":   {"w+", (*settings).demand},
+	"busless":  {"h+", func(c *settings, s step) { c.busless = s.hosts }},
 	"backups":  {"n", func(c *settings, s step) { c.backups = int(s.number) }},
 	"fence":    {"n", func(c *settings, s step) { c.fence = int(s.number) }},
 	"zones":    {"n", func(c *settings, s step) { c.zones = int(s.number) }},

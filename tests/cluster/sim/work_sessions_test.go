@@ -19,7 +19,8 @@ import (
 // sessions logs users in and out, with three session stores.
 type sessions struct {
 	apps[[]*sessionStore]
-	w *world
+	w       *world
+	logouts logouts // only the step races begins them
 }
 
 // sessionStore is what the story needs of each store.
@@ -70,18 +71,19 @@ func (x *sessions) visit(s *story) {
 	_ = requests[0].save() // it may report its refusal
 	back, err := store().load(token)
 	if !s.failed("a request", err) {
-		s.claim("a user stays logged out", intact|rightTime, back == nil, "store %d serves the session of %s", kind, user)
+		s.claim(loggedOut, intact|rightTime, back == nil, "store %d serves the session of %s", kind, user)
 	}
 }
 
 func (x *sessions) probe(p *process) error {
+	x.logouts.over.Store(true)
 	return x.w.quickly("a login", func(context.Context) error {
 		_, err := x.on(p)[2].login("probe")
 		return err
 	})
 }
 
-func (x *sessions) check(*story) {}
+func (x *sessions) check(s *story) { x.logouts.check(s) }
 
 // openStores opens the three session stores.
 func openStores(n *cluster.Node) ([]*sessionStore, error) {
