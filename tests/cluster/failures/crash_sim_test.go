@@ -9,52 +9,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
-
-// A silent host is out of every table within 5 s. So is a process that was stopped, although
-// its host accepts connections for it.
-func TestSimSilentHost(t *testing.T) {
-	slow.Long(t)
-	for name, silence := range map[string]func(*harness.Simulation, *harness.SimNode){
-		"host gone": func(s *harness.Simulation, victim *harness.SimNode) {
-			s.Drop(victim)
-			victim.Host.Crash()
-			s.Cleanup(victim)
-		},
-		"process stopped": func(_ *harness.Simulation, victim *harness.SimNode) { victim.Proc.Freeze() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			longest := time.Duration(0)
-			for seed := range uint64(4) {
-				harness.Simulate(t, 70+seed, sim.LAN(), func(s *harness.Simulation) {
-					nodes := s.Cluster(5)
-					s.Settled()
-					victim := nodes[2]
-					others := slices.DeleteFunc(s.All(), func(n *harness.SimNode) bool { return n == victim })
-					theirs := s.OwnedBy(victim, "c", 20)
-					begin := time.Now()
-					silence(s, victim)
-					for i, key := range theirs {
-						for others[i%4].C.Set(context.Background(), key, []byte("v")) != nil {
-							if time.Since(begin) > 10*time.Second {
-								t.Fatalf("%s is not served", key)
-							}
-						}
-					}
-					served := time.Since(begin)
-					if served > 5*time.Second {
-						t.Errorf("its keys were served after %v", served)
-					}
-					longest = max(longest, served)
-					victim.Proc.Thaw()
-					s.Agreed()
-				})
-			}
-			t.Logf("its keys were served after %v at most", longest)
-		})
-	}
-}
 
 // A member refuses new connections of two others, and only one reaches it. It stays, and so do its near
 // copies: a write waits until they are revoked.

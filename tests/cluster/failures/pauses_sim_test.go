@@ -85,25 +85,6 @@ func TestSimPausesDropNobody(t *testing.T) {
 	}
 }
 
-// While the sides meet, one member still misses a node that another has just met.
-func TestSimHealingDropsNobody(t *testing.T) {
-	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {
-		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
-			nodes := s.Cluster(5)
-			s.BackedUp(1)
-			s.Isolate(nodes[4])
-			time.Sleep(20 * time.Second)
-			dropped := departures(nodes)
-			s.Net.Heal()
-			s.Agreed()
-			s.Settled()
-			if n := dropped(); n > 0 {
-				t.Errorf("%d members were dropped", n)
-			}
-		})
-	})
-}
-
 // A node that wakes waits long for silent members only if nobody has stayed awake. Until then it holds up all takes.
 func TestSimPauseDuringAHang(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
@@ -182,28 +163,4 @@ func TestSimRefusalNamesTheSlowMembers(t *testing.T) {
 			s.Errorf("the node has counted %d pauses", pauses)
 		}
 	})
-}
-
-func TestSimMemberReturnsFromAShortPartition(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), shortPartition)
-}
-
-// shortPartition ends before gossip has reported a member dead.
-func shortPartition(s *harness.Simulation) {
-	s.Change = func(c *cluster.Config) { c.Failover = cluster.MinFailover }
-	nodes := s.Cluster(2)
-	s.BackedUp(1)
-	keys := harness.FillCache(s.T, nodes[0].Keep, 100)
-	s.Isolate(nodes[1])
-	s.Apart(nodes[:1], nodes[1:])
-	s.Net.Heal()
-	time.Sleep(3 * time.Second)
-	for _, n := range nodes {
-		if len(n.Ring()) != 2 {
-			s.Errorf("%s is still alone 3 s after the partition", n.Name())
-			return
-		}
-	}
-	s.Settled()
-	harness.CheckAll(s.T, nodes[1].Keep, keys)
 }

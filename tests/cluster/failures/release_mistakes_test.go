@@ -11,9 +11,6 @@ import (
 func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
 	found.By(t, "release/no-extra-backups", TestSimBrokenReleaseLosesNothing, "entries are lost")
 	found.By(t, "release/reports-a-loss", TestSimBrokenReleaseLosesNothing, "the log reports a loss")
-	found.By(t, "release/ignores-loss-reports", TestSimReleaseCrashesEarlyInAPause, "entries are lost")
-	found.By(t, "release/tells-no-last-heard", TestSimReleaseVanishesEarlyInAPause, "entries are lost")
-	found.By(t, "roster/late-failure-is-early", TestSimReleaseCrashesLateInAPause, `the deleted entry \d+: <nil>`)
 	found.By(t, "release/stays-new", TestSimFirstMinuteEndsUnnoticed, "are held after the minute")
 	found.By(t, "release/no-limit", TestSimQuickDeploySparesTheLastOldReplica, "an old replica held .* and now holds")
 	found.By(t, "release/forgets-earlier-size", TestSimQuickDeploySparesTheLastOldReplica, "an old replica held .* and now holds")

@@ -3,7 +3,6 @@ package failures
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -29,33 +28,6 @@ func slotsInOneZone(s *harness.Simulation) (sum int) {
 		sum += n.Stats().SlotsInOneZone
 	}
 	return sum
-}
-
-// Of six nodes in three zones, two zones fail one after the other, under calls. Nothing is lost.
-func TestSimZoneFails(t *testing.T) {
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
-		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
-			const entries = 1000
-			s.Change, s.MayFail = threeZones, true
-			s.Cluster(6)
-			ctx, stop := context.WithCancel(context.Background())
-			var clients sync.WaitGroup
-			clients.Go(func() { s.Client(ctx, 0) })
-			for i, zone := range rand.New(rand.NewPCG(seed, 1)).Perm(3)[:2] {
-				harness.Eventually(s.T, "a zone may fail", func() bool { return slotsInOneZone(s) == 0 })
-				s.Fill(entries)
-				s.Crash((int(seed)+i)%2 == 0, nodesIn(s, fmt.Sprint("zone", zone))...)
-				s.Agreed()
-				s.NoneLost(entries)
-			}
-			stop()
-			clients.Wait()
-			s.BackedUp(1)
-			if got, all := slotsInOneZone(s), s.All()[0].Stats().Slots; got != all {
-				s.Errorf("one zone is left, and %d of %d slots count as being in one", got, all)
-			}
-		})
-	})
 }
 
 // The loss of one zone of several loses no entries, so the log does not say so. Other double crashes do.
@@ -101,6 +73,14 @@ func TestSimZonesArriveOneByOne(t *testing.T) {
 		s.Crash(false, nodesIn(s, "zone1")...)
 		s.Agreed()
 		s.NoneLost(entries)
+		harness.Eventually(s.T, "a zone may fail again", func() bool { return slotsInOneZone(s) == 0 })
+		s.Crash(false, nodesIn(s, "zone0")...)
+		s.Agreed()
+		s.NoneLost(entries)
+		s.BackedUp(1)
+		if got, all := slotsInOneZone(s), s.All()[0].Stats().Slots; got != all {
+			s.Errorf("one zone is left, and %d of %d slots count as being in one", got, all)
+		}
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // In these stories, replicas are silent while others leave.
@@ -56,35 +55,5 @@ func TestSimLastNodeLeavesAfterThePatience(t *testing.T) {
 		if took := time.Since(begin); took < cluster.DefaultPatience || took > cluster.DefaultPatience+recovery {
 			tr.Errorf("Leave took %v, want the patience", took)
 		}
-	})
-}
-
-// Below the fence a node has no quorum lease, but it has witnessed the goodbyes.
-func TestSimFencedNodesLeaveInTurn(t *testing.T) { eachSeed(t, fiveFenced, leaveInTurn) }
-
-var fiveFenced = shape{nodes: 5, backups: 1, fence: 3}
-
-func leaveInTurn(tr *trial) {
-	for node := range tr.nodes {
-		begin := time.Now()
-		tr.Leave(tr.nodes[node])
-		tr.nodes[node].Host.Crash() // its address is silent, as that of a pod is
-		if took := time.Since(begin); took > recovery {
-			tr.Errorf("the Leave of node %d took %v", node, took)
-		}
-	}
-}
-
-// A member that is back may fall silent again before its entries are merged.
-func TestSimDoubtOutlastsAShortReturn(t *testing.T) { eachSeed(t, five, doubtOutlastsAShortReturn) }
-
-func doubtOutlastsAShortReturn(tr *trial) {
-	tr.loseFirstTwo()
-	tr.resumeAll()
-	harness.Eventually(tr.T, "both are back", func() bool { return tr.nodes[2].Stats().Members == 5 })
-	tr.pause(0, 1)
-	tr.endure(func() {
-		time.Sleep(5 * time.Second)
-		tr.resumeAll()
 	})
 }

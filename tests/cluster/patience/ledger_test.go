@@ -3,7 +3,6 @@ package patience
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -35,7 +34,6 @@ type shape struct {
 // trial is a cluster whose clients know what each key may have. Unlike the harness's history, they accept no miss of a confirmed value.
 type trial struct {
 	*harness.Simulation
-	shape   shape
 	nodes   []*harness.SimNode
 	caches  []*cluster.Cache[string]
 	paused  []atomic.Bool
@@ -62,7 +60,7 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 	t.Helper()
 	return harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
-		tr := &trial{Simulation: s, shape: sh, paused: make([]atomic.Bool, sh.nodes)}
+		tr := &trial{Simulation: s, paused: make([]atomic.Bool, sh.nodes)}
 		if sh.folders {
 			tr.folders = s.T.TempDir()
 		}
@@ -151,55 +149,6 @@ func (tr *trial) readAll(nodes ...int) {
 				tr.Errorf("after %v a read on node %d: %v", time.Since(tr.Start), node, err)
 			}
 		})
-	}
-}
-
-// endure makes calls while the faults run side by side. Calls may fail until shortly after the last fault has ended.
-func (tr *trial) endure(faults ...func()) {
-	var healed atomic.Bool
-	ctx, stop := context.WithCancel(context.Background())
-	var calling, troubling sync.WaitGroup
-	for c := range tr.accounts {
-		calling.Go(func() { tr.call(ctx, c, &healed) })
-	}
-	time.Sleep(300 * ms)
-	for _, fault := range faults {
-		troubling.Go(fault)
-	}
-	troubling.Wait()
-	time.Sleep(recovery)
-	healed.Store(true)
-	time.Sleep(time.Second)
-	stop()
-	calling.Wait()
-	for node := range tr.nodes {
-		tr.readAll(node)
-	}
-	tr.BackedUp(tr.shape.backups)
-}
-
-// call is one client. A third of them only read, so that calls go on while writes wait. Half of the keys are never written again.
-func (tr *trial) call(ctx context.Context, client int, healed *atomic.Bool) {
-	r := rand.New(rand.NewPCG(tr.Seed, uint64(client)+uint64(time.Since(tr.Start))))
-	for ctx.Err() == nil {
-		time.Sleep(harness.Between(r, 20*ms, 300*ms))
-		node, k := r.IntN(len(tr.nodes)), r.IntN(keysPerClient)
-		if tr.paused[node].Load() {
-			continue
-		}
-		a, mustSucceed := &tr.accounts[client][k], healed.Load()
-		var err error
-		switch {
-		case client%3 == 0 || k%2 == 0 || harness.OneIn(r, 2):
-			err = tr.read(node, a)
-		case harness.OneIn(r, 3):
-			err = tr.write(node, a, "")
-		default:
-			err = tr.write(node, a, time.Since(tr.Start).String())
-		}
-		if err != nil && mustSucceed {
-			tr.Errorf("after %v, when the trouble was over, a call on node %d: %v", time.Since(tr.Start), node, err)
-		}
 	}
 }
 

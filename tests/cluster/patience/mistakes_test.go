@@ -27,9 +27,6 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		{"strangers-wait-for-each-other", setup{fivePatient, strangersResume}, "less than half of the members answer"},
 		{"deletes-later-write", setup{five, ownerPausesInDeletes}, `the later write is ""`},
 		{"login-waits", setup{five, sessionsWait}, "the members that may have the key are silent"},
-		{"merged-at-once", setup{two, writerDiesInMerge}, `has "first" for key`},
-		{"ignores-silent-clock", setup{five, pausedHaveFastClocks}, `has "logged in" for key`},
-		{"doubts-witnessed-goodbye", setup{fiveFenced, leaveInTurn}, "the Leave of node .* took"},
 	} {
 		mistakes.Make("patience/" + c.mistake)
 		var reported []string

@@ -9,16 +9,6 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-func TestSimRestartsOnFullNodes(t *testing.T) {
-	slow.Test(t)
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
-		play(t, seed, func(g *game) {
-			g.Full = true
-			g.strictRounds()
-		}, false)
-	})
-}
-
 // The copies of full nodes differ, so their merge evicts, before the application has opened its caches.
 func TestSimFullNodesKeepTheirSessionsOverAStop(t *testing.T) {
 	slow.Test(t)

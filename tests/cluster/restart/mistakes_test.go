@@ -9,36 +9,6 @@ import (
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
 )
 
-func TestSimNeedsRulesOfFolders(t *testing.T) {
-	defer mistakes.Make("")
-	const most = 100
-	for _, c := range []struct {
-		mistake   string
-		rounds    func(*game)
-		violation string
-	}{
-		{"misses-nobody", (*game).strictRounds, "reads the old value"},
-		{"counts-no-run", (*game).strictRounds, "reads the old value"},
-		{"resumes-alone", (*game).strictRounds, "has lost key"},
-		{"ignores-late-listings", (*game).untidyRounds, "reads the old value"},
-		{"forgets-listings", (*game).untidyRounds, "reads the old value"},
-		{"keeps-doubted-entries", (*game).untidyRounds, "reads the old value"},
-	} {
-		mistakes.Make("restart/" + c.mistake)
-		var reported []string
-		for seed := uint64(1); seed <= most && !found.Has(reported, c.violation); seed++ {
-			reported = append(reported, play(t, seed, c.rounds, true)...)
-		}
-		found.Among(t, c.mistake, reported, c.violation)
-	}
-}
-
-func TestSimNeedsTheSavedAncestors(t *testing.T) {
-	defer mistakes.Make("")
-	mistakes.Make("restart/restores-no-ancestors")
-	found.Among(t, "restores-no-ancestors", restartBesideCutOff(t, 1, true), "entries, want")
-}
-
 func TestSimStoriesNeedRulesOfFolders(t *testing.T) {
 	defer mistakes.Make("")
 	for _, c := range []struct {

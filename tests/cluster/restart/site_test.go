@@ -44,7 +44,6 @@ type run struct {
 	proc    *sim.Process
 	cancel  func()
 	killed  atomic.Bool
-	steps   atomic.Int64  // if it is above 0, the process dies at that step on the disk
 	started chan struct{} // closed when Start has returned, and the fields below are set
 	node    *cluster.Node
 	err     error
@@ -57,12 +56,7 @@ var errKilled = errors.New("the process is killed")
 // simulate runs f with machines that are called a, b, c and so on. No node runs yet.
 func simulate(t *testing.T, machines int, f func(s *site, m ...*machine)) {
 	t.Helper()
-	simulateSeed(t, 1, machines, f)
-}
-
-func simulateSeed(t *testing.T, seed uint64, machines int, f func(s *site, m ...*machine)) {
-	t.Helper()
-	harness.Simulate(t, seed, sim.LAN(), func(simulation *harness.Simulation) {
+	harness.Simulate(t, 1, sim.LAN(), func(simulation *harness.Simulation) {
 		s := &site{Simulation: simulation}
 		s.Quiet = true
 		for i := range machines {
@@ -92,7 +86,7 @@ func (m *machine) begin() *run {
 	cfg.DataDir, cfg.Logger = m.dir, m.log.Logger()
 	m.run.Store(r)
 	harness.Env(&cfg).Disk = func(step string) error {
-		if r.killed.Load() || r.steps.Add(-1) == 0 {
+		if r.killed.Load() {
 			return r.die()
 		}
 		if disk != nil {

@@ -44,6 +44,32 @@ var expectations = map[string]struct {
 	// These need the workload locks.
 	"turns":    {"dh*", (*world).awaitTurns}, // the duration is the TTL
 	"unharmed": {"h+", onEach(hasKeptItsLocks)},
+
+	// See stops_test.go.
+	"boot":     {"d?h*", (*world).bootHosts},
+	"gather":   {"d", (*world).gather},
+	"stumble":  {"dh+", (*world).stumble},
+	"ambush":   {"dh+", (*world).ambush},
+	"stop":     {"d?h*", (*world).stopHosts},
+	"halt":     {"d?h*", (*world).halt},
+	"drain":    {"d", (*world).drain},
+	"collapse": {"d", (*world).collapse},
+	"wipe":     {"h", (*world).wipe}, // empties its data directory
+
+	// See audits_test.go. From keeps on, they need the workload ledger.
+	"mark":    {"()", (*world).mark},
+	"within":  {"d", (*world).isWithin},  // since the mark, or the first start
+	"stable":  {"()", (*world).isStable}, // nobody was dropped since then
+	"sees":    {"h*n", (*world).sees},
+	"active":  {"h+", onEach(isActive)},
+	"doubted": {"h", onEach(hasDroppedForLostWrites)},
+	"keeps":   {"h*n?", (*world).keeps}, // all entries but so many in a hundred
+	"audit":   {"n?", ifQuorate((*world).keeps)},
+	"watch":   {"hn?", (*world).watch},
+	"delete":  {"h", (*world).deleteAccounts},
+	"login":   {"()", ifQuorate((*world).logIn)},
+	"revoke":  {"n?", ifQuorate((*world).revoke)},
+	"page":    {"d", (*world).page},
 }
 
 func init() {

@@ -11,6 +11,8 @@
 //	plan_test.go        the text of a plan, and its settings
 //	steps_test.go       what each step does
 //	calls_test.go       the steps that make calls, and expect something
+//	audits_test.go      the steps that demand something at one point of a run
+//	stops_test.go       the steps that stop all nodes, and start them again
 //	written_test.go     plays the plans in testdata
 //	draw_test.go        draws a plan from a seed
 //	world_test.go       one run, from its start to its verdict

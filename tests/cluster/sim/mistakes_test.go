@@ -101,6 +101,22 @@ var findings = []struct{ mistakes, breaks, plan string }{
 	{"patience/tries-no-seeds", lost, "deploys/replaced-during-partition"},
 	{"protocol/one-floor-for-all", lost, "full/two-pause"},
 	{"full/extras-go-before-pages", lost, "full/new-replicas-fail"},
+
+	{"restart/misses-nobody restart/counts-no-run", stale, "stops/rounds"},
+	{"restart/resumes-alone", lost, "stops/rounds"},
+	{"restart/ignores-late-listings restart/forgets-listings restart/keeps-doubted-entries", stale, "stops/with-trust"},
+	{"restart/restores-no-ancestors", lost, "stops/beside-a-partition"},
+	{"members/heir-is-never-judged", stale, "majority/one-joins-the-last-and-others-start-apart"},
+	{"members/second-heir-begins-late", stale, "majority/minority-restarts-and-two-crash"},
+	{"members/verdict-holds-up-restart", expected, "majority/minority-restarts"},
+	{"members/idle-take-renames-copy", lost, "majority/two-crash"},
+	{"members/idle-duplicate-leaves-floor", lost, "majority/two-of-seven-crash"},
+	{"release/ignores-loss-reports", lost, "returns/release-crashes-early"},
+	{"release/tells-no-last-heard", lost, "returns/release-vanishes-early"},
+	{"roster/late-failure-is-early", stale, "returns/release-crashes-late"},
+	{"patience/merged-at-once", stale, "returns/writer-dies-in-the-merge"},
+	{"patience/ignores-silent-clock", stale, "returns/fast-clocks"},
+	{"patience/doubts-witnessed-goodbye", expected, "members/leave-below-the-quorum"},
 }
 
 // Each mutation breaks its claim with one of the first seeds, and the plans pass without one.

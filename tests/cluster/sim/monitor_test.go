@@ -119,6 +119,9 @@ func (w *world) noteSplit(p, without *process) {
 
 func (w *world) watchEvents(p *process, events <-chan cluster.Event) {
 	for e := range events {
+		if e.Kind == cluster.MemberFailed {
+			w.dropped.Add(1)
+		}
 		if e.Kind != cluster.MemberFailed || e.Why == roster.Replaced || w.stateOf(p) > leaving {
 			continue
 		}

@@ -57,6 +57,8 @@ var features = []string{
 	"fresh",     // loaded rows are refreshed
 	"aged",      // the first nodes run for a minute before the calls; until then they forget no deletion or expiry
 	"vanishing", // after a Leave the host is silent, as that of a pod is
+	"trust",     // DataTrust is set
+	"logs",      // each process keeps its log for the steps, and does not print it
 	"idle",      // until the cluster has healed, only steps make calls
 }
 

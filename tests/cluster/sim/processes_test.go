@@ -51,7 +51,10 @@ type process struct {
 	ended     chan struct{} // closed when the host is free for the next process
 	committed chan struct{} // gets a value just after a commit, if a step waits for that
 
-	hasArrived atomic.Bool // see noteArrival
+	hasArrived     atomic.Bool // see noteArrival
+	beforeDiskStep atomic.Pointer[func(string)]
+	log            harness.NodeLog // empty without the feature logs
+	leaveErr       error           // set before ended is closed
 
 	// These are set while it boots.
 	*cluster.Node
@@ -239,12 +242,21 @@ func (w *world) configOf(p *process) cluster.Config {
 	}
 	if w.with("disk") && !h.client {
 		c.DataDir, c.DataWait = filepath.Join(w.dir, h.Name()), dataWait
-		harness.Env(&c).Disk = func(string) error {
+		harness.Env(&c).Disk = func(step string) error {
+			if before := p.beforeDiskStep.Load(); before != nil {
+				(*before)(step)
+			}
 			if w.stateOf(p) == killed {
 				return errors.New("the process is killed")
 			}
 			return nil
 		}
+	}
+	if w.with("trust") {
+		c.DataTrust = 15 * time.Minute
+	}
+	if w.with("logs") {
+		c.Logger = p.log.Logger()
 	}
 	if w.older {
 		w.poseAsOlder(h, &c)
@@ -319,7 +331,9 @@ const (
 	closesWithin = 8 * time.Second
 )
 
-func (w *world) leave(p *process) {
+func (w *world) leave(p *process) { w.leaveWithin(p, leavesWithin) }
+
+func (w *world) leaveWithin(p *process, limit time.Duration) {
 	if !w.advance(p, leaving, joining, serving) {
 		return
 	}
@@ -335,12 +349,13 @@ func (w *world) leave(p *process) {
 		if !p.host.client {
 			w.countDeparture(0)
 		}
-		ctx, cancel := within(leavesWithin)
+		ctx, cancel := within(limit)
 		defer cancel()
 		err := p.Leave(ctx)
 		if !w.advance(p, left, leaving) {
 			return
 		}
+		p.leaveErr = err
 		w.say("%v has left: %v", p, err)
 		s.claim(deployed, served, err == nil, "%v leaves: %v", p, err)
 		if err != nil && !p.host.client {
@@ -348,7 +363,7 @@ func (w *world) leave(p *process) {
 			w.begin(incident{kind: failedLeave, untilWhole: true})
 		}
 		s.used = []*process{p}
-		s.claimInTime("Leave", s.begun, leavesWithin+closesWithin)
+		s.claimInTime("Leave", s.begun, limit+closesWithin)
 		w.revisit(p)
 		time.Sleep(w.roundTrip()) // a real host still sends what the process has written
 		if w.with("vanishing") {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -20,8 +21,9 @@ type ledger struct {
 	accounts [accounts][]*posting
 
 	// Only the goroutine that plays the plan uses these.
-	untouched []entry
-	cleared   bool
+	untouched     []entry
+	cleared       bool
+	killedAtLogin int // processes
 }
 
 type ledgerApp struct{ kept, cleared, tagged *cluster.Cache[[]byte] }
@@ -31,7 +33,8 @@ const accounts = 128
 // A posting is a write. It has no end until somebody knows that it has taken effect.
 type posting struct {
 	harness.Span
-	value string // "" for a deletion
+	value   string        // "" for a deletion
+	givenUp time.Duration // unless it is 0, the write has taken effect by then, or never does
 }
 
 func newLedger(w *world) workload {
@@ -66,15 +69,15 @@ func (x *ledger) write(ctx context.Context, s *story, p *process, account int) e
 	return x.post(ctx, s, p, account, s.log.Next())
 }
 
-func (x *ledger) post(ctx context.Context, s *story, p *process, account int, value string) (err error) {
-	post := &posting{harness.Span{From: s.now(), To: harness.ForEver}, value}
+func (x *ledger) post(ctx context.Context, s *story, p *process, account int, value string, o ...cluster.SetOption) (err error) {
+	post := &posting{Span: harness.Span{From: s.now(), To: harness.ForEver}, value: value}
 	x.mu.Lock()
 	x.accounts[account] = append(x.accounts[account], post)
 	x.mu.Unlock()
 	if post.value == "" {
 		err = x.on(p).kept.Delete(ctx, fmt.Sprint(account))
 	} else {
-		err = x.on(p).kept.Set(ctx, fmt.Sprint(account), []byte(post.value))
+		err = x.on(p).kept.Set(ctx, fmt.Sprint(account), []byte(post.value), o...)
 	}
 	if err == nil && s.stateOf(p) != killed {
 		x.mu.Lock()
@@ -82,6 +85,22 @@ func (x *ledger) post(ctx context.Context, s *story, p *process, account int, va
 		post.To = min(post.To, s.now())
 	}
 	return err
+}
+
+// giveUp is for the only writer of an account, after a write.
+func (x *ledger) giveUp(account int) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	list := x.accounts[account]
+	list[len(list)-1].givenUp = x.w.now()
+}
+
+func (x *ledger) noteRemoved(list ...int) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, account := range list {
+		x.accounts[account] = append(x.accounts[account], &posting{Span: harness.Span{From: x.w.now(), To: x.w.now()}})
+	}
 }
 
 // read judges an answer, and returns the error of a read that has none.
@@ -118,10 +137,12 @@ func (x *ledger) trace(account int, got string, begun time.Duration) (origin, ne
 		if post.To < begun {
 			newest = *post
 		}
-		if post.value != got || post.To < origin.To {
+		end := cmp.Or(post.givenUp, post.To)
+		if post.value != got || end < origin.To {
 			continue
 		}
 		origin = *post
+		origin.To = end
 		if got != "" { // no later read may go back behind it
 			post.To = min(post.To, x.w.now())
 		}
@@ -131,19 +152,24 @@ func (x *ledger) trace(account int, got string, begun time.Duration) (origin, ne
 
 // readUntouched claims that the entries of the step fill are there.
 func (x *ledger) readUntouched(s *story, p *process) error {
+	_, err := x.missUntouched(s, p)
+	return err
+}
+
+func (x *ledger) missUntouched(s *story, p *process) ([]string, error) {
 	var keys []string
 	for _, e := range x.untouched {
 		keys = append(keys, e.key)
 	}
 	values, err := x.on(p).kept.GetMany(context.Background(), keys)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	missing := claimPresent(s, lost, x.untouched, func(key string) bool { return string(values[key]) == key })
 	if s.begun > x.w.healedAt {
 		s.since(0).claim(lastWins, intact|reserved, missing == nil, "%v misses %d entries", p, len(missing))
 	}
-	return nil
+	return missing, nil
 }
 
 func (x *ledger) probe(p *process) error { return x.w.probeOwners(p, x.on(p).kept) }

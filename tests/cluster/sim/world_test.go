@@ -30,6 +30,8 @@ type world struct {
 
 	sources   atomic.Uint64 // of random numbers, so far
 	busyUntil atomic.Int64
+	dropped   atomic.Int64  // members, since the step mark
+	markedAt  time.Duration // only steps use it
 
 	mu          sync.Mutex // guards what follows; nothing waits while holding it
 	hosts       []*host

@@ -141,4 +141,8 @@ func TestSimDemandsCanFail(t *testing.T) {
 			t.Errorf("after %q, it stays true that %s", text, what)
 		}
 	}
+	w := play(t, read(t, "run ledger; with idle logs; start a b; mark; kill a; 1s; within 500ms; stable; doubted b"))
+	if len(w.violations) != 3 {
+		t.Errorf("three steps must fail, and the violations are %v", w.violations)
+	}
 }

@@ -114,8 +114,7 @@ func (s *Simulation) call(id int, r *rand.Rand) {
 	n := s.Pick(r)
 	end := func(key string, d CallRecord, err error) {
 		s.History.End("c/"+key, d, err)
-		var partial *cluster.PartialError
-		if d.Failed(err) && !d.MayFail(err) && !errors.Is(err, cluster.ErrClosed) && !(s.MayFail && (errors.Is(err, cluster.ErrUnavailable) || errors.As(err, &partial))) {
+		if d.Failed(err) && !d.MayFail(err) && !errors.Is(err, cluster.ErrClosed) {
 			s.Errorf("after %v: a %v on %s failed: %v", time.Since(s.Start), d.Kind, n.Name(), err)
 		}
 	}

@@ -32,7 +32,6 @@ type Simulation struct {
 	Near    time.Duration
 	Secret  string
 	Change  func(*cluster.Config) // of every node, if not nil
-	Links   func() sim.Link       // what every way to and from a new host is like, if not nil
 
 	SwitchTakes time.Duration // see node.Env
 
@@ -40,10 +39,8 @@ type Simulation struct {
 	pages atomic.Int64 // loaded so far
 	over  atomic.Bool
 
-	MayFail       bool // a random call may end in ErrUnavailable
 	ExpectsErrors bool // errors are kept for Errors, not reported
 	Quiet         bool // says nothing where nothing is wrong
-	ErrorCount    atomic.Int64
 
 	errorsMu sync.Mutex // guards errors
 	errors   []string
@@ -109,7 +106,6 @@ func (s *Simulation) Errorf(format string, args ...any) {
 		s.errorsMu.Lock()
 		defer s.errorsMu.Unlock()
 		s.errors = append(s.errors, text)
-		s.ErrorCount.Add(1)
 		return
 	}
 	s.T.Errorf(format, args...)
@@ -184,14 +180,6 @@ func (s *Simulation) Addrs() []string {
 func (s *Simulation) Host() *sim.Host {
 	s.Hosts++
 	h := s.Net.Host(fmt.Sprint("host", s.Hosts), fmt.Sprintf("127.1.%d.%d", s.Hosts/250, s.Hosts%250+1))
-	if s.Links != nil {
-		for _, o := range s.Net.Hosts() {
-			if o != h.Name() {
-				s.Net.SetLink(h.Name(), o, s.Links())
-				s.Net.SetLink(o, h.Name(), s.Links())
-			}
-		}
-	}
 	return h
 }
 
