@@ -10,7 +10,7 @@ import (
 )
 
 // The search runs the real machines of up to three nodes through every order of stops, starts and crashes within some
-// bounds. There is one key with an old value, which may be written once, at any time. As in TestSimRestarts:
+// bounds. There is one key with an old value, which may be written once, at any time. As in the simulator's stops.txt:
 //
 //   - The old value is never read after that write. With DataTrust it may be, but only until all nodes have met.
 //   - Orderly stops and starts lose nothing. With DataTrust that also holds for late nodes, once all are back.
