@@ -226,9 +226,8 @@ func TestSimLoadWithoutOwner(t *testing.T) {
 	})
 }
 
-// A caller gives up while the owner's answer with its turn is on the way. The owner cannot tell that from a
-// loader that is silent, so the next caller waits for a second.
-func TestSimAbandonedTurnEndsAfterASecond(t *testing.T) {
+// A caller gives up while the owner's answer with its turn is on the way. The next caller gets the turn at once.
+func TestSimAbandonedTurnPassesOn(t *testing.T) {
 	const latency, takes = time.Millisecond, 20 * time.Millisecond
 	harness.Simulate(t, 1, sim.Link{Latency: latency}, func(s *harness.Simulation) {
 		s.Change = harness.Backups(-1)
@@ -242,7 +241,7 @@ func TestSimAbandonedTurnEndsAfterASecond(t *testing.T) {
 		}
 		begun := time.Now()
 		v, err := l.caches[2].Get(context.Background(), key)
-		if took := time.Since(begun); v != fmt.Sprint("value of ", key) || took < time.Second || took > time.Second+takes+8*latency+harness.Slack {
+		if took := time.Since(begun); v != fmt.Sprint("value of ", key) || took > takes+8*latency+harness.Slack {
 			s.Errorf("the second caller gets %q, %v after %v", v, err, took)
 		}
 		if runs := l.runs.Load(); runs != 1 {
