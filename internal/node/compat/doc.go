@@ -42,5 +42,5 @@
 // Before 5.9, a node takes no announcements of changes. Beside it, the local caches of newer nodes keep no values.
 //
 // Before 5.10, a node names no companions. If it joins while a member is away, or the reverse, all local values are dropped.
-// It also skips protocol.NotLoading, so a turn that nobody takes holds up the readers of its key for a second.
+// Such a node also skips protocol.NotLoading, so an unused turn holds up the readers of its key for a second.
 package compat

@@ -12,7 +12,7 @@ import (
 
 const loggedOut = "a user stays logged out"
 
-// logouts plays a race that brings sessions back without KeepDeleted: a request finds no session in the cache and
+// logouts plays a race that brings sessions back without KeepDeleted. A request finds no session in the cache and
 // loads it from the database, the user logs out, and the request stores the session.
 type logouts struct {
 	users         sync.WaitGroup
