@@ -61,9 +61,7 @@ func TestShrunkContainerLeavesRoom(t *testing.T) {
 	entries := make([]byte, live)
 	runtime.GC()
 	newCollector(1024*mib, none).setContainer(live)
-	goal := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
-	metrics.Read(goal)
-	if room := int64(goal[0].Value.Uint64()) - live; room < live/40 || room > live/16 {
+	if room := heapGoal() - live; room < live/40 || room > live/16 {
 		t.Errorf("the heap may grow by %d KiB, want about %d", room>>10, live/tightShare>>10)
 	}
 	runtime.KeepAlive(entries)
@@ -71,10 +69,14 @@ func TestShrunkContainerLeavesRoom(t *testing.T) {
 
 var garbage []byte
 
-func collections() uint64 {
-	m := []metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}}
+func collections() int64 { return runtimeMetric("/gc/cycles/total:gc-cycles") }
+
+func heapGoal() int64 { return runtimeMetric("/gc/heap/goal:bytes") }
+
+func runtimeMetric(name string) int64 {
+	m := []metrics.Sample{{Name: name}}
 	metrics.Read(m)
-	return m[0].Value.Uint64()
+	return int64(m[0].Value.Uint64())
 }
 
 // Steer cannot be undone, so no other test of this package may depend on the process's limit.
@@ -90,11 +92,13 @@ func TestSteerDoesNotCollectInCircles(t *testing.T) {
 	Steer(16 * mib)
 	buffers := make([]byte, 200*mib)
 	await("rise above the buffers", func(limit int64) bool { return limit > 225*mib })
+	// Counting cannot show that collections begin in time: while its thread waits for a processor, one outlasts all the garbage.
+	await("keep the heap near the buffers", func(int64) bool { return heapGoal() < 250*mib })
 	before := collections()
 	for range 4000 {
 		garbage = make([]byte, 64<<10)
 	}
-	if n := collections() - before; n < 2 || n > 50 {
+	if n := collections() - before; n > 50 {
 		t.Errorf("250 MiB of garbage took %d collections, want about 10", n)
 	}
 	runtime.KeepAlive(buffers)
