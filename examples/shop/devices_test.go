@@ -31,7 +31,6 @@ func newDevice(t *testing.T, r *replica, name string) *visitor {
 }
 
 func TestDevicesShowsNoToken(t *testing.T) {
-	t.Parallel()
 	all := start(t)
 	site := &url.URL{Scheme: "http", Host: all[0].server.Addr, Path: "/devices"}
 	phone, tablet, stranger := newDevice(t, all[1], "phone"), newDevice(t, all[2], "tablet"), newVisitor(t)

@@ -18,17 +18,20 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 )
 
 func main() {
+	slog.SetLogLoggerLevel(slog.LevelWarn) // show only warnings and errors
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, os.Stdout); err != nil {
@@ -69,9 +72,12 @@ func startReplicas(ctx context.Context, database string) ([]*replica, error) {
 		return nil, err
 	}
 	var replicas []*replica
-	var join []string // the first replica is alone
+	var join []string // the first replica is alone, and warns of that
 	for _, name := range []string{"replica-1", "replica-2", "replica-3"} {
-		r, err := startReplica(ctx, name, database, join)
+		if err := setVariables(name, join); err != nil {
+			return replicas, err
+		}
+		r, err := startReplica(ctx, database)
 		if err != nil {
 			return replicas, err
 		}
@@ -79,6 +85,14 @@ func startReplicas(ctx context.Context, database string) ([]*replica, error) {
 		join = append(join, r.node.GossipAddr())
 	}
 	return replicas, nil
+}
+
+// setVariables configures the next replica, as your deployment would. So only one can start at a time.
+func setVariables(name string, join []string) error {
+	if err := os.Setenv("PEERCACHE_NAME", name); err != nil {
+		return err
+	}
+	return os.Setenv("PEERCACHE_JOIN", strings.Join(join, ","))
 }
 
 func stopReplicas(replicas []*replica) (err error) {

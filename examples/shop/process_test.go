@@ -21,26 +21,26 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-// With SHOP_REPLICA set, the test program is one replica of the shop.
+// With SHOP_DATABASE set, the test program is one replica of the shop.
 func TestMain(m *testing.M) {
-	name := os.Getenv("SHOP_REPLICA")
-	if name == "" {
+	database := os.Getenv("SHOP_DATABASE")
+	if database == "" {
 		os.Exit(m.Run())
 	}
-	if err := runReplica(name, os.Getenv("SHOP_DATABASE"), strings.Fields(os.Getenv("SHOP_JOIN"))); err != nil {
+	if err := runReplica(database); err != nil {
 		log.Fatal(err)
 	}
 }
 
 // runReplica prints the addresses of a replica, and serves until SIGTERM or the end of the test.
-func runReplica(name, database string, join []string) error {
+func runReplica(database string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	go func() { // ends with the process
 		_, _ = io.Copy(io.Discard, os.Stdin) // the test holds the other end
 		stop()
 	}()
-	r, err := startReplica(ctx, name, database, join)
+	r, err := startReplica(ctx, database)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func startProcess(t *testing.T, name, database string, join []string) *process {
 	}
 	defer logFile.Close()
 	p := &process{Cmd: exec.Command(self), name: name}
-	p.Env = append(os.Environ(), "SHOP_REPLICA="+name, "SHOP_DATABASE="+database, "SHOP_JOIN="+strings.Join(join, " "))
+	p.Env = append(os.Environ(), "SHOP_DATABASE="+database, "PEERCACHE_NAME="+name, "PEERCACHE_JOIN="+strings.Join(join, ","))
 	p.Stderr = logFile
 	_, inErr := p.StdinPipe()
 	out, outErr := p.StdoutPipe()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -20,19 +21,19 @@ type replica struct {
 	server *http.Server
 }
 
-func startReplica(ctx context.Context, name, database string, join []string) (*replica, error) {
+func startReplica(ctx context.Context, database string) (*replica, error) {
+	config, err := cluster.ConfigFromEnv()
+	if err != nil {
+		return nil, err
+	}
+	// When a replica crashes, the others need a few seconds to take over its keys. The session store's
+	// writes wait for that anyway. With this, reads do too.
+	config.RequestTimeout = cmp.Or(config.RequestTimeout, 5*time.Second)
 	db, err := openDatabase(database)
 	if err != nil {
 		return nil, err
 	}
-	// These replicas share one process, and so one environment. Yours begins with cluster.ConfigFromEnv.
-	node, err := cluster.Start(ctx, cluster.Config{
-		Name: name,
-		Join: join,
-		// When a replica crashes, the others need a few seconds to take over its keys. The session store's
-		// writes wait for that anyway. With this, reads do too.
-		RequestTimeout: 5 * time.Second,
-	})
+	node, err := cluster.Start(ctx, config)
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}

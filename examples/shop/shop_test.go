@@ -113,7 +113,6 @@ func (v *visitor) want(replicas []*replica, text string) {
 const loggedOut = "<h1>Log in</h1>"
 
 func TestThreeReplicas(t *testing.T) {
-	t.Parallel()
 	all, v := start(t), newVisitor(t)
 	v.want(all, loggedOut)
 	for _, login := range []string{"ada", "bob"} {
@@ -139,7 +138,6 @@ func TestThreeReplicas(t *testing.T) {
 
 // A request reads its session before the logout, and saves it afterwards.
 func TestSlowRequest(t *testing.T) {
-	t.Parallel()
 	all, v := start(t), newVisitor(t)
 	v.post(all[0], "/login", "login", "ada", "password", "lovelace")
 	site := &url.URL{Scheme: "http", Host: all[0].server.Addr}
@@ -168,7 +166,6 @@ type deaf struct{ scs.CtxStore }
 func (deaf) DeleteCtx(context.Context, string) error { return errors.New("deaf") }
 
 func TestLogout(t *testing.T) {
-	t.Parallel()
 	all, v := start(t), newVisitor(t)
 	v.post(all[0], "/login", "login", "ada", "password", "lovelace")
 
@@ -193,7 +190,6 @@ func TestLogout(t *testing.T) {
 
 // One command starts everything, and says where.
 func TestRun(t *testing.T) {
-	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	r, w := io.Pipe()

@@ -20,9 +20,10 @@ func TestStartPage(t *testing.T) {
 	}
 	t.Chdir(t.TempDir())
 	first := startProgram(t, binary)
-	first.expect(t, "go run . ")
-	second := startProgram(t, binary, first.last[strings.LastIndex(first.last, " ")+1:])
-	second.expect(t, "go run . ")
+	first.expect(t, "PEERCACHE_JOIN is not set", "go run .")
+	join := regexp.MustCompile(`PEERCACHE_JOIN=\S+`).FindString(first.last)
+	second := startProgram(t, "env", join, binary)
+	second.expect(t, "go run .")
 	terminals := map[string]*program{"1": first, "2": second}
 	for _, row := range rows {
 		p, typed, want := terminals[row[1]], row[2], strings.Split(row[3], "`, `")
