@@ -17,6 +17,7 @@ const (
 	merged                        // after a partition, the last write of each key has won
 	kept                          // no fault loses an entry
 	mostKept                      // a partition loses some entries at most
+	continued                     // a counter never restarts because its entry is out of reach
 	unevicted                     // entries without a reserve stay
 	reserved                      // entries within a reserve stay
 	announced                     // the members know the running changes of local caches
@@ -117,6 +118,7 @@ func (w *world) exceptions() (list []exception) {
 				if from, ok := w.givesUpOnCopies(i); ok {
 					misses := harness.Span{From: from, To: in.To}
 					list = append(list, exception{Span: misses, lifts: kept | mostKept, passes: true, why: "With a quorum: misses after Patience"})
+					lift(continued, misses, "With a quorum: a write replaces the missing entry")
 				}
 				continue
 			}

@@ -155,9 +155,11 @@ func (x *entries) checkCounters(s *story) {
 		return
 	}
 	for _, key := range keys {
+		history := s.log.Tail("counts/"+key, s.now(), 25)
 		for _, d := range s.log.On("counts/" + key) {
 			if d.Kind == harness.CallAdd && !d.Pending {
-				s.since(d.Call).claim(lost, intact|unevicted, sums[key]&d.Delta != 0, "the counter %s is %b, without %b", key, sums[key], d.Delta)
+				const wrong = "the counter %s is %b, without %b:\n%s"
+				s.since(d.Call).claim(lost, intact|unevicted|continued, sums[key]&d.Delta != 0, wrong, key, sums[key], d.Delta, history)
 			}
 		}
 	}
