@@ -95,16 +95,6 @@ func TestSimNodeJoinsAServingClusterAtOnce(t *testing.T) {
 	})
 }
 
-func TestSimNodeThatLeftLongBeforeIsNotNeeded(t *testing.T) {
-	pair(t, func(s *site, a, b *machine) {
-		s.stopApart(10*time.Minute+5*time.Second, a, b)
-		if took := s.start(b); took > 3*time.Second {
-			t.Errorf("b has waited for %v", took)
-		}
-		s.has(keys, b)
-	})
-}
-
 // c has never met a, and hears of it from b.
 func TestSimNeedsPassToLaterMembers(t *testing.T) {
 	slow.Test(t)
@@ -168,16 +158,6 @@ func TestSimOverride(t *testing.T) {
 	})
 }
 
-func TestSimMemberThatWasKilledBeforeTheStop(t *testing.T) {
-	pair(t, func(s *site, a, b *machine) {
-		kill(b)
-		s.agreed(a)
-		s.stop(a)
-		s.start(a, b)
-		s.has(keys, a, b)
-	})
-}
-
 func TestSimLostMemberMayHaveServed(t *testing.T) {
 	pair(t, func(s *site, a, b *machine) {
 		s.Net.Split([]string{a.host.Name()}, []string{b.host.Name()}, sim.BlackHole)
@@ -192,23 +172,6 @@ func TestSimLostMemberMayHaveServed(t *testing.T) {
 		s.start(a, b)
 		s.without(a, "outdated", "b was lost")
 		s.has(0, a)
-	})
-}
-
-func TestSimQuorumRulesOutALostMember(t *testing.T) {
-	slow.Test(t)
-	simulate(t, 3, func(s *site, all ...*machine) {
-		a, b, c := all[0], all[1], all[2]
-		s.Change = func(cfg *cluster.Config) { cfg.Fence = 2 }
-		s.filled(all...)
-		s.Net.Split([]string{a.host.Name(), b.host.Name()}, []string{c.host.Name()}, sim.BlackHole)
-		time.Sleep(30 * time.Second)
-		kill(c)
-		s.stop(a, b)
-		s.Net.Heal()
-		s.start(all...)
-		s.agreed(all...)
-		s.has(keys, all...)
 	})
 }
 

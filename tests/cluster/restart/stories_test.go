@@ -136,8 +136,8 @@ func (s *site) fillLarge(m *machine, count int) (check func(*machine)) {
 func noFolder(c *cluster.Config) { c.DataDir = "" }
 
 // stopCutOff cuts the first machine off and stops it, so that it saves while the others go on.
-func (s *site) stopCutOff(how sim.Cut, m []*machine) {
-	s.cutOff(how, m[:1], m[1:]...)
+func (s *site) stopCutOff(m []*machine) {
+	s.cutOff(sim.BlackHole, m[:1], m[1:]...)
 	s.agreed(m[0])
 	s.agreed(m[1:]...)
 	time.Sleep(cluster.DefaultPatience) // until then Leave would wait for the others

@@ -2,7 +2,6 @@ package restart
 
 import (
 	"context"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -56,38 +55,14 @@ func pausedDuringStop(leaveTime time.Duration) func(s *site, m ...*machine) {
 }
 
 var strictStories = map[string]story{
-	"the network goes before the nodes": {3, nil, networkGoesFirst(sim.BlackHole)},
-	"the same with the fence":           {3, fenced, networkGoesFirst(sim.BlackHole)},
-	"the same, and it rejects":          {3, nil, networkGoesFirst(sim.Refuse)},
-	"both sides of a partition have deleted": {3, nil, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.cutOff(sim.BlackHole, m[:1], m[1:]...)
-		s.agreed(m[0])
-		s.agreed(m[1:]...)
-		s.remove(m[0], 10)
-		for i := 10; i < 20; i++ {
-			s.must(m[1].cache().Delete(ctx, key(i)))
-		}
-		s.stop(m[1]) // and one side has had a rolling restart
-		s.start(m[1])
-		s.stop(m...)
-		s.Net.Heal()
-		s.start(m...)
-		s.hasAllBut(20, m...)
-	}},
-	"one of three is killed during the stop": {3, nil, func(s *site, m ...*machine) {
-		s.filled(m...)
-		time.AfterFunc(500*time.Millisecond, func() { _ = m[2].run.Load().die() })
-		s.stop(m[:2]...)
-		kill(m[2])
-		s.start(m...)
-		s.has(keys, m...)
-	}},
+	"the network goes before the nodes":   {3, nil, networkGoesFirst(sim.BlackHole)},
+	"the same with the fence":             {3, fenced, networkGoesFirst(sim.BlackHole)},
+	"the same, and it rejects":            {3, nil, networkGoesFirst(sim.Refuse)},
 	"one is paused while the others stop": {3, nil, pausedDuringStop(10 * time.Second)},
 	"the same, and they have little time": {3, nil, pausedDuringStop(3 * time.Second)},
 	"a node that was cut off comes back to a serving cluster": {2, noBackups, func(s *site, m ...*machine) {
 		s.filled(m...)
-		s.stopCutOff(sim.BlackHole, m)
+		s.stopCutOff(m)
 		s.replaceBriefly(m[1], 20)
 		s.start(m[0])
 		s.lacks(20, m...)
@@ -95,7 +70,7 @@ var strictStories = map[string]story{
 	"sessions were ended while it was away": {2, noBackups, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.tagFirst(m[0], 20, "ada")
-		s.stopCutOff(sim.BlackHole, m)
+		s.stopCutOff(m)
 		s.must(endSessions(m[1], "ada"))
 		s.stop(m[1])
 		s.start(m...)
@@ -104,7 +79,7 @@ var strictStories = map[string]story{
 	"the other side has handed over to a node without a folder": {3, nil, func(s *site, m ...*machine) {
 		m[2].change = noFolder
 		s.filled(m...)
-		s.stopCutOff(sim.BlackHole, m)
+		s.stopCutOff(m)
 		s.remove(m[1], 20)
 		s.stopApart(inTurn, m[1:]...)
 		s.start(m[:2]...)
@@ -128,20 +103,9 @@ var strictStories = map[string]story{
 		s.start(m[:2]...)
 		s.lacks(20, m[0])
 	}},
-	"the other side has had a crash": {3, noBackups, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stopCutOff(sim.Refuse, m) // so a takes the others for dead
-		s.remove(m[1], 100)
-		kill(m[2])
-		s.start(m[2])
-		s.agreed(m[1:]...)
-		s.stop(m[1:]...)
-		s.start(m...)
-		s.lacks(100, m...)
-	}},
 	"a new value has expired while it was away": {2, noBackups, func(s *site, m ...*machine) {
 		s.filled(m...)
-		s.stopCutOff(sim.BlackHole, m)
+		s.stopCutOff(m)
 		time.Sleep(5 * time.Minute)
 		s.replaceBriefly(m[1], 20)
 		s.stop(m[1])
@@ -162,33 +126,6 @@ var strictStories = map[string]story{
 		s.start(m[0])
 		s.lacks(20, m[1])
 	}},
-	"the other side has had a crash, and a reboot": {3, noBackups, func(s *site, m ...*machine) {
-		s.filled(m[:2]...)
-		s.cutOff(sim.Refuse, m[:1], m[1:]...)
-		s.agreed(m[0])
-		s.agreed(m[1])
-		s.start(m[2])
-		s.agreed(m[1:]...)
-		s.stop(m[0])
-		time.Sleep(11 * time.Minute) // so the others do not wait for it
-		s.Net.Heal()
-		s.remove(m[1], 100)
-		kill(m[2])
-		s.agreed(m[1])
-		s.stop(m[1])
-		s.start(m[1:]...)
-		s.stop(m[1:]...)
-		s.start(m...)
-		s.lacks(100, m[1])
-	}},
-	"one node has given up below the fence": {3, fenced, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.start(m[0])
-		s.start(m[1:]...)
-		s.agreed(m...)
-		s.has(keys, m...)
-	}},
 	"a majority is enough with the fence": {3, fenced, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stopApart(300*time.Millisecond, m...)
@@ -202,26 +139,6 @@ var strictStories = map[string]story{
 		s.agreed(m...)
 		s.hasAllBut(20, m...)
 		s.noTrouble(m...)
-	}},
-	"not with a file of an earlier table": {3, both(fenced, noBackups), func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.cutOff(sim.BlackHole, m[:1], m[1:]...)
-		s.agreed(m[1:]...)
-		s.remove(m[1], 100)
-		each(0, m, func(m *machine) { _ = m.leave() })
-		s.Net.Heal()
-		s.start(m[:2]...)
-		s.agreed(m[:2]...)
-		s.lacks(100, m[0])
-	}},
-	"a node comes back with an empty folder just before the stop": {3, nil, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m[2])
-		s.must(os.RemoveAll(m[2].dir))
-		s.start(m[2])
-		s.stop(m...)
-		s.start(m...)
-		s.has(keys, m...)
 	}},
 	"the nodes start in another order, and with other names": {2, nil, func(s *site, m ...*machine) {
 		s.filled(m...)

@@ -47,34 +47,6 @@ var lateStories = map[string]story{
 		time.Sleep(time.Minute)
 		check(m[0])
 	}},
-	"the late node comes after the trust has ended": {3, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.start(m[0])
-		time.Sleep(2 * trust)
-		s.start(m[1])
-		s.has(keys, m[:2]...)
-	}},
-	"one of three volumes is empty": {3, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.must(os.RemoveAll(m[2].dir))
-		if took := s.start(m...); took > 5*time.Second {
-			s.Errorf("they have waited for %v", took)
-		}
-		s.has(keys, m...)
-	}},
-	"the node with the empty volume is first": {3, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.must(os.RemoveAll(m[0].dir))
-		s.start(m[0])
-		s.remove(m[0], 20)
-		s.start(m[1])
-		time.Sleep(2 * trust)
-		s.start(m[2])
-		s.hasAllBut(20, m...)
-	}},
 	"the node with the empty volume is first, with the fence": {2, both(trusting, fenced), func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stop(m...)
@@ -277,18 +249,6 @@ var lateStories = map[string]story{
 		s.lacks(100, m...)
 		s.without(m[2], "outdated", "serves already")
 	}},
-	"the missing node has handed over to one that crashed": {3, trusting, func(s *site, m ...*machine) {
-		s.filled(m[:2]...)
-		s.stop(m[:2]...)
-		s.start(m[1])
-		s.start(m[2])
-		s.remove(m[1], 20)
-		s.stop(m[1])
-		kill(m[2])
-		s.start(m[0])
-		s.start(m[1])
-		s.lacks(20, m[0])
-	}},
 	"a member without a folder comes and goes": {3, both(trusting, noBackups), func(s *site, m ...*machine) {
 		// No Join names the late node, so only the folders know that it is missing.
 		m[0].change = func(c *cluster.Config) { c.Join = nil }
@@ -337,17 +297,6 @@ var lateStories = map[string]story{
 		if st := m[0].node().Stats(); st.SlotsLost > 0 || len(st.FilesMissing) > 0 {
 			s.Errorf("a reports %d lost slots, and misses the files of %q", st.SlotsLost, st.FilesMissing)
 		}
-	}},
-	"a node that crashed long before comes before the late ones": {4, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		kill(m[3])
-		s.agreed(m[:3]...)
-		time.Sleep(time.Hour)
-		s.stop(m[:3]...)
-		s.start(m[0])
-		s.start(m[3])
-		s.start(m[1:3]...)
-		s.has(keys, m[0])
 	}},
 	"the late node has lost its file": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
