@@ -39,11 +39,7 @@ func TestSimSplitClears(t *testing.T) {
 						must(nodes[0].C.Set(ctx, fmt.Sprint(what, i), []byte("before")))
 					}
 				}
-				var hosts [2][]string
-				for i, n := range nodes {
-					hosts[i/3] = append(hosts[i/3], n.Host.Name())
-				}
-				s.Net.Split(hosts[0], hosts[1], sim.BlackHole)
+				s.Net.Split(harness.HostsOf(nodes[:3]), harness.HostsOf(nodes[3:]), sim.BlackHole)
 				harness.WaitAgreed(t, harness.OnlyNodes(nodes[:3])...)
 				harness.WaitAgreed(t, harness.OnlyNodes(nodes[3:])...)
 				clears, other := nodes[seed%2*3+1].C, nodes[(1-seed%2)*3].C

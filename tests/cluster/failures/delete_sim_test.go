@@ -17,11 +17,8 @@ func TestSimDeleteWhileTheOwnerHangs(t *testing.T) {
 	harness.Simulate(t, 71, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.RequestTimeout = 8 * time.Second }
 		ctx := context.Background()
-		var x harness.Stall
 		nodes := s.Cluster(2)
-		owner := s.StartOn(s.Host(), "owner", s.Addrs(), func(c *cluster.Config) { harness.Env(c).Stall = x.Wait })
-		s.Use(owner)
-		harness.WaitActive(t, owner.Node)
+		owner := s.Join("owner")
 		s.Agreed()
 		keys := s.OwnedBy(owner, "c", 20)
 		for i, key := range keys {
@@ -29,8 +26,7 @@ func TestSimDeleteWhileTheOwnerHangs(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		x.Stop()
-		owner.Proc.Freeze()
+		owner.Freeze()
 		for i, key := range keys {
 			begin := time.Now()
 			if err := nodes[i%2].C.Delete(ctx, key); err != nil {
@@ -40,8 +36,7 @@ func TestSimDeleteWhileTheOwnerHangs(t *testing.T) {
 				t.Logf("the first Delete took %v", time.Since(begin))
 			}
 		}
-		owner.Proc.Thaw()
-		x.Resume()
+		owner.Thaw()
 		s.Agreed()
 		for _, n := range s.All() {
 			for _, key := range keys {

@@ -104,11 +104,7 @@ func (h hang) run(s *harness.Simulation) {
 }
 
 func openPatient(s *harness.Simulation, n *harness.SimNode, name string) *cluster.Cache[[]byte] {
-	c, err := cluster.NewCache(n.Node, name, cluster.Options[[]byte]{WriteTimeout: time.Minute})
-	if err != nil {
-		s.T.Fatal(err)
-	}
-	return c
+	return harness.Open(s.T, n.Node, name, cluster.Options[[]byte]{WriteTimeout: time.Minute})
 }
 
 // readsAtOnce reads the keys again and again. Each read must be a hit, and take under a fifth of a second.

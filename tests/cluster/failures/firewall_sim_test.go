@@ -1,7 +1,6 @@
 package failures
 
 import (
-	"context"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -41,14 +40,7 @@ func TestSimFirewallDropsNobody(t *testing.T) { harness.Simulate(t, 1, sim.LAN()
 func peerPortsWalled(s *harness.Simulation) {
 	var up atomic.Bool
 	s.Change = func(c *cluster.Config) {
-		dial := harness.Env(c).Dial
-		harness.Env(c).Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
-			conn, err := dial(ctx, network, addr)
-			if err != nil {
-				return nil, err
-			}
-			return walledConn{conn, &up}, nil
-		}
+		harness.WrapDialed(c, func(conn net.Conn) net.Conn { return walledConn{conn, &up} })
 	}
 	nodes := s.Cluster(2)
 	s.BackedUp(1)

@@ -17,11 +17,7 @@ import (
 func TestSimLostDeletions(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		open := func(n *harness.SimNode) *cluster.Cache[string] {
-			c, err := cluster.NewCache(n.Node, "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
-			if err != nil {
-				s.T.Fatal(err)
-			}
-			return c
+			return harness.Open(s.T, n.Node, "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
 		}
 		nodes := s.Cluster(4)
 		s.BackedUp(1)

@@ -150,11 +150,7 @@ func TestSimRefusalNamesTheSlowMembers(t *testing.T) {
 		s.BackedUp(1)
 		n := nodes[0]
 		c := openPatient(s, n, "cleared")
-		late := sim.Link{Latency: 750 * time.Millisecond}
-		for _, other := range nodes[1:] {
-			s.Net.SetLink(n.Host.Name(), other.Host.Name(), late)
-			s.Net.SetLink(other.Host.Name(), n.Host.Name(), late)
-		}
+		s.MoveAway(n, 750*time.Millisecond)
 		err := c.Clear(context.Background())
 		if !errors.Is(err, cluster.ErrUnavailable) || !strings.Contains(err.Error(), "too few members") {
 			s.Errorf("the Clear returns %v, want an ErrUnavailable that names the members", err)

@@ -22,8 +22,7 @@ func TestSimSplitWritesAtTheSameTime(t *testing.T) {
 		s.Change = harness.Backups(1)
 		nodes := s.Cluster(4)
 		s.Settled()
-		one, other := []string{nodes[0].Host.Name(), nodes[1].Host.Name()}, []string{nodes[2].Host.Name(), nodes[3].Host.Name()}
-		s.Net.Split(one, other, sim.BlackHole)
+		s.Net.Split(harness.HostsOf(nodes[:2]), harness.HostsOf(nodes[2:]), sim.BlackHole)
 		s.Apart(nodes[:2], nodes[2:])
 		var wg sync.WaitGroup
 		for i := range keys {
@@ -92,14 +91,7 @@ func deletesWhatWasKnown(t *testing.T, read bool) {
 			}
 		}
 		s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(others), sim.BlackHole)
-		harness.Eventually(t, "the others have gone on", func() bool {
-			for _, n := range others {
-				if n.Stats().Members != 3 || n.Stats().SlotsActive != n.Stats().SlotsOwned {
-					return false
-				}
-			}
-			return true
-		})
+		s.Apart(others)
 		for i, key := range keys {
 			if err := others[i%3].C.Delete(ctx, key); err != nil {
 				t.Fatal(err)

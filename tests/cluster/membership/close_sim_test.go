@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -42,10 +41,7 @@ func TestSimClose(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		n := nodes[2]
-		key := ""
-		for i := 0; n.Where("c", key).Owner != n.Name(); i++ {
-			key = fmt.Sprint(i)
-		}
+		key := harness.OwnedKey(n.Node, "c", true)
 		s.Drop(n)
 		begin := time.Now()
 		var closing sync.WaitGroup

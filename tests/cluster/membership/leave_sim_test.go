@@ -116,14 +116,11 @@ func TestSimLeaveBesideALoad(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		n := s.Cluster(1)[0]
 		loading, end := make(chan struct{}), make(chan struct{})
-		c, err := cluster.NewCache(n.Node, "loaded", cluster.Options[string]{Load: func(context.Context, string) (string, error) {
+		c := harness.Open(t, n.Node, "loaded", cluster.Options[string]{Load: func(context.Context, string) (string, error) {
 			close(loading)
 			<-end
 			return "", nil
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
 		var wg sync.WaitGroup
 		wg.Go(func() { _, _ = c.Get(context.Background(), "key") })
 		<-loading

@@ -44,9 +44,7 @@ func TestSimFencedMeetsUnfenced(t *testing.T) {
 		later := s.Host()
 		var logs harness.NodeLog
 		s.Change = func(c *cluster.Config) { c.Fence = 1 }
-		fenced := s.StartOn(s.Host(), "fenced", []string{later.Addr() + harness.SimPort}, harness.LogTo(&logs))
-		s.Use(fenced)
-		harness.WaitActive(t, fenced.Node)
+		fenced := startWith(s, s.Host(), "fenced", harness.LogTo(&logs), later)
 		none := s.StartOn(later, "none", nil, func(c *cluster.Config) { c.Fence = 0 })
 		defer func() { _ = none.Close() }()
 		time.Sleep(time.Minute)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -47,7 +46,6 @@ type trial struct {
 type account struct {
 	key       string
 	confirmed string
-	inDoubt   []string // writes that have failed since then
 }
 
 var three = shape{nodes: 3, backups: 1}
@@ -73,9 +71,7 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 			}
 		}
 		tr.nodes = s.Cluster(sh.nodes)
-		for _, n := range tr.nodes {
-			tr.caches = append(tr.caches, openLedger(s, n))
-		}
+		tr.caches = harness.OpenEach(s.T, harness.OnlyNodes(tr.nodes), "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second})
 		s.BackedUp(sh.backups)
 		time.Sleep(time.Second + time.Duration(seed%250)*ms) // the faults begin anywhere between two beats
 		for c := range tr.accounts {
@@ -87,10 +83,6 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 		defer tr.resumeAll()
 		story(tr)
 	})
-}
-
-func openLedger(s *harness.Simulation, n *harness.SimNode) *cluster.Cache[string] {
-	return harness.OpenEach(s.T, []*cluster.Node{n.Node}, "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second})[0]
 }
 
 func (tr *trial) eachAccount(f func(*account)) {
@@ -121,7 +113,6 @@ func (tr *trial) write(node int, a *account, value string) (err error) {
 		err = tr.caches[node].Set(context.Background(), a.key, value)
 	}
 	if err != nil {
-		a.inDoubt = append(a.inDoubt, value)
 		return err
 	}
 	a.confirmed = value
@@ -135,8 +126,8 @@ func (tr *trial) read(node int, a *account) error {
 		return err
 	}
 	lost := value == "" && tr.mayLose
-	if value != a.confirmed && !slices.Contains(a.inDoubt, value) && !lost {
-		tr.Errorf("after %v node %d has %q for %s, want %q or one of %q", time.Since(tr.Start), node, value, a.key, a.confirmed, a.inDoubt)
+	if value != a.confirmed && !lost {
+		tr.Errorf("after %v node %d has %q for %s, want %q", time.Since(tr.Start), node, value, a.key, a.confirmed)
 	}
 	return nil
 }

@@ -23,9 +23,7 @@ func stopAmidExtras(apart time.Duration, newFirst bool) story {
 		time.Sleep(roster.NewFor)
 		s.start(m[2:]...)
 		s.agreed(m...)
-		for i := range keys / 2 {
-			s.must(m[2].cache().Delete(ctx, key(i)))
-		}
+		s.remove(m[2], keys/2)
 		if m[0].node().Stats().SlotsExtra == 0 {
 			s.Errorf("there is no extra backup")
 		}
@@ -36,11 +34,6 @@ func stopAmidExtras(apart time.Duration, newFirst bool) story {
 		s.stopApart(apart, order...)
 		s.start(m...)
 		s.agreed(m...)
-		s.has(keys/2, m...)
-		for i := range keys / 2 {
-			if s.get(m[0], key(i)) != "" {
-				s.Errorf("%s is back", key(i))
-			}
-		}
+		s.hasAllBut(keys/2, m...)
 	}}
 }

@@ -109,21 +109,10 @@ func TestSimFullNodesThatStopAtOnceKeepEverything(t *testing.T) {
 		s.Change = small
 		s.start(all...)
 		s.agreed(all...)
-		value := strings.Repeat("x", 10_000)
-		for i := range keys {
-			s.must(all[0].cache().Set(ctx, key(i), value))
-		}
-		check := func(when string) {
-			for i := range keys {
-				if s.get(all[0], key(i)) != value {
-					s.T.Fatalf("%s is lost %s", key(i), when)
-				}
-			}
-		}
-		check("before the stop")
+		check := s.fillLarge(all[0], keys)
 		s.stop(all...)
 		s.start(all...)
-		check("by the stop")
+		check(all[0])
 	})
 }
 

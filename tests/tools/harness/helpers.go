@@ -37,38 +37,32 @@ func WaitBackedUp(t testing.TB, backups int, nodes ...*cluster.Node) {
 
 // Elsewhere returns a key that another node owns.
 func Elsewhere(n *cluster.Node, cacheName string) string {
-	for i := 0; ; i++ {
-		if key := fmt.Sprint("k", i); n.Where(cacheName, key).Owner != n.Name() {
-			return key
-		}
-	}
+	return OwnedKey(n, cacheName, false)
 }
 
 // OpenLoading opens a cache with a loader on every node.
 func OpenLoading(t testing.TB, nodes []*cluster.Node, o cluster.Options[string]) []*cluster.Cache[string] {
 	t.Helper()
-	var list []*cluster.Cache[string]
-	for _, n := range nodes {
-		c, err := cluster.NewCache(n, "loaded", o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, c)
-	}
-	return list
+	return OpenEach(t, nodes, "loaded", o)
 }
 
 // OpenEach opens a cache on every node.
 func OpenEach[V any](t testing.TB, nodes []*cluster.Node, name string, o cluster.Options[V]) (list []*cluster.Cache[V]) {
 	t.Helper()
 	for _, n := range nodes {
-		c, err := cluster.NewCache(n, name, o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, c)
+		list = append(list, Open(t, n, name, o))
 	}
 	return list
+}
+
+// Open opens a cache, or ends the test.
+func Open[V any](t testing.TB, n *cluster.Node, name string, o cluster.Options[V]) *cluster.Cache[V] {
+	t.Helper()
+	c, err := cluster.NewCache(n, name, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }
 
 // Heap returns the bytes of live heap.
@@ -83,11 +77,7 @@ func Heap() int64 {
 // Keeping opens a cache that keeps its deletions.
 func KeepingDeleted(t *testing.T, n *SimNode, name string) *cluster.Cache[string] {
 	t.Helper()
-	c, err := cluster.NewCache(n.Node, name, cluster.Options[string]{KeepDeleted: 10 * time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return Open(t, n.Node, name, cluster.Options[string]{KeepDeleted: 10 * time.Minute})
 }
 
 var TestSecret = wire.NewSecret()
@@ -169,9 +159,7 @@ func ExpectValue(t testing.TB, c *cluster.Cache[int], want int) {
 func (s *Simulation) Numbers() (nodes []*SimNode, caches []*cluster.Cache[int], key string) {
 	nodes = s.Cluster(3)
 	s.Settled()
-	for _, n := range nodes {
-		caches = append(caches, OpenEach(s.T, []*cluster.Node{n.Node}, "numbers", cluster.Options[int]{})...)
-	}
+	caches = OpenEach(s.T, OnlyNodes(nodes), "numbers", cluster.Options[int]{})
 	return nodes, caches, s.OwnedBy(nodes[0], "numbers", 1)[0]
 }
 

@@ -185,20 +185,12 @@ func logTables(t testing.TB, nodes []*cluster.Node) {
 
 func OpenBytes(t testing.TB, n *cluster.Node, name string) *cluster.Cache[[]byte] {
 	t.Helper()
-	c, err := cluster.NewCache(n, name, cluster.Options[[]byte]{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return Open(t, n, name, cluster.Options[[]byte]{})
 }
 
 func OpenAll(t testing.TB, nodes []*cluster.Node, name string) []*cluster.Cache[[]byte] {
 	t.Helper()
-	var list []*cluster.Cache[[]byte]
-	for _, n := range nodes {
-		list = append(list, OpenBytes(t, n, name))
-	}
-	return list
+	return OpenEach(t, nodes, name, cluster.Options[[]byte]{})
 }
 
 // Bubble is a test whose nodes live on a network in memory and in virtual time, so that

@@ -4,18 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 )
 
 // Agreed waits until all nodes have one table and all slots are served.
 func (s *Simulation) Agreed() {
 	s.T.Helper()
-	var nodes []*cluster.Node
-	for _, n := range s.All() {
-		nodes = append(nodes, n.Node)
-	}
-	WaitAgreed(s.T, nodes...)
+	WaitAgreed(s.T, OnlyNodes(s.All())...)
 }
 
 // Linked waits until every node has a connection to every other.
@@ -42,18 +37,8 @@ func (s *Simulation) Settled() {
 // backups.
 func (s *Simulation) BackedUp(backups int) {
 	s.T.Helper()
-	nodes := s.All()
-	Eventually(s.T, "every slot is backed up", func() bool {
-		sum := 0
-		for _, n := range nodes {
-			st := n.Stats()
-			sum += st.SlotsBackedUp
-			if st.Backups != min(backups, len(nodes)-1) {
-				return false
-			}
-		}
-		return sum == cache.Slots
-	})
+	nodes := OnlyNodes(s.All())
+	WaitBackedUp(s.T, min(backups, len(nodes)-1), nodes...)
 }
 
 // Apart waits until each side serves all slots by itself.
