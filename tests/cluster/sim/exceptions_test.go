@@ -118,7 +118,9 @@ func (w *world) exceptions() (list []exception) {
 				if from, ok := w.givesUpOnCopies(i); ok {
 					misses := harness.Span{From: from, To: in.To}
 					list = append(list, exception{Span: misses, lifts: kept | mostKept, passes: true, why: "With a quorum: misses after Patience"})
-					lift(continued, misses, "With a quorum: a write replaces the missing entry")
+					if w.backups < i.members-w.fence {
+						lift(continued, misses, "With a quorum: a write replaces the missing entry")
+					}
 				}
 				continue
 			}

@@ -156,11 +156,27 @@ func (x *entries) checkCounters(s *story) {
 	}
 	for _, key := range keys {
 		history := s.log.Tail("counts/"+key, s.now(), 25)
-		for _, d := range s.log.On("counts/" + key) {
-			if d.Kind == harness.CallAdd && !d.Pending {
-				const wrong = "the counter %s is %b, without %b:\n%s"
-				s.since(d.Call).claim(lost, intact|unevicted|continued, sums[key]&d.Delta != 0, wrong, key, sums[key], d.Delta, history)
+		calls := s.log.On("counts/" + key)
+		for _, d := range calls {
+			if d.Kind != harness.CallAdd || d.Pending {
+				continue
 			}
+			needs := intact | unevicted
+			if mayRestartAfter(d, calls) {
+				needs |= continued
+			}
+			s.since(d.Call).claim(lost, needs, sums[key]&d.Delta != 0, "the counter %s is %b, without %b:\n%s", key, sums[key], d.Delta, history)
 		}
 	}
+}
+
+// mayRestartAfter reports whether a later Add has counted without add, or has an unknown result.
+func mayRestartAfter(add harness.CallRecord, calls []harness.CallRecord) bool {
+	return slices.ContainsFunc(calls, func(d harness.CallRecord) bool {
+		if d.Kind != harness.CallAdd || d.Ret < add.Call {
+			return false
+		}
+		sum, err := strconv.ParseInt(d.Value, 10, 64)
+		return err != nil || sum&add.Delta == 0
+	})
 }
