@@ -91,9 +91,8 @@ func TestSteerDoesNotCollectInCircles(t *testing.T) {
 	}
 	Steer(16 * mib)
 	buffers := make([]byte, 200*mib)
-	await("rise above the buffers", func(limit int64) bool { return limit > 225*mib })
 	// Counting cannot show that collections begin in time: while its thread waits for a processor, one outlasts all the garbage.
-	await("keep the heap near the buffers", func(int64) bool { return heapGoal() < 250*mib })
+	await("settle just above the buffers", func(limit int64) bool { return limit > 225*mib && heapGoal() < 250*mib })
 	before := collections()
 	for range 4000 {
 		garbage = make([]byte, 64<<10)
