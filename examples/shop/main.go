@@ -89,10 +89,12 @@ func startReplicas(ctx context.Context, database string) ([]*replica, error) {
 
 // setVariables configures the next replica, as your deployment would. So only one can start at a time.
 func setVariables(name string, join []string) error {
-	if err := os.Setenv("PEERCACHE_NAME", name); err != nil {
-		return err
-	}
-	return os.Setenv("PEERCACHE_JOIN", strings.Join(join, ","))
+	return errors.Join(
+		os.Setenv("PEERCACHE_NAME", name),
+		os.Setenv("PEERCACHE_BIND", "127.0.0.1:0"), // any free port
+		os.Setenv("PEERCACHE_PEER", "127.0.0.1:0"),
+		os.Setenv("PEERCACHE_JOIN", strings.Join(join, ",")),
+	)
 }
 
 func stopReplicas(replicas []*replica) (err error) {
