@@ -56,6 +56,8 @@ func TestClusterTimeToLive(t *testing.T) {
 		{"none", -1, time.Time{}, 0, true},
 		{"none but ends", -1, now.Add(48 * time.Hour), 48 * time.Hour, true},
 		{"has ended", 0, now.Add(-time.Second), 0, false},
+		{"own but has ended", time.Minute, now.Add(-time.Second), 0, false},
+		{"none but has ended", -1, now.Add(-time.Second), 0, false},
 		{"ends now", 0, now, 0, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -63,7 +65,8 @@ func TestClusterTimeToLive(t *testing.T) {
 			mustSet(t, cl, CachedSession{Token: "t"})
 			mustSet(t, cl, CachedSession{Token: "t", Expires: c.expires})
 			item, err := cl.c.Read(t.Context(), "t")
-			if (err == nil) != c.kept || item.Expires.IsZero() != (c.want == 0) || c.want != 0 && (time.Until(item.Expires)-c.want).Abs() > 20*time.Second {
+			late := time.Until(item.Expires) - c.want
+			if (err == nil) != c.kept || item.Expires.IsZero() != (c.want == 0) || c.want != 0 && (late > time.Second || late < -20*time.Second) {
 				t.Errorf("ends at %v, error %v", item.Expires, err)
 			}
 		})
@@ -109,10 +112,7 @@ func TestClusterForeignEntries(t *testing.T) {
 func TestClusterBelowFence(t *testing.T) {
 	node, loseQuorum := logintest.Fenced(t)
 	var log bytes.Buffer
-	c, err := New(node, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := open(t, []*cluster.Node{node}, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})[0]
 	mustSet(t, c, CachedSession{Token: "t"})
 	loseQuorum()
 	if _, _, err := c.Lookup(t.Context(), "t"); !errors.Is(err, cluster.ErrUnavailable) || !errors.Is(err, ErrNotFound) {
@@ -131,7 +131,7 @@ func TestClusterBelowFence(t *testing.T) {
 
 func TestDefaults(t *testing.T) {
 	c := open(t, startNodes(t, 1), Options{})[0]
-	if c.c.Name() != "vendure-session-cache" || c.ttl != 24*time.Hour || c.now == nil || c.log == nil {
+	if c.c.Name() != "vendure-session-cache" || c.ttl != 24*time.Hour || time.Since(c.now()).Abs() > 20*time.Second || c.log == nil {
 		t.Errorf("%+v", c)
 	}
 }

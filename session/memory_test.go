@@ -13,12 +13,8 @@ import (
 
 func nodeWith(t *testing.T, memory int64) (*cluster.Node, *Cluster) {
 	t.Helper()
-	node := clustertest.Start(t, 1, func(c *cluster.Config) { c.Memory = memory })[0]
-	c, err := New(node, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return node, c
+	nodes := clustertest.Start(t, 1, func(c *cluster.Config) { c.Memory = memory })
+	return nodes[0], open(t, nodes, Options{})[0]
 }
 
 func customer(i int) CachedSession {
@@ -47,9 +43,7 @@ func TestSessionsThatWereReadStayWithinMemory(t *testing.T) {
 		if err := c.Store(ctx, s); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Get(ctx, s.Token); err != nil {
-			t.Fatal(err)
-		}
+		mustFind(t, c, s.Token)
 	}
 	live, stats := liveHeap()-before, c.c.Stats()
 	t.Logf("%.2f times the budget", float64(live)/budget)

@@ -133,6 +133,7 @@ func unusualEverywhere(t *testing.T, nodes []*cluster.Node) {
 		`{"token":"b","id":null,"expires":null,"user":null,"activeOrderId":null}`,
 		`{"x":{"y":[1,{"z":null}]},"token":"c","id":"1","activeOrderId":123456789012345678901234567890}`,
 		`{"cacheExpiry":1.50,"token":"d","user":{"q":[],"verified":true,"channelPermissions":null}}`,
+		` { "token" : "t", "x" : [1.50, {"<&>":null}], "token" : "unusual"} `,
 	} {
 		s := read(t, doc)
 		mustSet(t, caches[i%3], s)
@@ -260,7 +261,11 @@ func timeToLiveEverywhere(t *testing.T, nodes []*cluster.Node) {
 func failuresOverNodes(t *testing.T, nodes []*cluster.Node) {
 	ctx := context.Background()
 	var log bytes.Buffer
-	c := open(t, nodes[2:], Options{Name: t.Name(), Logger: slog.New(slog.NewTextHandler(&log, nil))})[0]
+	c := open(t, nodes[2:], Options{Name: t.Name(), Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})[0]
+	mustMiss(t, c, strings.Repeat("x", 1e5)) // as a client may send it
+	if log.Len() > 0 {
+		t.Errorf("logged %s", log.String())
+	}
 	const token = "c7c6749edafb618fc53e24725781eb37"
 	mustSet(t, c, CachedSession{Token: token})
 	mustFind(t, c, token)
@@ -289,6 +294,9 @@ func failuresOverNodes(t *testing.T, nodes []*cluster.Node) {
 		if !errors.Is(err, cluster.ErrClosed) || !strings.HasPrefix(err.Error(), "session: "+call+": ") {
 			t.Errorf("%s: error %v", call, err)
 		}
+	}
+	if err := c.DeleteUser(ctx, "1"); !errors.Is(err, cluster.ErrClosed) {
+		t.Errorf("DeleteUser: error %v", err)
 	}
 	if log.Len() > 0 {
 		t.Errorf("logged a failure that was returned: %s", log.String())

@@ -1,20 +1,10 @@
 package session
 
 import (
-	"bytes"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
 )
-
-func shopDocs(tb testing.TB) [][]byte {
-	b, err := os.ReadFile("../testdata/vendure-sessions.jsonl")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return bytes.Split(bytes.TrimSpace(b), []byte("\n"))
-}
 
 // checkQuick reads doc as each kind of object, in both ways. It reports whether it was read quickly as a session.
 func checkQuick(t *testing.T, doc []byte) (read bool) {
@@ -37,7 +27,7 @@ func checkQuick(t *testing.T, doc []byte) (read bool) {
 }
 
 func TestQuickReadsTheShopsSessions(t *testing.T) {
-	for _, doc := range shopDocs(t) {
+	for _, doc := range samples(t) {
 		if !checkQuick(t, doc) {
 			t.Errorf("%s is left to encoding/json", doc)
 		}
@@ -63,14 +53,14 @@ func TestQuickAgreesWithEncodingJSON(t *testing.T) {
 }
 
 func FuzzQuick(f *testing.F) {
-	f.Add(shopDocs(f)[1])
+	f.Add(samples(f)[1])
 	f.Add([]byte(`{"id":"a","verified":true,"channelPermissions":[{"id":null}],"code":"` + "\xff" + `","permissions":["a"]}`))
 	f.Add([]byte(`{"id":1,"cacheExpiry":1.5,"permissions":["a"],"user":{"verified":false}}`))
 	f.Fuzz(func(t *testing.T, doc []byte) { checkQuick(t, doc) })
 }
 
 func BenchmarkDecode(b *testing.B) {
-	docs := shopDocs(b)
+	docs := samples(b)
 	for i := 0; b.Loop(); i++ {
 		if s, _ := (codec{}).Decode(docs[i%len(docs)]); s.Token == "" {
 			b.Fatal("not decoded")

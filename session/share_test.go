@@ -8,14 +8,7 @@ import (
 // Applications compare sessions in this way, most of all in their tests.
 func TestGetIsDeeplyEqualToWhatWasSet(t *testing.T) {
 	_, c := nodeWith(t, 32<<20)
-	doc, err := customer(1).MarshalJSON()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var want CachedSession
-	if err := want.UnmarshalJSON(doc); err != nil {
-		t.Fatal(err)
-	}
+	want := read(t, written(t, customer(1)))
 	if err := c.Store(t.Context(), want); err != nil {
 		t.Fatal(err)
 	}

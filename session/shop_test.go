@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -27,22 +25,12 @@ func (s *shop) open(t *testing.T, o Options) []*Cluster {
 	s.t, o.Name = t, t.Name()
 	s.log.Reset()
 	o.Logger = slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	var list []*Cluster
-	for _, n := range s.nodes {
-		c, err := New(n, o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, c)
-	}
-	return list
+	return open(t, s.nodes, o)
 }
 
 func (s *shop) set(c *Cluster, doc string) {
 	s.t.Helper()
-	if err := c.Set(context.Background(), read(s.t, doc)); err != nil {
-		s.t.Fatal(err)
-	}
+	mustSet(s.t, c, read(s.t, doc))
 }
 
 // want checks what all replicas have; "" is nothing.
@@ -67,28 +55,11 @@ func (s *shop) must(err error) {
 	}
 }
 
-// All tests share one cluster. The last lets a node leave.
+// All tests share one cluster.
 func TestShop(t *testing.T) {
 	s := &shop{nodes: clustertest.Start(t, 3)}
-	t.Run("samples", s.samples)
 	t.Run("sign out", s.signOut)
 	t.Run("API key", s.apiKey)
-	t.Run("ends", s.ends)
-	t.Run("unavailable", s.unavailable)
-}
-
-// Every replica returns the bytes that the shop wrote.
-func (s *shop) samples(t *testing.T) {
-	all := s.open(t, Options{})
-	b, err := os.ReadFile("../testdata/vendure-sessions.jsonl")
-	s.must(err)
-	b = bytes.ReplaceAll(b, []byte(`"expires":"20`), []byte(`"expires":"90`))
-	docs := strings.Split(strings.TrimSpace(string(b)), "\n")
-	docs = append(docs, ` { "token" : "t", "x" : [1.50, {"<&>":null}], "token" : "unusual"} `)
-	for i, doc := range docs {
-		s.set(all[i%3], doc)
-		s.want(all, read(t, doc).Token, doc)
-	}
 }
 
 // A request that began before the customer signed out stores the session afterwards.
@@ -147,57 +118,5 @@ func (s *shop) apiKey(t *testing.T) {
 			}
 			s.want(all, "key", after)
 		})
-	}
-}
-
-// A session leaves the cache when it ends, or after the TTL.
-func (s *shop) ends(t *testing.T) {
-	ctx := context.Background()
-	in := func(d time.Duration) string {
-		return fmt.Sprintf(`{"token":"t","expires":%q}`, time.Now().Add(d).UTC().Format("2006-01-02T15:04:05.000Z"))
-	}
-	for _, tt := range []struct {
-		ttl  time.Duration
-		doc  string
-		want time.Duration // 0: it does not end
-	}{
-		{0, `{"token":"t"}`, 24 * time.Hour},
-		{0, in(48 * time.Hour), 24 * time.Hour},
-		{0, in(time.Hour), time.Hour},
-		{time.Minute, in(time.Hour), time.Minute},
-		{-1, `{"token":"t"}`, 0},
-		{-1, in(48 * time.Hour), 48 * time.Hour},
-	} {
-		all := s.open(t, Options{TTL: tt.ttl})
-		s.set(all[0], tt.doc)
-		item, err := all[1].c.Read(ctx, "t")
-		s.must(err)
-		if late := time.Until(item.Expires) - tt.want; !item.Expires.IsZero() && (late > time.Second || late < -time.Minute/2) || item.Expires.IsZero() != (tt.want == 0) {
-			t.Errorf("TTL %v, %s: ends %v", tt.ttl, tt.doc, item.Expires)
-		}
-		s.set(all[2], in(-time.Second))
-		s.want(all, "t", "")
-	}
-}
-
-// On a closed node every call fails. Get and Set log that, and the others return it.
-func (s *shop) unavailable(t *testing.T) {
-	ctx := context.Background()
-	c := s.open(t, Options{})[2]
-	const token = "c7c6749edafb618fc53e24725781eb37"
-	s.want([]*Cluster{c}, strings.Repeat("x", 1e5), "") // as a client may send it
-	if s.log.Len() > 0 {
-		t.Errorf("logged %s", s.log.String())
-	}
-	s.must(s.nodes[2].Leave(ctx))
-	s.set(c, `{"token":"`+token+`"}`)
-	s.want([]*Cluster{c}, token, "")
-	if log := s.log.String(); strings.Count(log, "level=WARN") != 2 || strings.Contains(log, token) {
-		t.Errorf("logged %s", log)
-	}
-	for _, err := range []error{c.Delete(ctx, token), c.DeleteUser(ctx, "1"), c.Clear(ctx)} {
-		if !errors.Is(err, cluster.ErrClosed) {
-			t.Errorf("error %v", err)
-		}
 	}
 }
