@@ -97,8 +97,7 @@ func (p *partition) finds(what, user string, tokens []string) {
 
 // lasting opens a cache whose values do not expire, with a store that takes each value for its user.
 func (p *partition) lasting(n *harness.SimNode) (*cluster.Cache[string], *usersessions.Store[string]) {
-	c, err := cluster.NewCache(n.Node, "lasting", cluster.Options[string]{WaitForFailover: true})
-	p.must(err)
+	c := harness.Open(p.T, n.Node, "lasting", cluster.Options[string]{WaitForFailover: true})
 	s, err := usersessions.New(c, usersessions.Config[string]{UserOf: func(v string) (string, bool) { return v, true }})
 	p.must(err)
 	return c, s
@@ -217,8 +216,7 @@ var cacheStories = map[string]mergeStory{
 	}},
 	"the other side is too busy to drop this one": {nodes: 2, play: func(p *partition) {
 		busy := p.nodes[1]
-		c, err := cluster.NewCache(busy.Node, "lasting", cluster.Options[string]{KeepDeleted: time.Minute})
-		p.must(err)
+		c := harness.Open(p.T, busy.Node, "lasting", cluster.Options[string]{KeepDeleted: time.Minute})
 		_, store := p.lasting(p.nodes[0])
 		key := p.OwnedBy(busy, "lasting", 1)[0]
 		p.must(c.Set(p.ctx, key, "ada", tagOf("ada")))

@@ -54,6 +54,15 @@ func simulate(t *testing.T, open kind, change func(*cluster.Config), f func(*sit
 	})
 }
 
+// eachKind runs f with each kind of store, except for some.
+func eachKind(t *testing.T, except []string, f func(*site)) {
+	for name, open := range kinds {
+		if !slices.Contains(except, name) {
+			t.Run(name, func(t *testing.T) { simulate(t, open, nil, f) })
+		}
+	}
+}
+
 func (s *site) must(err error) {
 	if s.t.Helper(); err != nil {
 		s.t.Errorf("unexpected error: %v", err)
@@ -257,11 +266,7 @@ var faults = map[string]func(*site){
 		}, func() { s.want("", "", ended) }, func() { s.want("", "", unknown) }, func() { s.want("", "", expired) })
 	},
 	"page views while the backup hangs": func(s *site) {
-		token := s.login(s.a, "ada")
-		for s.nodes[0].Where(cacheName, token).Backups[0] != s.nodes[2].Name() {
-			token = s.login(s.a, "ada")
-		}
-		s.viewDuringHang(token)
+		s.viewDuringHang(s.loginBackedUp("ada"))
 	},
 	"a closed node": func(s *site) {
 		token := s.login(s.a, "ada")

@@ -77,7 +77,7 @@ func cutOffChangeFailsAtOnce(x *story) {
 	client := x.StartClient("client", x.Addrs())
 	defer client.Close()
 	for _, n := range []*harness.SimNode{client, x.nodes[0]} {
-		rows := harness.OpenEach(x.T, []*cluster.Node{n.Node}, "rows", x.db.options(changeTimeout))[0]
+		rows := harness.Open(x.T, n.Node, "rows", x.db.options(changeTimeout))
 		x.during(rows, func() {}, "k")
 		x.Isolate(n)
 		for _, limit := range []time.Duration{5 * time.Second, 0} { // the first begins before the node knows

@@ -145,7 +145,7 @@ func restartLeadsToThePrimary(x *story) {
 		x.Kill(n)
 	}
 	restarted := x.Join("restarted")
-	rows := harness.OpenEach(x.T, []*cluster.Node{restarted.Node}, "rows", o)[0]
+	rows := harness.Open(x.T, restarted.Node, "rows", o)
 	x.expectCurrent("k", rows)
 	time.Sleep(x.db.lag)
 	if x.readsPrimary(rows, "other") {

@@ -28,7 +28,6 @@ type story struct {
 
 // changeStories has the cases that random faults seldom meet, and those that are about cost.
 var changeStories = map[string]func(*story){
-	"no way to read stores a marked key":           noWayStoresAMarkedKey,
 	"a refresh of a marked key is not stored":      markedRefreshIsNotStored,
 	"a reload for a field is not stored":           markedCompletionIsNotStored,
 	"a load from before the mark is void":          earlierLoadIsVoid,
@@ -49,7 +48,7 @@ var changeStories = map[string]func(*story){
 	"a refusal names its cause":                    refusalsNameTheirCause,
 	"marks are not evicted":                        marksAreNotEvicted,
 
-	"no way to read stores a marked list":        noWayStoresAMarkedList,
+	"no way stores a marked key or list":         noWayStoresAMarkedList,
 	"a marked list goes only to earlier callers": markedListGoesToEarlierCallers,
 	"an Update waits for the marks of its tags":  updateWaitsForItsTags,
 	"any tag ends a remembered miss":             tagEndsARememberedMiss,
@@ -157,29 +156,6 @@ func numberedKeys(count int) (keys []string) {
 	return keys
 }
 
-func noWayStoresAMarkedKey(x *story) {
-	for _, way := range ways {
-		for range 4 { // the row is updated, deleted and inserted
-			x.expectCurrent("k", x.rows...)
-			x.during(x.rows[0], func() {
-				ctx, cancel := context.WithTimeout(x.ctx, 100*time.Millisecond)
-				defer cancel()
-				if _, err := way.read(ctx, x.rows[1], x.db, "k"); (err != nil) != way.writes {
-					x.Errorf("%s of a marked key: %v", way.name, err)
-				}
-				x.db.change("k")
-				x.expectCurrent("k", x.rows...)
-			}, "k")
-			if !x.isCached("k") {
-				x.Errorf("after %s and the Change, the key is not cached", way.name)
-			}
-		}
-	}
-	if x.rows[1].Stats().LoadsMarked == 0 {
-		x.Errorf("LoadsMarked is 0")
-	}
-}
-
 func markedRefreshIsNotStored(x *story) {
 	o := x.db.options(changeTimeout)
 	o.Fresh = 100 * time.Millisecond
@@ -231,7 +207,7 @@ func (x *story) slowly(node int, takes time.Duration, o cluster.Options[int]) *c
 		defer time.Sleep(takes)
 		return x.db.loadMany(ctx, keys)
 	}
-	return harness.OpenEach(x.T, []*cluster.Node{x.nodes[node].Node}, "rows", o)[0]
+	return harness.Open(x.T, x.nodes[node].Node, "rows", o)
 }
 
 func earlierLoadIsVoid(x *story) {

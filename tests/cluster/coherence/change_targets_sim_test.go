@@ -27,13 +27,7 @@ func failCommit(context.Context) error { return errConnection }
 // changing runs f as the commit of a Change on the first node.
 func (x *story) changing(f func(), targets ...cluster.Target) {
 	x.T.Helper()
-	err := x.nodes[0].Change(x.ctx, func(context.Context) error {
-		f()
-		return nil
-	}, targets...)
-	if err != nil {
-		x.Errorf("Change: %v", err)
-	}
+	x.timeBeforeCommit(x.nodes[0].Node, f, targets...)
 }
 
 // targetsOf returns a target of each kind that covers a key.
@@ -69,6 +63,9 @@ func noWayStoresAMarkedList(x *story) {
 					x.Errorf("after %s and the Change, the list is not cached", way.name)
 				}
 			}
+		}
+		if x.rows[1].Stats().LoadsMarked == 0 {
+			x.Errorf("LoadsMarked is 0")
 		}
 	}
 }
@@ -302,7 +299,7 @@ func loadHasNoFurtherRoundTrip(x *story) {
 	x.Settled()
 	client := x.StartClient("client", x.Addrs())
 	x.MoveAway(client, latency)
-	rows := harness.OpenEach(x.T, []*cluster.Node{client.Node}, "rows", x.db.listOptions(changeTimeout))[0]
+	rows := harness.Open(x.T, client.Node, "rows", x.db.listOptions(changeTimeout))
 	x.readAll(rows, numberedKeys(20))
 	for _, key := range numberedKeys(30)[20:] {
 		begun := time.Now()
@@ -354,7 +351,7 @@ func besideAnOlderMember(x *story) {
 	if took := time.Since(begun); took > 0 {
 		x.Errorf("the refusal has taken %v", took)
 	}
-	blind := harness.OpenEach(x.T, []*cluster.Node{old.Node}, "rows", x.db.listOptions(0))[0] // to the marks of tags
+	blind := harness.Open(x.T, old.Node, "rows", x.db.listOptions(0)) // to the marks of tags
 	for _, target := range x.targetsOf("k") {
 		x.changing(func() {
 			x.expectCurrent("k", blind)

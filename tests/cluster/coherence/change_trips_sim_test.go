@@ -23,7 +23,7 @@ func TestSimRoundTripsBeforeTheCommit(t *testing.T) {
 		x.Settled()
 		client := x.StartClient("client", x.Addrs()).Node // it holds nothing, so no step is local
 		open := func(name string) *cluster.Cache[int] {
-			return harness.OpenEach(x.T, []*cluster.Node{client}, name, x.db.listOptions(changeTimeout))[0]
+			return harness.Open(x.T, client, name, x.db.listOptions(changeTimeout))
 		}
 		x.readAll(open("first"), numberedKeys(20)) // it connects to all members
 		rows, lists, menus := open("rows"), open("lists"), open("menus")
@@ -50,6 +50,7 @@ func TestSimRoundTripsBeforeTheCommit(t *testing.T) {
 }
 
 func (x *story) timeBeforeCommit(n *cluster.Node, commit func(), targets ...cluster.Target) (took time.Duration) {
+	x.T.Helper()
 	begun := time.Now()
 	err := n.Change(x.ctx, func(context.Context) error {
 		took = time.Since(begun)

@@ -69,10 +69,7 @@ func deleteBesideASlowReplica(t *testing.T, keys int64, remove func(*catalog, in
 		load := func(_ context.Context, id int64) (int32, error) { return rows[id].Load(), nil }
 		var replicas []*catalog
 		for _, n := range nodes {
-			products, err := local.New(n.Node, "products", local.Options[int64, int32]{Load: load, Size: 2 * int(keys)})
-			if err != nil {
-				s.T.Fatal(err)
-			}
+			products := openLocal(s.T, n.Node, "products", local.Options[int64, int32]{Load: load, Size: 2 * int(keys)})
 			replicas = append(replicas, &catalog{products: products})
 			health.Watch(n.Node)
 		}

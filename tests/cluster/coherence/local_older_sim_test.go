@@ -30,7 +30,7 @@ func asOlder(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5,
 
 func (x *localStory) openOlder(n *harness.SimNode) *olderReplica {
 	o := cluster.Options[[]byte]{NeverEvict: true, WaitForFailover: true}
-	p := &olderReplica{localStory: x, entry: harness.OpenEach(x.T, []*cluster.Node{n.Node}, marksCache, o)[0]}
+	p := &olderReplica{localStory: x, entry: harness.Open(x.T, n.Node, marksCache, o)}
 	p.write()
 	return p
 }

@@ -307,7 +307,7 @@ func TestSimNearCopyIsRefreshed(t *testing.T) {
 	simulateLending(t, 2, nil, func(l *lending) {
 		var loads atomic.Int64
 		load := func(context.Context, string) (int64, error) { return loads.Add(1), nil }
-		c := harness.OpenEach(l.T, []*cluster.Node{l.reader.Node}, "fresh", cluster.Options[int64]{TTL: time.Hour, Fresh: 30 * time.Second, Load: load})[0]
+		c := harness.Open(l.T, l.reader.Node, "fresh", cluster.Options[int64]{TTL: time.Hour, Fresh: 30 * time.Second, Load: load})
 		key := harness.Elsewhere(l.reader.Node, "fresh")
 		var last int64
 		for range 70 {

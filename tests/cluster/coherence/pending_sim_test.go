@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -76,13 +75,9 @@ func (x *pendingStory) useCache(name string, timeout time.Duration) {
 func (x *pendingStory) open(n *harness.SimNode, name string, timeout time.Duration) eitherCache {
 	o := x.db.keyTagOptions(timeout)
 	if !x.isLocal {
-		return harness.OpenEach(x.T, []*cluster.Node{n.Node}, name, o)[0]
+		return harness.Open(x.T, n.Node, name, o)
 	}
-	c, err := local.New(n.Node, name, local.Options[string, int]{Load: x.db.load, KeyTags: o.KeyTags, ChangeTimeout: timeout, SourceLag: o.SourceLag})
-	if err != nil {
-		x.T.Fatal(err)
-	}
-	return c
+	return openLocal(x.T, n.Node, name, localOptions{Load: x.db.load, KeyTags: o.KeyTags, ChangeTimeout: timeout, SourceLag: o.SourceLag})
 }
 
 // begin ends the context at once, because the change must not need it.
@@ -297,8 +292,7 @@ func changeWithoutACommitEnds(x *pendingStory) {
 
 func rollbackSparesADoubtfulCommit(x *pendingStory) {
 	change := x.begin(x.rows.ForKeys("a"))
-	lost := errors.New("the connection is lost")
-	if err := change.Commit(context.Background(), func(context.Context) error { return lost }); err != lost {
+	if err := change.Commit(context.Background(), failCommit); err != errConnection {
 		x.Errorf("Commit returns %v", err)
 	}
 	change.Rollback()

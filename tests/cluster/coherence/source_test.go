@@ -208,7 +208,7 @@ type (
 	localOptions = local.Options[string, int]
 )
 
-func openLocal(t testing.TB, n *cluster.Node, name string, o localOptions) *localCache {
+func openLocal[K comparable, V any](t testing.TB, n *cluster.Node, name string, o local.Options[K, V]) *local.Cache[K, V] {
 	t.Helper()
 	c, err := local.New(n, name, o)
 	if err != nil {

@@ -73,6 +73,15 @@ func TestSimSlowKeyChangesOften(t *testing.T) {
 	}
 }
 
+// wantError checks that a read of the slow key returns an error with that text in time.
+func (db *source) wantError(c cache, text string, within time.Duration) {
+	begun := time.Now()
+	_, err := c.Get(context.Background(), slowKey)
+	if waited := time.Since(begun); !strings.Contains(fmt.Sprint(err), text) || waited > within {
+		db.report("after %v, a read has returned %v", waited, err)
+	}
+}
+
 // A query that fails slowly reports that to each reader, also while its key changes all the time.
 func TestSimFailingKeyChangesOften(t *testing.T) {
 	eachKind(t, 1, func(db *source, k kind) {
@@ -86,14 +95,7 @@ func TestSimFailingKeyChangesOften(t *testing.T) {
 		var c cache
 		for _, n := range nodes {
 			own := db.openOne(n.Node, k, "rows", failSlowly)
-			db.repeat(20, end, func(int) {
-				begun := time.Now()
-				_, err := own.Get(context.Background(), slowKey)
-				waited := time.Since(begun)
-				if !strings.Contains(fmt.Sprint(err), "statement timeout") || waited > 4*slowQuery {
-					db.report("after %v, a read has returned %v", waited, err)
-				}
-			})
+			db.repeat(20, end, func(int) { db.wantError(own, "statement timeout", 4*slowQuery) })
 			c = own
 		}
 		db.repeat(6, end, func(int) { db.change(slowKey, c.Delete) })
@@ -116,14 +118,7 @@ func TestSimNoValueWhileOtherTagsChange(t *testing.T) {
 			var c cache
 			for _, n := range nodes {
 				own := db.openWith(n.Node, k, "rows", cluster.Options[int]{Load: load, LoadTimeout: timeout})
-				db.repeat(10, end, func(int) {
-					begun := time.Now()
-					_, err := own.Get(context.Background(), slowKey)
-					waited := time.Since(begun)
-					if !strings.Contains(fmt.Sprint(err), result.Error()) || waited > 3*timeout+time.Second {
-						db.report("after %v, a read has returned %v", waited, err)
-					}
-				})
+				db.repeat(10, end, func(int) { db.wantError(own, result.Error(), 3*timeout+time.Second) })
 				c = own
 			}
 			db.repeat(10, end, func(int) { db.change("other", c.InvalidateTags) })

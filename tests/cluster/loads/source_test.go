@@ -185,7 +185,7 @@ func (db *source) openWith(n *cluster.Node, k kind, name string, o cluster.Optio
 	if k == markedKind {
 		o.ChangeTimeout = time.Second
 	}
-	return harness.OpenEach(db.T, []*cluster.Node{n}, name, o)[0]
+	return harness.Open(db.T, n, name, o)
 }
 
 // repeat makes calls at a fixed rate until a time, however long they take.
