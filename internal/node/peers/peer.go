@@ -175,10 +175,12 @@ func (p *Peer) run(ctx context.Context, dialed func()) {
 		p.firstDial.Store(false)
 		if err == nil {
 			timeout = firstDialFor
-			began := p.use(ctx, c, relayed)
-			if lost = cfg.Now(); lost > began+time.Second {
+			p.use(ctx, c, relayed)
+			// The pause counts too. Otherwise, between regular resets, it would keep each connection short and itself long.
+			if cfg.Now() >= lost+lastRedial {
 				pause.Reset()
 			}
+			lost = cfg.Now()
 		} else {
 			if cfg.Now() >= lost+unreachableAfter {
 				p.warn("cluster: no connection to a member: calls that need it fail", err)
@@ -192,8 +194,8 @@ func (p *Peer) run(ctx context.Context, dialed func()) {
 }
 
 // use keeps the peer connected, beginning with c, until it must dial again. A direct connection may replace
-// a relayed one meanwhile. The result is the time when the last dial succeeded.
-func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.Duration) {
+// a relayed one meanwhile.
+func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) {
 	cfg := &p.peers.cfg
 	if !relayed && p.warned != "" {
 		p.warned = ""
@@ -202,16 +204,15 @@ func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.
 	p.NoteAlive()
 	p.failed.Store(nil)
 	p.relayed.Store(relayed)
-	began = cfg.Now()
 	if !relayed {
 		p.useDirect(ctx, c)
 	} else if direct := p.useRelayed(ctx, c); direct != nil {
-		return p.use(ctx, direct, false) // even if ctx has ended, because that closes it
+		p.use(ctx, direct, false) // even if ctx has ended, because that closes it
+		return
 	}
 	p.conn.Store(nil)
 	p.relayed.Store(false)
 	c.Close()
-	return began
 }
 
 // adopt sends all further requests over c.
