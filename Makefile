@@ -10,14 +10,16 @@ MISTAKES = $(GO) run ./tests/tools/mistakes/go
 NODE = ./internal/node $(addprefix ./internal/node/,client listing loading typedcache waiting)
 # The tests of whole clusters. With fewer slots, their simulations see more.
 CLUSTERS = $(NODE) ./tests/cluster/...
-NOT_CLUSTERS = $(GO) list ./... | grep -vxF "$$($(GO) list $(CLUSTERS))"
+# The tests that make test leaves to make stories. With their build, they take a third of go test ./...
+STORIES = $(NODE) $(addprefix ./tests/cluster/,calls failures loads membership patience restart) ./tests/chaos/...
+except = $(GO) list ./... | grep -vxF "$$($(GO) list $(1))"
 FEWSLOTS = -overlay testdata/fewslots.json
 
 # A target whose name has only letters and hyphens is no file.
 .PHONY: $(shell grep -oE '^[a-z-]+:' Makefile | tr -d :)
 .DEFAULT_GOAL = test
 
-EVERYDAY = demo|up|quick|test|test-long|test-nightly|test-vendure|test-clients|sim|chaos|dist|deb|vendure-packages
+EVERYDAY = demo|up|quick|test|stories|test-long|test-nightly|test-vendure|test-clients|sim|chaos|dist|deb|vendure-packages
 help:
 	@awk -F ':.* ## ' '/^($(if $(ALL),[a-z-]+,$(EVERYDAY))):.* ## / { printf "  %-22s%s\n", $$1, $$2 }' Makefile
 	@$(if $(ALL),true,echo 'With ALL=1, this lists the rarer targets too.')
@@ -38,9 +40,12 @@ quick: vet ## all code builds and passes vet, and the documents' examples and li
 # Many tests only wait, so more packages run at a time than there are processors.
 PACKAGES_AT_ONCE ?= $(shell expr $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)
 test: ## every layer in a short form; a second run repeats only what has changed
-	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) $(ARGS) ./...
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) $(ARGS) $$($(call except,$(STORIES)))
 
-test-long: test ## make test, and the long tests
+stories: ## the rest of go test ./...: single cases of calls and faults in whole clusters
+	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) $(ARGS) $(STORIES)
+
+test-long: test stories ## make test, make stories, and the long tests
 	$(MAKE) -j2 virtual-time vet
 	$(MAKE) real-time
 
@@ -100,7 +105,7 @@ upgrade: ## processes of each of RELEASED change to this version: one by one and
 # take a sixth less time. With "-cpu 1" a simulation takes a fifth less, so two parts run at a time.
 race race-core sim-seeds sim-mistakes real-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
 sim-once sim-long search-long clusters-long sim-race long sim-others: export PEERCACHE_TESTS = long
-test test-long test-next-go $(NIGHTLY:%=nightly-%): export GOGC = 400
+test stories test-long test-next-go $(NIGHTLY:%=nightly-%): export GOGC = 400
 TEST = $(GO) test -vet=off -count=1 -timeout 1h
 
 # The parts find their tests by what the files contain, so a new test needs no line here.
@@ -146,7 +151,7 @@ RACE_SKIP ?= ^TestSim
 race: ## the race detector, on all but the simulations
 	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' ./cache
 	$(RACE) ./internal/node/datadir
-	$(RACE) $(FEWSLOTS) -skip '$(RACE_SKIP)' $$($(NOT_CLUSTERS) | grep -vE '/(cache|datadir|pubsub|$(SEQUENTIAL))$$')
+	$(RACE) $(FEWSLOTS) -skip '$(RACE_SKIP)' $$($(call except,$(CLUSTERS)) | grep -vE '/(cache|datadir|pubsub|$(SEQUENTIAL))$$')
 	$(RACE) $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
 race-core: ## the race detector, on the store, the wire, local caches, and the calls of whole clusters

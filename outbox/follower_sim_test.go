@@ -570,7 +570,7 @@ func TestOverflowIsNeverSkipped(t *testing.T) {
 }
 
 func TestSimStories(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) { simulate(t, 1, story) })
 	}

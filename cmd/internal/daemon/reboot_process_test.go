@@ -103,6 +103,7 @@ func (v *visitors) check(c *redisClient) {
 }
 
 func TestProcessesRebootAndOneIsLate(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	a := &packagedMachine{name: "a", bind: fixedAddress(t), folder: t.TempDir()}
 	b := &packagedMachine{name: "b", bind: fixedAddress(t), folder: t.TempDir()}

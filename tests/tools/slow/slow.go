@@ -1,6 +1,6 @@
 // Package slow says which tests run. The switch is the variable PEERCACHE_TESTS.
 //
-//	not set  every layer in a short form                go test ./...
+//	not set  every layer in a short form                make test, make stories
 //	slow     also those that call Test                  make test-nightly
 //	long     also those that call Long, at full size    make test-long, make test-nightly
 //
