@@ -32,7 +32,7 @@ func readPages(t *harness.Bubble, withLoader bool, page func(read int) int) *sta
 	var replicas []*cluster.Cache[[]byte]
 	for _, n := range harness.StartNodes(t, 2, func(c *cluster.Config) { c.Memory, c.MaxValue = 1<<20, 64<<10 }) {
 		d = New(n, Options{}).(*dashboard)
-		replicas = append(replicas, open(t, n, "pages", o))
+		replicas = append(replicas, harness.Open(t, n, "pages", o))
 	}
 	for read := range pageReads {
 		pages, key := replicas[read%2], fmt.Sprint(page(read))
@@ -102,7 +102,7 @@ func TestSizingAdviceNamesTheCacheThatGainsMost(t *testing.T) {
 func TestMarksAreNoReadsOfTheApplication(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, all := start(t, 1, Options{})
-		prices := open(t, nodes[0], "prices", cluster.Options[int]{
+		prices := harness.Open(t, nodes[0], "prices", cluster.Options[int]{
 			ChangeTimeout: time.Second,
 			Load:          func(context.Context, string) (int, error) { return 1, nil },
 		})
@@ -135,7 +135,7 @@ func TestMarksAreNoReadsOfTheApplication(t *testing.T) {
 func TestLoaderIsKnownBeforeItRuns(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		n := harness.StartNodes(t, 1, nil)[0]
-		pages := open(t, n, "pages", cluster.Options[[]byte]{
+		pages := harness.Open(t, n, "pages", cluster.Options[[]byte]{
 			Load: func(context.Context, string) ([]byte, error) { return nil, nil },
 		})
 		if !pages.Stats().HasLoader {
@@ -155,7 +155,7 @@ func TestMemoryDoesNotHelpKeysThatWouldHaveEnded(t *testing.T) {
 	} {
 		harness.Virtual(t, func(t *harness.Bubble) {
 			n := harness.StartNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 1<<20, 64<<10 })[0]
-			pages := open(t, n, "pages", cluster.Options[[]byte]{TTL: 10 * time.Second})
+			pages := harness.Open(t, n, "pages", cluster.Options[[]byte]{TTL: 10 * time.Second})
 			for _, filled := range []*cluster.Cache[[]byte]{pages, harness.OpenBytes(t, n, "others")} {
 				for i := range pagesPerMiB {
 					if err := filled.Set(t.Context(), fmt.Sprint(i), make([]byte, pageBytes)); err != nil {
@@ -180,8 +180,8 @@ func TestMemoryDoesNotHelpKeysThatWouldHaveEnded(t *testing.T) {
 func TestReadThatLoadsAgainIsNoHit(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, all := start(t, 2, Options{})
-		older := open(t, nodes[0], "prices", cluster.Options[int]{Load: func(context.Context, string) (int, error) { return 1, nil }})
-		newer := open(t, nodes[1], "prices", cluster.Options[bool]{Load: func(context.Context, string) (bool, error) { return true, nil }})
+		older := harness.Open(t, nodes[0], "prices", cluster.Options[int]{Load: func(context.Context, string) (int, error) { return 1, nil }})
+		newer := harness.Open(t, nodes[1], "prices", cluster.Options[bool]{Load: func(context.Context, string) (bool, error) { return true, nil }})
 		const rounds = 10
 		for range rounds {
 			_, loaded := older.Get(t.Context(), "k")

@@ -17,7 +17,7 @@ func TestHeadlineNamesTheNodeThatHangs(t *testing.T) {
 		for _, n := range nodes[1:] {
 			New(n.Node, Options{})
 		}
-		hung, c := nodes[2], open(s.T, nodes[0].Node, "c", cluster.Options[string]{})
+		hung, c := nodes[2], harness.Open(s.T, nodes[0].Node, "c", cluster.Options[string]{})
 		key := s.OwnedBy(hung, "c", 1)[0]
 		hung.Freeze()
 		defer hung.Thaw()
@@ -42,7 +42,7 @@ func TestUnusedCacheIsNotListed(t *testing.T) { harness.Virtual(t, testUnusedCac
 
 func testUnusedCacheIsNotListed(t *harness.Bubble) {
 	nodes, all := start(t, 1, Options{})
-	c := open(t, nodes[0], "idle", cluster.Options[string]{KeepDeleted: time.Minute})
+	c := harness.Open(t, nodes[0], "idle", cluster.Options[string]{KeepDeleted: time.Minute})
 	if s := all[0].state(0); len(s.Table) > 0 || len(s.Caches) > 0 {
 		t.Errorf("it lists %+v and %q", s.Table, s.Caches)
 	}

@@ -23,10 +23,7 @@ func TestState(t *testing.T) {
 
 func testState(t *harness.Bubble) {
 	nodes, all := start(t, 3, Options{})
-	sessions, err := cluster.NewCache(nodes[0], "sessions", cluster.Options[string]{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	sessions := harness.Open(t, nodes[0], "sessions", cluster.Options[string]{})
 	if err := sessions.Set(context.Background(), secretKey, secretValue); err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func TestNodeThatHungIsBack(t *testing.T) {
 			all = append(all, New(n.Node, Options{}).(*dashboard))
 		}
 		time.Sleep(5 * time.Second)
-		hung, c := nodes[1], open(s.T, nodes[0].Node, "c", cluster.Options[string]{})
+		hung, c := nodes[1], harness.Open(s.T, nodes[0].Node, "c", cluster.Options[string]{})
 		key := s.OwnedBy(hung, "c", 1)[0]
 		hung.Freeze()
 		_ = c.Set(s.T.Context(), key, "v") // fails

@@ -16,15 +16,6 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-func open[V any](t testing.TB, n *cluster.Node, name string, o cluster.Options[V]) *cluster.Cache[V] {
-	t.Helper()
-	c, err := cluster.NewCache(n, name, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
 // says reports whether the headline or a line below it has a level and a title.
 func (s *state) says(level, title string) bool {
 	return slices.ContainsFunc(append([]verdict{s.Headline}, s.Troubles...), func(v verdict) bool { return v.Level == level && v.Title == title })
@@ -43,20 +34,20 @@ func TestTroubleOfAnotherNode(t *testing.T) { harness.Virtual(t, testTroubleOfAn
 func testTroubleOfAnotherNode(t *harness.Bubble) {
 	nodes, all := start(t, 2, Options{})
 	ctx := t.Context()
-	_, _ = open(t, nodes[1], "unwritten", cluster.Options[string]{}).Get(ctx, "k")
+	_, _ = harness.Open(t, nodes[1], "unwritten", cluster.Options[string]{}).Get(ctx, "k")
 	s := await(t, all[0], "a miss and no trouble", func(s *state) bool { return s.Headline.Level == "good" && s.row("unwritten").Misses == 1 })
 	if !strings.HasPrefix(s.Headline.Title, "No trouble since the start") {
 		t.Errorf("a new cluster says %q", s.Headline.Title)
 	}
 
-	prices := open(t, nodes[1], "prices", cluster.Options[int]{})
-	texts := open(t, nodes[0], "prices", cluster.Options[string]{})
+	prices := harness.Open(t, nodes[1], "prices", cluster.Options[int]{})
+	texts := harness.Open(t, nodes[0], "prices", cluster.Options[string]{})
 	if err := texts.Set(ctx, "k", "no number"); err != nil {
 		t.Fatal(err)
 	}
 	_, _ = prices.Get(ctx, "k")
 	_ = texts.Set(ctx, "k", strings.Repeat("v", cluster.DefaultMaxValue+1))
-	sessions := open(t, nodes[1], "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
+	sessions := harness.Open(t, nodes[1], "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
 	if err := sessions.Clear(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +130,7 @@ func TestNamesInText(t *testing.T) { harness.Virtual(t, testNamesInText) }
 
 func testNamesInText(t *harness.Bubble) {
 	nodes, all := start(t, 1, Options{})
-	_ = open(t, nodes[0], "a\x1b[2J\n\xff\u202eb", cluster.Options[string]{}).Set(t.Context(), "", "v")
+	_ = harness.Open(t, nodes[0], "a\x1b[2J\n\xff\u202eb", cluster.Options[string]{}).Set(t.Context(), "", "v")
 	if got := all[0].state(0).String(); strings.Count(got, "a·[2J·") != 2 || strings.Contains(got, "\x1b") {
 		t.Errorf("it prints %q", got)
 	}

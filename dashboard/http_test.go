@@ -43,10 +43,7 @@ func TestFindAndDelete(t *testing.T) { harness.Virtual(t, testFindAndDelete) }
 func testFindAndDelete(t *harness.Bubble) {
 	nodes, all := start(t, 3, Options{AllowDelete: true})
 	ctx := context.Background()
-	c, err := cluster.NewCache(nodes[0], "c", cluster.Options[string]{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := harness.Open(t, nodes[0], "c", cluster.Options[string]{})
 	if err := c.Set(ctx, "k", secretValue); err != nil {
 		t.Fatal(err)
 	}

@@ -23,10 +23,7 @@ func storeLogins(t testing.TB, n *cluster.Node) {
 		Password string `json:"-"`
 	}
 	for name, codec := range map[string]cluster.Codec[login]{"loses": nil, "keeps": cluster.AllFields[login]()} {
-		c, err := cluster.NewCache(n, name, cluster.Options[login]{Codec: codec})
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := harness.Open(t, n, name, cluster.Options[login]{Codec: codec})
 		if err := c.Set(context.Background(), "ada", login{}); err != nil {
 			t.Fatal(err)
 		}

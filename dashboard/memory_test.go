@@ -43,7 +43,7 @@ func TestFullNodeWithSessions(t *testing.T) { harness.Virtual(t, testFullNodeWit
 func testFullNodeWithSessions(t *harness.Bubble) {
 	var log harness.NodeLog
 	nodes, d := startWithSmallNode(t, &log)
-	fill(t, open(t, nodes[0], "sessions", cluster.Options[[]byte]{KeepDeleted: time.Minute}))
+	fill(t, harness.Open(t, nodes[0], "sessions", cluster.Options[[]byte]{KeepDeleted: time.Minute}))
 	evictions := nodes[2].Stats().Caches["sessions"].Evictions
 	title := fmt.Sprintf("%d evictions from sessions", evictions)
 	s := await(t, d, "the evictions", func(s *state) bool { return s.Headline.Title == title })
@@ -70,7 +70,7 @@ func TestFullNodeWithPages(t *testing.T) { harness.Virtual(t, testFullNodeWithPa
 func testFullNodeWithPages(t *harness.Bubble) {
 	var log harness.NodeLog
 	nodes, d := startWithSmallNode(t, &log)
-	fill(t, open(t, nodes[0], "pages", cluster.Options[[]byte]{TTL: 10 * time.Second}))
+	fill(t, harness.Open(t, nodes[0], "pages", cluster.Options[[]byte]{TTL: 10 * time.Second}))
 	s := await(t, d, "missing copies", func(s *state) bool { return s.Safety.Title == "Not every entry has its backups" })
 	if s.Headline.Level != "good" || s.Safety.Level != "off" || !strings.Contains(s.Safety.Text, "of pages") {
 		t.Errorf("it says:\n%s", s)
@@ -86,7 +86,7 @@ func TestSmallNodeJoins(t *testing.T) { harness.Virtual(t, testSmallNodeJoins) }
 
 func testSmallNodeJoins(t *harness.Bubble) {
 	nodes, all := start(t, 1, Options{})
-	fill(t, open(t, nodes[0], "pages", cluster.Options[[]byte]{}))
+	fill(t, harness.Open(t, nodes[0], "pages", cluster.Options[[]byte]{}))
 	n2 := harness.StartNode(t, "n2", nodes, func(c *cluster.Config) { c.Memory = 5 << 20 })
 	New(n2, Options{})
 	await(t, all[0], "the missing copies, counted exactly", func(s *state) bool {
@@ -136,7 +136,7 @@ func testHandoverToAFullNode(t *harness.Bubble) {
 	var log harness.NodeLog
 	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Memory, c.Backups, c.Logger = 8<<20, -1, log.Logger() })
 	d := New(nodes[0], Options{}).(*dashboard)
-	c := open(t, nodes[0], "sessions", cluster.Options[[]byte]{KeepDeleted: time.Minute})
+	c := harness.Open(t, nodes[0], "sessions", cluster.Options[[]byte]{KeepDeleted: time.Minute})
 	fill(t, c)
 	if err := nodes[1].Leave(t.Context()); err != nil {
 		t.Fatal(err)

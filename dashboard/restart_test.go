@@ -52,7 +52,7 @@ func TestLateFileIsTroubleUntilItIsMerged(t *testing.T) {
 		n2, _ := startNode("n2", n1)
 		n3, d := startNode("n3", n1)
 		await(t, d, "backups", func(s *state) bool { return s.Safety.Level == "good" })
-		fill(t, open(t, n1, "sessions", cluster.Options[[]byte]{}))
+		fill(t, harness.Open(t, n1, "sessions", cluster.Options[[]byte]{}))
 		var leaving sync.WaitGroup
 		for _, n := range []*cluster.Node{n1, n2, n3} {
 			leaving.Go(func() {

@@ -41,8 +41,8 @@ func TestFirstStatusListsHotKeys(t *testing.T) { harness.Virtual(t, testFirstSta
 
 func testFirstStatusListsHotKeys(t *harness.Bubble) {
 	nodes, all := start(t, 2, Options{ShowKeysOf: "pages, products"})
-	products := open(t, nodes[1], "products", cluster.Options[string]{})
-	sessions := open(t, nodes[1], "sessions", cluster.Options[string]{})
+	products := harness.Open(t, nodes[1], "products", cluster.Options[string]{})
+	sessions := harness.Open(t, nodes[1], "sessions", cluster.Options[string]{})
 	ctx, cancel := context.WithCancel(t.Context())
 	var reading sync.WaitGroup
 	defer reading.Wait()

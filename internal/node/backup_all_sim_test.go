@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -25,13 +26,7 @@ func withBackups(t *testing.T, change func(*cluster.Config), f func(h *hang, bac
 				}
 			}
 			simulateHang(t, set, func(h *hang) {
-				for i, n := range h.nodes {
-					c, err := cluster.NewCache(n.Node, "sessions", cluster.Options[string]{})
-					if err != nil {
-						h.T.Fatal(err)
-					}
-					h.caches[i] = c
-				}
+				h.caches = harness.OpenEach(h.T, harness.OnlyNodes(h.nodes), "sessions", cluster.Options[string]{})
 				f(h, backups)
 			})
 		})

@@ -69,10 +69,7 @@ func TestSimMissWhileTheBackupHangs(t *testing.T) {
 	for name, call := range callsOnAMiss {
 		t.Run(name, func(t *testing.T) {
 			simulateHang(t, nil, func(h *hang) {
-				c, err := cluster.NewCache(h.nodes[0].Node, "sessions", cluster.Options[string]{}) // no WriteTimeout
-				if err != nil {
-					t.Fatal(err)
-				}
+				c := harness.Open(t, h.nodes[0].Node, "sessions", cluster.Options[string]{}) // no WriteTimeout
 				keys := h.heldBy(1, 2, 2)
 				h.nodes[2].Freeze()
 				if err := call(c, keys[0]); !errors.Is(err, cluster.ErrNotFound) {

@@ -70,12 +70,9 @@ func TestSimReadsOutlastAPause(t *testing.T) {
 			simulateHang(t, change, func(h *hang) {
 				const reads = 900
 				ctx := context.Background()
-				loading, err := cluster.NewCache(h.nodes[1].Node, "sessions", cluster.Options[string]{
+				loading := harness.Open(t, h.nodes[1].Node, "sessions", cluster.Options[string]{
 					Load: func(context.Context, string) (string, error) { return "loaded", nil },
 				})
-				if err != nil {
-					t.Fatal(err)
-				}
 				limit := 50 * time.Millisecond
 				if name == "fence" { // the lease may end before the failover, and a loader would not wait for that
 					limit, loading = cluster.DefaultRequestTimeout, h.caches[1]

@@ -69,10 +69,7 @@ func TestSimFenceSides(t *testing.T) {
 					t.Errorf("being refused took %v", took)
 				}
 			}
-			loads, err := cluster.NewCache(n.Node, "loads", cluster.Options[[]byte]{Load: func(context.Context, string) ([]byte, error) { return []byte("loaded"), nil }})
-			if err != nil {
-				t.Fatal(err)
-			}
+			loads := harness.Open(t, n.Node, "loads", cluster.Options[[]byte]{Load: func(context.Context, string) ([]byte, error) { return []byte("loaded"), nil }})
 			if v, err := loads.Get(ctx, "k"); err != nil || string(v) != "loaded" {
 				t.Errorf("a Load on the smaller side: %q, %v", v, err)
 			}

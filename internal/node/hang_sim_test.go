@@ -41,13 +41,7 @@ func simulateHang(t *testing.T, change func(*cluster.Config), f func(h *hang)) {
 func newHang(s *harness.Simulation) *hang {
 	s.Quiet = true
 	h := &hang{Simulation: s, nodes: s.Cluster(3)}
-	for _, n := range h.nodes {
-		c, err := cluster.NewCache(n.Node, "sessions", cluster.Options[string]{TTL: time.Hour, KeepDeleted: time.Minute, WriteTimeout: writesWithin})
-		if err != nil {
-			s.T.Fatal(err)
-		}
-		h.caches = append(h.caches, c)
-	}
+	h.caches = harness.OpenEach(s.T, harness.OnlyNodes(h.nodes), "sessions", cluster.Options[string]{TTL: time.Hour, KeepDeleted: time.Minute, WriteTimeout: writesWithin})
 	time.Sleep(6 * time.Second) // the leases of earlier owners end
 	return h
 }
@@ -210,12 +204,10 @@ func TestSimRepeatedSetAfterRemoval(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateHang(t, nil, func(h *hang) {
-				c, err := cluster.NewCache(h.nodes[1].Node, "sessions", cluster.Options[string]{TTL: time.Hour, WriteTimeout: writesWithin}) // no KeepDeleted
-				if err != nil {
-					t.Fatal(err)
-				}
+				c := harness.Open(t, h.nodes[1].Node, "sessions", cluster.Options[string]{TTL: time.Hour, WriteTimeout: writesWithin}) // no KeepDeleted
 				key := h.OwnedBy(h.nodes[0], "sessions", 1)[0]
 				h.nodes[0].Freeze()
+				var err error
 				h.calls.Go(func() { err = c.Set(ctx, key, "late", cluster.Tags("user")) })
 				time.Sleep(50 * time.Millisecond)
 				h.must("the removal", func(context.Context) error { return remove(h.caches[2]) })
@@ -257,10 +249,7 @@ func TestSimWaitingSetDoesNotOutlastAClear(t *testing.T) {
 func TestSimWriteTimeoutHasLimits(t *testing.T) {
 	simulateHang(t, nil, func(h *hang) {
 		key, c := h.OwnedBy(h.nodes[0], "sessions", 1)[0], h.caches[1]
-		counters, err := cluster.NewCache(h.nodes[1].Node, "counters", cluster.Options[int]{WriteTimeout: writesWithin})
-		if err != nil {
-			t.Fatal(err)
-		}
+		counters := harness.Open(t, h.nodes[1].Node, "counters", cluster.Options[int]{WriteTimeout: writesWithin})
 		h.nodes[0].Freeze()
 		defer h.resume()
 		fails := func(what string, within time.Duration, call func(ctx context.Context) error) {

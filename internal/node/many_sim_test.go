@@ -25,14 +25,11 @@ import (
 func TestSimGetManyEndsInTime(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		var loads atomic.Int64
-		c, err := cluster.NewCache(s.Join("n1").Node, "rows", cluster.Options[string]{Load: func(ctx context.Context, _ string) (string, error) {
+		c := harness.Open(t, s.Join("n1").Node, "rows", cluster.Options[string]{Load: func(ctx context.Context, _ string) (string, error) {
 			loads.Add(1)
 			<-ctx.Done()
 			return "", ctx.Err()
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
 		keys := make([]string, 1000)
 		for i := range keys {
 			keys[i] = fmt.Sprint("key", i)
@@ -57,13 +54,10 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 	harness.Simulate(t, 51, sim.LAN(), func(s *harness.Simulation) {
 		n := s.Cluster(1)[0]
 		var loads atomic.Int64
-		c, err := cluster.NewCache(n.Node, "loaded", cluster.Options[[]byte]{Load: func(context.Context, string) ([]byte, error) {
+		c := harness.Open(t, n.Node, "loaded", cluster.Options[[]byte]{Load: func(context.Context, string) ([]byte, error) {
 			loads.Add(1)
 			return nil, cluster.ErrNotFound
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
 		if err := c.Set(context.Background(), "b", nil); err != nil {
 			t.Fatal(err)
 		}

@@ -153,11 +153,7 @@ func TestSimFrozenNodeSharesNoLoad(t *testing.T) {
 		s.Settled()
 		keys := s.OwnedBy(late, "loaded", 2)
 		loading := func(n *harness.SimNode, load func(context.Context, string) ([]byte, error)) *cluster.Cache[[]byte] {
-			c, err := cluster.NewCache(n.Node, "loaded", cluster.Options[[]byte]{Load: load})
-			if err != nil {
-				t.Fatal(err)
-			}
-			return c
+			return harness.Open(t, n.Node, "loaded", cluster.Options[[]byte]{Load: load})
 		}
 		read := make(chan struct{})
 		there := loading(late, func(context.Context, string) ([]byte, error) {

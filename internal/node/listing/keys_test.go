@@ -130,12 +130,9 @@ func TestKeysBesideALargeCache(t *testing.T) {
 func TestKeysOnlyOfValues(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, ctx := harness.StartNodes(t, 3, nil), context.Background()
-		c, err := cluster.NewCache(nodes[0], "c", cluster.Options[[]byte]{
+		c := harness.Open(t, nodes[0], "c", cluster.Options[[]byte]{
 			NegativeTTL: time.Hour, Load: func(context.Context, string) ([]byte, error) { return nil, cluster.ErrNotFound },
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		harness.FillCache(t, c, 50)
 		if err := c.Clear(ctx); err != nil {
 			t.Fatal(err)

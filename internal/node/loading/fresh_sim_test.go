@@ -46,12 +46,9 @@ func (f *refreshing) run() {
 	const fresh, takes = time.Second, 200 * time.Millisecond
 	var readers sync.WaitGroup
 	for i, n := range f.Cluster(5) {
-		c, err := cluster.NewCache(n.Node, "fresh", cluster.Options[string]{Fresh: fresh, TTL: time.Minute, Load: func(context.Context, string) (string, error) {
+		c := harness.Open(f.T, n.Node, "fresh", cluster.Options[string]{Fresh: fresh, TTL: time.Minute, Load: func(context.Context, string) (string, error) {
 			return f.load(takes)
 		}})
-		if err != nil {
-			f.T.Fatal(err)
-		}
 		if i == 0 {
 			_, _ = c.Get(context.Background(), "k")
 		}

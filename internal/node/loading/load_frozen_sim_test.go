@@ -35,10 +35,7 @@ func newLoading(s *harness.Simulation, count int, takes time.Duration, o cluster
 			n.Stall.Wait()
 			return "value of " + key, nil
 		}
-		c, err := cluster.NewCache(n.Node, "loaded", o)
-		if err != nil {
-			s.T.Fatal(err)
-		}
+		c := harness.Open(s.T, n.Node, "loaded", o)
 		l.caches = append(l.caches, c)
 	}
 	return l

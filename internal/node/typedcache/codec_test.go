@@ -77,10 +77,7 @@ func testDecodedOnce(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, nil)
 	for i, n := range nodes {
 		var decoded atomic.Int64
-		c, err := cluster.NewCache(n, "users", cluster.Options[user]{Codec: countingCodec{decoded: &decoded}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := harness.Open(t, n, "users", cluster.Options[user]{Codec: countingCodec{decoded: &decoded}})
 		for _, key := range []string{"a", "b", "c", "d", "e", "f"} {
 			if i == 0 {
 				if err := c.Set(ctx, key, user{Name: key}); err != nil {
@@ -106,10 +103,7 @@ func testClone(t *harness.Bubble) {
 	ctx := context.Background()
 	n := harness.StartNode(t, "solo", nil, nil)
 	clone := func(u user) user { return user{Name: u.Name, Roles: slices.Clone(u.Roles)} }
-	c, err := cluster.NewCache(n, "users", cluster.Options[user]{Clone: clone})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := harness.Open(t, n, "users", cluster.Options[user]{Clone: clone})
 	given := user{Name: "Ada", Roles: []string{"admin"}}
 	if err := c.Set(ctx, "k", given); err != nil {
 		t.Fatal(err)
@@ -130,32 +124,23 @@ func testValuesThatDoNotDecode(t *harness.Bubble) {
 	ctx := context.Background()
 	nodes := harness.StartNodes(t, 2, nil)
 	n := nodes[1]
-	raw, err := cluster.NewCache(nodes[0], "users", cluster.Options[string]{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := harness.Open(t, nodes[0], "users", cluster.Options[string]{})
 	if err := raw.Set(ctx, "k", "{"); err != nil {
 		t.Fatal(err)
 	}
-	typed, err := cluster.NewCache(n, "users", cluster.Options[user]{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	typed := harness.Open(t, n, "users", cluster.Options[user]{})
 	if _, err := cluster.NewCache(n, "users", cluster.Options[string]{}); err == nil || !strings.Contains(err.Error(), "values of type typedcache_test.user, not string") {
 		t.Errorf("a second type on one node: error %v", err)
 	}
 	for range 3 {
-		if _, err = typed.Get(ctx, "k"); !errors.Is(err, cluster.ErrNotFound) {
+		if _, err := typed.Get(ctx, "k"); !errors.Is(err, cluster.ErrNotFound) {
 			t.Errorf("%v", err)
 		}
 	}
 	if got := typed.Stats().Undecodable; got != 3 {
 		t.Errorf("%d values that could not be decoded, want 3", got)
 	}
-	loading, err := cluster.NewCache(n, "users", cluster.Options[user]{Load: func(context.Context, string) (user, error) { return user{Name: "Ada"}, nil }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	loading := harness.Open(t, n, "users", cluster.Options[user]{Load: func(context.Context, string) (user, error) { return user{Name: "Ada"}, nil }})
 	for range 2 {
 		if u, err := loading.Get(ctx, "k"); u.Name != "Ada" {
 			t.Errorf("%+v, %v", u, err)
@@ -165,10 +150,7 @@ func testValuesThatDoNotDecode(t *harness.Bubble) {
 		t.Errorf("%+v, %v after %d loads, want one that is stored", u, err, loading.Stats().Loads)
 	}
 	type job struct{ Run func() }
-	jobs, err := cluster.NewCache(n, "jobs", cluster.Options[job]{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	jobs := harness.Open(t, n, "jobs", cluster.Options[job]{})
 	if err := jobs.Set(ctx, "k", job{}); err == nil || !strings.Contains(err.Error(), "cannot be written as JSON") {
 		t.Errorf("%v", err)
 	}

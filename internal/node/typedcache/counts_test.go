@@ -66,12 +66,9 @@ func testEarlyFailuresAreCounted(t *harness.Bubble) {
 		"given up":       {func(c *cluster.Cache[any]) error { return c.Set(givenUp, "k", "v") }, cluster.CacheStats{Writes: 1}},
 		"empty tag":      {func(c *cluster.Cache[any]) error { return c.InvalidateTags(ctx, "") }, cluster.CacheStats{FailedWrites: 1}},
 	} {
-		handle, err := cluster.NewCache(n, name, cluster.Options[any]{Tags: func(key string, _ any) []string {
+		handle := harness.Open(t, n, name, cluster.Options[any]{Tags: func(key string, _ any) []string {
 			return map[string][]string{"tagged": tags}[key]
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
 		if err := c.call(handle); err == nil || handle.Stats() != c.want {
 			t.Errorf("%s: %v, and the stats are %+v, want %+v", name, err, handle.Stats(), c.want)
 		}

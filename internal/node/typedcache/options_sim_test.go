@@ -23,10 +23,7 @@ func TestSimCacheOptionsDiffer(t *testing.T) {
 			if i == 1 {
 				o.Codec = typedcache.JSONCodec[string]{}
 			}
-			users, err := cluster.NewCache(n.Node, "users", o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			users := harness.Open(t, n.Node, "users", o)
 			harness.WaitActive(t, n.Node)
 			if err := users.Set(context.Background(), "k", "v"); err != nil {
 				t.Error(err)

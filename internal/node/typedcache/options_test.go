@@ -16,10 +16,7 @@ func TestOneTypeAndBytes(t *testing.T) {
 	if _, kept := node.Of(n).Typed.Types().Load("c"); kept {
 		t.Error("the node remembers a name that was only opened as bytes")
 	}
-	numbers, err := cluster.NewCache(n, "c", cluster.Options[int]{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	numbers := harness.Open(t, n, "c", cluster.Options[int]{})
 	if _, err := cluster.NewCache(n, "c", cluster.Options[string]{}); err == nil {
 		t.Error("a second type is accepted")
 	}

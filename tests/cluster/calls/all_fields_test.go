@@ -42,11 +42,7 @@ func deployRelease[V comparable](t *harness.Bubble, n *cluster.Node, codec clust
 }
 
 func openAccounts[V any](t *harness.Bubble, n *cluster.Node, o cluster.Options[V]) *cluster.Cache[V] {
-	c, err := cluster.NewCache(n, "accounts", o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return harness.Open(t, n, "accounts", o)
 }
 
 // expect reads one key with each kind of call, twice, and checks how often each key was loaded for that.

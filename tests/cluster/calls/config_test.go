@@ -172,13 +172,10 @@ func testManyKeysTakeOneTimeout(t *harness.Bubble) {
 	const timeout = 300 * time.Millisecond
 	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.RequestTimeout = timeout })
 	c := harness.OpenBytes(t, nodes[0], "c")
-	loads, err := cluster.NewCache(nodes[0], "loads", cluster.Options[string]{Load: func(ctx context.Context, _ string) (string, error) {
+	loads := harness.Open(t, nodes[0], "loads", cluster.Options[string]{Load: func(ctx context.Context, _ string) (string, error) {
 		<-ctx.Done()
 		return "", ctx.Err()
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	var keys []string
 	for i := range 1000 {
 		keys = append(keys, fmt.Sprint("k", i))

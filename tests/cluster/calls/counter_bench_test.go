@@ -14,14 +14,7 @@ func BenchmarkAdd(b *testing.B) {
 	for _, backups := range []int{-1, 1} {
 		b.Run(fmt.Sprintf("backups=%d", max(backups, 0)), func(b *testing.B) {
 			ctx := context.Background()
-			var counters []*cluster.Cache[int]
-			for _, n := range harness.StartNodes(b, 3, func(c *cluster.Config) { c.Backups = backups }) {
-				c, err := cluster.NewCache(n, "numbers", cluster.Options[int]{})
-				if err != nil {
-					b.Fatal(err)
-				}
-				counters = append(counters, c)
-			}
+			counters := harness.OpenEach(b, harness.StartNodes(b, 3, func(c *cluster.Config) { c.Backups = backups }), "numbers", cluster.Options[int]{})
 			b.ResetTimer()
 			const callers = 64
 			done := make(chan error)

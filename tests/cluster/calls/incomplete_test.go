@@ -41,7 +41,7 @@ func parcelRow[V any](price int) (v V) {
 
 func openParcels[V any](t *harness.Bubble, n *cluster.Node) *parcels[V] {
 	p := new(parcels[V])
-	p.Cache = openTyped(t, n, "parcels", cluster.Options[V]{TTL: time.Hour, LoadMany: func(_ context.Context, keys []string) (map[string]V, error) {
+	p.Cache = harness.Open(t, n, "parcels", cluster.Options[V]{TTL: time.Hour, LoadMany: func(_ context.Context, keys []string) (map[string]V, error) {
 		p.queries.Add(1)
 		time.Sleep(20 * time.Millisecond)
 		rows := make(map[string]V)
@@ -165,7 +165,7 @@ func TestAddedFieldThatCannotBeLoaded(t *testing.T) {
 
 func TestAddedFieldWithoutLoaderIsCounted(t *testing.T) {
 	duringDeploy(t, func(t *harness.Bubble, d deploy) {
-		plain := &parcels[parcelV2]{Cache: openTyped(t, d.nodes[1], "parcels", cluster.Options[parcelV2]{MissOnMismatch: true})}
+		plain := &parcels[parcelV2]{Cache: harness.Open(t, d.nodes[1], "parcels", cluster.Options[parcelV2]{MissOnMismatch: true})}
 		for range 3 {
 			plain.want(t, "0", "{[{1 0}]}", 0)
 		}

@@ -74,14 +74,7 @@ func TestCounting(t *testing.T) { harness.Virtual(t, testCounting) }
 
 func testCounting(t *harness.Bubble) {
 	ctx := context.Background()
-	var numbers []*cluster.Cache[int]
-	for _, n := range harness.StartNodes(t, 2, nil) {
-		c, err := cluster.NewCache(n, "numbers", cluster.Options[int]{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		numbers = append(numbers, c)
-	}
+	numbers := harness.OpenEach(t, harness.StartNodes(t, 2, nil), "numbers", cluster.Options[int]{})
 	const callers, each = 8, 50
 	var wg sync.WaitGroup
 	for i, c := range numbers {
@@ -113,10 +106,7 @@ func TestTouch(t *testing.T) { harness.Virtual(t, testTouch) }
 
 func testTouch(t *harness.Bubble) {
 	ctx := context.Background()
-	c, err := cluster.NewCache(harness.StartNodes(t, 2, nil)[0], "numbers", cluster.Options[int64]{TTL: time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := harness.Open(t, harness.StartNodes(t, 2, nil)[0], "numbers", cluster.Options[int64]{TTL: time.Minute})
 	for i := range 6 {
 		key := fmt.Sprint("k", i)
 		if err := c.Touch(ctx, key, time.Hour); !errors.Is(err, cluster.ErrNotFound) {
@@ -193,15 +183,12 @@ func testReadDuringASet(t *harness.Bubble) {
 	ctx := context.Background()
 	nodes := harness.StartNodes(t, 2, nil)
 	other := harness.OpenAll(t, nodes, "c")[1]
-	c, err := cluster.NewCache(nodes[0], "c", cluster.Options[[]byte]{Load: func(ctx context.Context, key string) ([]byte, error) {
+	c := harness.Open(t, nodes[0], "c", cluster.Options[[]byte]{Load: func(ctx context.Context, key string) ([]byte, error) {
 		if err := other.Set(ctx, key, []byte("new")); err != nil {
 			t.Error(err)
 		}
 		return nil, cluster.ErrNotFound
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	for i := range 20 { // keys of both nodes
 		key := fmt.Sprint("key ", i)
 		item, err := c.Read(ctx, key)

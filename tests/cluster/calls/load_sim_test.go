@@ -29,16 +29,13 @@ func TestSimLoadingCacheNeverMisses(t *testing.T) {
 				var wg sync.WaitGroup
 				ctx := context.Background()
 				for i, n := range nodes {
-					c, err := cluster.NewCache(n.Node, "rows", cluster.Options[string]{
+					c := harness.Open(t, n.Node, "rows", cluster.Options[string]{
 						TTL: 5 * time.Millisecond,
 						Load: func(_ context.Context, key string) (string, error) {
 							time.Sleep(time.Duration(len(key)) * time.Millisecond)
 							return "row " + key, nil
 						},
 					})
-					if err != nil {
-						t.Fatal(err)
-					}
 					told := func(err error, found int) {
 						reads.Add(1)
 						switch {

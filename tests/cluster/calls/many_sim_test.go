@@ -18,21 +18,14 @@ import (
 func TestSimGetManyWithAHangingLoader(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
-		var caches []*cluster.Cache[string]
-		for _, n := range s.Cluster(3) {
-			c, err := cluster.NewCache(n.Node, "rows", cluster.Options[string]{Load: func(ctx context.Context, key string) (string, error) {
-				if strings.HasPrefix(key, "hangs") {
-					<-ctx.Done()
-					return "", ctx.Err()
-				}
-				time.Sleep(50 * time.Millisecond)
-				return "row " + key, nil
-			}})
-			if err != nil {
-				t.Fatal(err)
+		caches := harness.OpenEach(t, harness.OnlyNodes(s.Cluster(3)), "rows", cluster.Options[string]{Load: func(ctx context.Context, key string) (string, error) {
+			if strings.HasPrefix(key, "hangs") {
+				<-ctx.Done()
+				return "", ctx.Err()
 			}
-			caches = append(caches, c)
-		}
+			time.Sleep(50 * time.Millisecond)
+			return "row " + key, nil
+		}})
 		for round := range 12 {
 			var keys []string
 			for i := range 20 {

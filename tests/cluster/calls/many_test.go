@@ -7,15 +7,13 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // A GetMany uses the lists and buffers of earlier ones again. No result may show that.
 func TestGetManyResultsAreIndependent(t *testing.T) {
 	nodes := clustertest.Start(t, 3, func(c *cluster.Config) { c.NearTTL = -1 })
-	c, err := cluster.NewCache(nodes[0], "c", cluster.Options[string]{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := harness.Open(t, nodes[0], "c", cluster.Options[string]{})
 	const rounds, count = 6, 60
 	key := func(round, i int) string { return fmt.Sprint(round, "/", i) }
 	want := func(round, i int) string { return strings.Repeat(key(round, i), (round+i)%3) } // "": not stored

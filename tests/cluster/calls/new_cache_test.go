@@ -32,13 +32,10 @@ type replica struct {
 func startReplica[V any](t *harness.Bubble, n *cluster.Node, p plan, db map[string]*atomic.Int64, wrap func(int64) V, unwrap func(V) int64) replica {
 	caches := make(map[string]*cluster.Cache[V])
 	for _, name := range p.changes {
-		c, err := cluster.NewCache(n, name, cluster.Options[V]{
+		c := harness.Open(t, n, name, cluster.Options[V]{
 			Codec: cluster.AllFields[V](), ChangeTimeout: time.Second,
 			Load: func(_ context.Context, key string) (V, error) { return wrap(db[key].Load()), nil },
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		caches[name] = c
 	}
 	return replica{
@@ -150,10 +147,7 @@ func TestForTagsWarnsOnceIfLoadedValuesHaveNoTags(t *testing.T) {
 			"writer":   {}, // other programs may load it, with tags
 		} {
 			o.ChangeTimeout = time.Second
-			c, err := cluster.NewCache(n, name, o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			c := harness.Open(t, n, name, o)
 			if name == "by-call" {
 				_, _ = c.GetOrLoad(t.Context(), "k", func(context.Context) (int, error) { return 1, nil })
 			}

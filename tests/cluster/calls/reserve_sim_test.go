@@ -24,10 +24,7 @@ func TestSimReserve(t *testing.T) {
 			}
 			s.Settled()
 			nodes := s.All()
-			sessions, err := cluster.NewCache(nodes[0].Node, "sessions", cluster.Options[[]byte]{Reserve: reserve})
-			if err != nil {
-				t.Fatal(err)
-			}
+			sessions := harness.Open(t, nodes[0].Node, "sessions", cluster.Options[[]byte]{Reserve: reserve})
 			set := func(c *cluster.Cache[[]byte], count, size int) {
 				for i := range count {
 					if err := c.Set(ctx, fmt.Sprint(i), make([]byte, size)); err != nil {

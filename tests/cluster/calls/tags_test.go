@@ -19,10 +19,7 @@ func TestTagsOfValues(t *testing.T) { harness.Virtual(t, testTagsOfValues) }
 
 func testTagsOfValues(t *harness.Bubble) {
 	ctx := context.Background()
-	c, err := cluster.NewCache(harness.StartNodes(t, 2, nil)[0], "c", cluster.Options[string]{Tags: func(_, user string) []string { return []string{user} }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := harness.Open(t, harness.StartNodes(t, 2, nil)[0], "c", cluster.Options[string]{Tags: func(_, user string) []string { return []string{user} }})
 	ada := func() (string, error) { return "Ada", nil }
 	for name, store := range map[string]func() error{
 		"Set":   func() error { return c.Set(ctx, "k", "Ada", cluster.Tags("more")) },
@@ -53,14 +50,7 @@ func TestKeepDeleted(t *testing.T) { harness.Virtual(t, testKeepDeleted) }
 
 func testKeepDeleted(t *harness.Bubble) {
 	ctx := context.Background()
-	var caches []*cluster.Cache[string]
-	for _, n := range harness.StartNodes(t, 3, nil) {
-		c, err := cluster.NewCache(n, "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
-		if err != nil {
-			t.Fatal(err)
-		}
-		caches = append(caches, c)
-	}
+	caches := harness.OpenEach(t, harness.StartNodes(t, 3, nil), "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
 	for _, tt := range []struct {
 		name string
 		end  func(key string) error
@@ -105,10 +95,7 @@ func testKeepDeleted(t *harness.Bubble) {
 func TestKeepDeletedAcrossClear(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		ctx := context.Background()
-		c, err := cluster.NewCache(harness.StartNodes(t, 3, nil)[0], "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := harness.Open(t, harness.StartNodes(t, 3, nil)[0], "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
 		each := func(f func(key string) error) {
 			for i := range 20 {
 				if err := f(fmt.Sprint(i)); err != nil {
@@ -144,10 +131,7 @@ func TestKeepDeletedAcrossClear(t *testing.T) {
 func TestKeepDeletedAfterSilence(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		ctx := context.Background()
-		c, err := cluster.NewCache(harness.StartNodes(t, 1, nil)[0], "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := harness.Open(t, harness.StartNodes(t, 1, nil)[0], "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
 		time.Sleep(2 * time.Minute)
 		if err := c.InvalidateTags(ctx, "user"); err != nil {
 			t.Fatal(err)
@@ -164,10 +148,7 @@ func TestKeepDeletedAtTheSameTime(t *testing.T) {
 	ctx := context.Background()
 	n := harness.StartNode(t, "n1", nil, nil)
 	for i := range 4000 {
-		c, err := cluster.NewCache(n, fmt.Sprint(i), cluster.Options[string]{KeepDeleted: time.Minute})
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := harness.Open(t, n, fmt.Sprint(i), cluster.Options[string]{KeepDeleted: time.Minute})
 		invalidate := func() error { return c.InvalidateTags(ctx, "user") }
 		if i%2 == 0 {
 			invalidate = func() error { return c.Clear(ctx) }

@@ -25,16 +25,13 @@ func TestSimSilentOwner(t *testing.T) {
 			many[i] = fmt.Sprint("many", i)
 		}
 		c := nodes[0].C
-		loads, err := cluster.NewCache(nodes[0].Node, "loads", cluster.Options[[]byte]{Load: func(ctx context.Context, _ string) ([]byte, error) {
+		loads := harness.Open(t, nodes[0].Node, "loads", cluster.Options[[]byte]{Load: func(ctx context.Context, _ string) ([]byte, error) {
 			select {
 			case <-time.After(5 * time.Second):
 			case <-ctx.Done():
 			}
 			return nil, errors.New("too late")
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
 		loaded := s.OwnedBy(nodes[1], "loads", 1)[0]
 		for name, call := range map[string]func(context.Context) error{
 			"Get":      func(ctx context.Context) error { _, err := c.Get(ctx, key); return err },

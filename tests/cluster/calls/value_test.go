@@ -23,21 +23,12 @@ type (
 	priceV2 struct{ Name, PriceCents string }
 )
 
-func openTyped[V any](t testing.TB, n *cluster.Node, name string, o cluster.Options[V]) *cluster.Cache[V] {
-	t.Helper()
-	c, err := cluster.NewCache(n, name, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
 // oldPrices lets the first of two nodes store prices of version 1. It returns the second node, its
 // log, and the keys. Both nodes own some of these.
 func oldPrices(t *harness.Bubble) (*cluster.Cache[priceV1], *cluster.Node, *harness.NodeLog, []string) {
 	log := new(harness.NodeLog)
 	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Logger = log.Logger() })
-	old := openTyped(t, nodes[0], "prices", cluster.Options[priceV1]{})
+	old := harness.Open(t, nodes[0], "prices", cluster.Options[priceV1]{})
 	var keys []string
 	for i := range 20 {
 		keys = append(keys, fmt.Sprint("secret", i))
@@ -52,7 +43,7 @@ func TestMismatchIsCountedAndLogged(t *testing.T) { harness.Virtual(t, testMisma
 
 func testMismatchIsCountedAndLogged(t *harness.Bubble) {
 	_, n, log, keys := oldPrices(t)
-	c := openTyped(t, n, "prices", cluster.Options[priceV2]{})
+	c := harness.Open(t, n, "prices", cluster.Options[priceV2]{})
 	for _, key := range keys {
 		for range 3 {
 			if v, err := c.Get(t.Context(), key); err != nil || v != (priceV2{Name: "secret"}) {
@@ -79,7 +70,7 @@ func TestMissOnMismatch(t *testing.T) { harness.Virtual(t, testMissOnMismatch) }
 
 func testMissOnMismatch(t *harness.Bubble) {
 	_, n, _, keys := oldPrices(t)
-	c := openTyped(t, n, "prices", cluster.Options[priceV2]{MissOnMismatch: true})
+	c := harness.Open(t, n, "prices", cluster.Options[priceV2]{MissOnMismatch: true})
 	if got, err := c.GetMany(t.Context(), keys); len(got) != 0 || err != nil {
 		t.Errorf("GetMany: %v, %v", got, err)
 	}
@@ -105,7 +96,7 @@ func TestMismatchIsLoadedAnew(t *testing.T) { harness.Virtual(t, testMismatchIsL
 func testMismatchIsLoadedAnew(t *harness.Bubble) {
 	_, n, _, keys := oldPrices(t)
 	var runs atomic.Int64
-	c := openTyped(t, n, "prices", cluster.Options[priceV2]{LoadMany: func(_ context.Context, keys []string) (map[string]priceV2, error) {
+	c := harness.Open(t, n, "prices", cluster.Options[priceV2]{LoadMany: func(_ context.Context, keys []string) (map[string]priceV2, error) {
 		runs.Add(1)
 		values := make(map[string]priceV2)
 		for _, key := range keys {
@@ -149,7 +140,7 @@ func testReloadLosesToOldVersion(t *harness.Bubble) {
 		return priceV1{Price: "1"}, nil
 	})
 	harness.Eventually(t, "the old version loads", func() bool { return old.Stats().Loads == 1 })
-	c := openTyped(t, n, "prices", cluster.Options[priceV2]{Load: func(context.Context, string) (priceV2, error) { return priceV2{PriceCents: "5"}, nil }})
+	c := harness.Open(t, n, "prices", cluster.Options[priceV2]{Load: func(context.Context, string) (priceV2, error) { return priceV2{PriceCents: "5"}, nil }})
 	go func() {
 		defer close(finish)
 		harness.Eventually(t, "the new version reads", func() bool { return c.Stats().Mismatched == 1 })
@@ -166,7 +157,7 @@ func readsAlike[V any](t *harness.Bubble, nodes []*cluster.Node, v, want V) {
 	t.Helper()
 	name := reflect.TypeFor[V]().String()
 	load := cluster.Options[V]{Load: func(context.Context, string) (V, error) { return v, nil }}
-	caches := []*cluster.Cache[V]{openTyped(t, nodes[0], name, load), openTyped(t, nodes[1], name, cluster.Options[V]{})}
+	caches := []*cluster.Cache[V]{harness.Open(t, nodes[0], name, load), harness.Open(t, nodes[1], name, cluster.Options[V]{})}
 	if err := caches[0].Set(t.Context(), "set", v); err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +179,7 @@ func testValuesComeBack(t *harness.Bubble) {
 	readsAlike(t, nodes, *big.NewInt(7), *big.NewInt(7))
 	readsAlike(t, nodes, map[string]any{"id": int64(9007199254740993), "stock": 3}, map[string]any{"id": int64(9007199254740993), "stock": 3.0})
 
-	c := openTyped(t, nodes[0], "stringers", cluster.Options[fmt.Stringer]{})
+	c := harness.Open(t, nodes[0], "stringers", cluster.Options[fmt.Stringer]{})
 	if err := c.Set(t.Context(), "k", big.NewInt(1001)); err == nil || !strings.Contains(err.Error(), "interface type fmt.Stringer") {
 		t.Errorf("Set of a fmt.Stringer: %v", err)
 	}
@@ -220,8 +211,8 @@ func testAllReadersGetTheSame(t *harness.Bubble) {
 	ctx, nodes := t.Context(), harness.StartNodes(t, 2, nil)
 	var v any
 	load := func(context.Context) (any, error) { return v, nil }
-	c := openTyped(t, nodes[0], "c", cluster.Options[any]{Load: func(ctx context.Context, _ string) (any, error) { return load(ctx) }})
-	other := openTyped(t, nodes[1], "c", cluster.Options[any]{})
+	c := harness.Open(t, nodes[0], "c", cluster.Options[any]{Load: func(ctx context.Context, _ string) (any, error) { return load(ctx) }})
+	other := harness.Open(t, nodes[1], "c", cluster.Options[any]{})
 	for seed := range uint64(100) {
 		v = randomValue(rand.New(rand.NewPCG(seed, 0)), 3)
 		key := func(way string) string { return fmt.Sprint(way, seed) }

@@ -33,14 +33,7 @@ func TestEndedNodeFreesEntries(t *testing.T) {
 func testEndedNodeFreesEntries(t *harness.Bubble, end func(*cluster.Node) error) {
 	ctx := context.Background()
 	nodes := harness.StartNodes(t, 3, func(c *cluster.Config) { c.NearTTL = cluster.MaxNearTTL })
-	var caches []*cluster.Cache[string]
-	for _, n := range nodes {
-		c, err := cluster.NewCache(n, "c", cluster.Options[string]{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		caches = append(caches, c)
-	}
+	caches := harness.OpenEach(t, nodes, "c", cluster.Options[string]{})
 	runtime.GC() // empties the pools, which may keep the nodes of earlier tests
 	before := harness.Heap()
 	for i := range 600 {
@@ -121,10 +114,7 @@ func TestCallsRaceWithTheEnd(t *testing.T) {
 func testCallsRaceWithTheEnd(t *testing.T, end func(*cluster.Node) error) {
 	ctx := context.Background()
 	n := harness.StartNode(t, "n1", nil, nil)
-	c, err := cluster.NewCache(n, "c", cluster.Options[int]{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := harness.Open(t, n, "c", cluster.Options[int]{})
 	var rounds atomic.Int64
 	var callers sync.WaitGroup
 	for i := range 16 {
