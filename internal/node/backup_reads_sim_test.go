@@ -145,38 +145,6 @@ func TestSimWritesWaitForADroppedBackup(t *testing.T) {
 	}
 }
 
-// No write waits for the lease of a backup that was killed or has left.
-func TestSimGoneBackupHasNoLease(t *testing.T) {
-	slow.Test(t)
-	for _, tt := range []struct {
-		name          string
-		fence         int
-		leaves        bool
-		writesResumed time.Duration
-	}{
-		{"killed", 0, false, time.Second / 2},
-		{"left", 0, true, time.Second / 2},
-		{"killed, fence", 2, false, 2600 * time.Millisecond},
-		{"left, fence", 2, true, time.Second / 2},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			simulateHang(t, func(c *cluster.Config) { c.Fence = tt.fence }, func(h *hang) {
-				key := h.heldBy(1, 0, 1)[0]
-				if tt.leaves {
-					h.Leave(h.nodes[0])
-				} else {
-					h.Crash(false, h.nodes[0])
-				}
-				begun := time.Now()
-				h.set(key, "new")
-				if err := h.caches[2].Clear(context.Background()); err != nil || time.Since(begun) > tt.writesResumed {
-					h.Errorf("a Set and a Clear return %v after %v", err, time.Since(begun))
-				}
-			})
-		})
-	}
-}
-
 // An older backup has a write, and its answer is late.
 func TestSimOwnerHoldsBackReads(t *testing.T) {
 	simulateHang(t, olderBackup, func(h *hang) {

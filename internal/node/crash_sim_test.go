@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -108,51 +107,6 @@ func TestSimRefusedByOne(t *testing.T) {
 		s.Net.Heal()
 		s.Agreed()
 	})
-}
-
-// A member that lives, and has refused everybody for a while, is let in again when it answers.
-// All slots are taken anew then.
-func TestSimRefusedForAWhile(t *testing.T) {
-	slow.Long(t)
-	for _, lasts := range []time.Duration{300 * time.Millisecond, time.Second, 20 * time.Second} {
-		harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
-			nodes := s.Cluster(4)
-			s.Settled()
-			victim := nodes[3]
-			for _, n := range nodes[:3] {
-				s.Net.Cut(n.Host.Name(), victim.Host.Name(), sim.Refuse)
-				s.Net.ResetStreams(n.Host.Name(), victim.Host.Name())
-			}
-			time.Sleep(250 * time.Millisecond)
-			for _, n := range nodes[:3] {
-				if node.Of(n).Inside().Peers.Get(node.Of(victim).Inside().ID) != nil {
-					t.Errorf("%s has not dropped it", n.Name())
-				}
-			}
-			ctx := context.Background()
-			for i := range 50 {
-				if err := nodes[i%3].C.Set(ctx, fmt.Sprint("k", i), []byte("new")); err != nil {
-					t.Errorf("%v: %v", lasts, err)
-				}
-			}
-			time.Sleep(lasts - 250*time.Millisecond)
-			s.Net.Heal()
-			healed := time.Now()
-			s.Agreed()
-			took := time.Since(healed)
-			if took > 30*time.Second {
-				t.Errorf("all agreed after %v", took)
-			}
-			t.Logf("refused for %v: all agreed %v later", lasts, took)
-			for i := range 50 {
-				for _, n := range nodes {
-					if v, err := n.C.Get(ctx, fmt.Sprint("k", i)); err != nil || string(v) != "new" {
-						t.Errorf("%s: k%d is %q, %v", n.Name(), i, v, err)
-					}
-				}
-			}
-		})
-	}
 }
 
 // A node crashes and is restarted with the same name and another address, at once or a minute

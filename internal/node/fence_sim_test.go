@@ -105,39 +105,6 @@ func TestSimFenceSides(t *testing.T) {
 	})
 }
 
-// A crash with the fence: the dead node's keys are served again FenceFor after its last ping.
-func TestSimFenceCrash(t *testing.T) {
-	slow.Long(t)
-	harness.Simulate(t, 22, sim.LAN(), func(s *harness.Simulation) {
-		f := newFenced(s, 3)
-		victim := f.All()[4]
-		theirs := s.OwnedBy(victim, "c", 20)
-		begin := time.Now()
-		s.Kill(victim)
-		harness.WaitAgreed(t, harness.OnlyNodes(s.All())...)
-		took := time.Since(begin)
-		const pingEvery = cluster.FenceFor / 4
-		if took < cluster.FenceFor-pingEvery || took > cluster.FenceFor+500*time.Millisecond {
-			t.Errorf("all was served after %v", took)
-		}
-		time.Sleep(harness.PlainLease(s.Near))
-		for i, key := range theirs {
-			if err := s.All()[i%4].C.Set(context.Background(), key, []byte("v")); err != nil {
-				t.Error(err)
-			}
-		}
-		// An orderly leave and a join need no such wait.
-		begin = time.Now()
-		s.Leave(s.All()[3])
-		s.Agreed()
-		left := time.Since(begin)
-		if left > cluster.FenceFor {
-			t.Errorf("a leave took %v", left)
-		}
-		t.Logf("served again %v after the crash; a leave took %v", took, left)
-	})
-}
-
 // refuse lets the hosts of one side refuse the other side's connections from now on. Their
 // members are dropped at once although they live.
 func (f *fenced) refuse(two, three []*harness.SimNode) {

@@ -86,35 +86,6 @@ func TestSimBrokenLink(t *testing.T) {
 	}
 }
 
-// A node that reaches only one of seven others stays a member, and another node joins within seconds.
-func TestSimOneLinkLeft(t *testing.T) {
-	slow.Long(t)
-	for _, cut := range []sim.Cut{sim.BlackHole, sim.Refuse} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			nodes := s.Cluster(8)
-			events, stop := nodes[1].Events()
-			defer stop()
-			s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[1:7]), cut)
-			time.Sleep(time.Minute)
-			s.Net.ResetStreams(nodes[0].Host.Name(), nodes[7].Host.Name())
-			s.Linked()
-			h := s.Host()
-			s.Net.Split(harness.HostsOf(nodes[:1]), []string{h.Name()}, cut)
-			begin := time.Now()
-			s.JoinOn(h, "late")
-			if took := time.Since(begin); took > 5*time.Second {
-				t.Errorf("joining took %v", took)
-			}
-			s.Settled()
-			for len(events) > 0 {
-				if e := <-events; e.Kind == cluster.MemberFailed {
-					t.Errorf("%s was lost: %s", e.Name, e.Why)
-				}
-			}
-		})
-	}
-}
-
 // A member's dials to a newcomer get no answer. A relay is there before a call times out.
 func TestSimBlockedNewcomer(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {

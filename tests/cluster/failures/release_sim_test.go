@@ -150,45 +150,6 @@ func quickDeploy(s *harness.Simulation) {
 	s.NoneLost(releaseEntries)
 }
 
-func TestSimSomeClustersGetNoExtraBackups(t *testing.T) {
-	slow.Test(t)
-	for name, run := range withoutExtras {
-		t.Run(name, func(t *testing.T) { harness.Simulate(t, 4, sim.LAN(), run) })
-	}
-}
-
-var withoutExtras = map[string]func(*harness.Simulation){
-	"staggered start": func(s *harness.Simulation) {
-		r := release{s, s.Cluster(1)}
-		time.Sleep(roster.NewFor / 2)
-		r.add(3)
-		r.wantNoExtras()
-		time.Sleep(roster.NewFor/2 + time.Second)
-		r.wantNoExtras()
-	},
-	"no backups": func(s *harness.Simulation) {
-		s.Change = harness.Backups(0)
-		r := oldCluster(s, 1)
-		r.add(2)
-		r.wantNoExtras()
-	},
-	"an older member": func(s *harness.Simulation) {
-		r := oldCluster(s, 2)
-		r.add(2)
-		began := time.Now()
-		older := s.JoinWith(s.Host(), "older", speaksNoAges)
-		if took := time.Since(began); took > time.Second {
-			s.Errorf("the older member has joined after %v", took)
-		}
-		r.wantNoExtras()
-		s.Leave(older)
-		s.Agreed()
-		if r.extraBackups() == 0 {
-			s.Errorf("there is no extra backup after the older member has left")
-		}
-	},
-}
-
 func speaksNoAges(c *cluster.Config) {
 	harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: 5}
 }

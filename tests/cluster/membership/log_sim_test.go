@@ -157,31 +157,3 @@ func TestSimLogStopped(t *testing.T) {
 		}
 	})
 }
-
-// Crashes that lose entries are one line on every node that is left; others are none.
-func TestSimLogLostEntries(t *testing.T) {
-	slow.Long(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		var log harness.NodeLog
-		s.Change = func(c *cluster.Config) {
-			if c.Name == "n1" {
-				c.Logger = log.Logger()
-			}
-		}
-		nodes := s.Cluster(6)
-		s.Settled()
-		s.Kill(nodes[1])
-		s.Settled()
-		s.Kill(nodes[2])
-		s.Settled()
-		if got := log.Next(); strings.Contains(got, "WARN") {
-			t.Errorf("one after another:\n%s", got)
-		}
-		s.Kill(nodes[3])
-		s.Kill(nodes[4])
-		time.Sleep(time.Minute)
-		if got := log.Next(); strings.Count(got, "WARN") != 1 || !strings.Contains(got, "entries are missing: lost ") {
-			t.Errorf("two at once:\n%s", got)
-		}
-	})
-}

@@ -2,39 +2,13 @@ package membership
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
-
-// A node logs that its cluster has outgrown its fence, once each time.
-func TestSimFenceTooLow(t *testing.T) {
-	slow.Long(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		var logs harness.NodeLog
-		s.Change = func(c *cluster.Config) { c.Fence = 2 }
-		first := s.StartOn(s.Host(), "first", nil, harness.LogTo(&logs))
-		s.Use(first)
-		s.Join("second")
-		s.Join("third")
-		for want := range 3 {
-			time.Sleep(time.Minute)
-			if n := logs.Count("level=WARN", "more than half", "fence=2 members=4"); n != want {
-				t.Errorf("it is logged %d times, not %d", n, want)
-			}
-			if want > 0 {
-				s.Leave(s.All()[3])
-				time.Sleep(time.Minute)
-			}
-			s.Join(fmt.Sprint("fourth", want))
-		}
-	})
-}
 
 // Two clusters that began apart, one with a fence and one without, do not become one when
 // they find each other.

@@ -236,18 +236,6 @@ func TestSimWaveReplacesAllNodes(t *testing.T) {
 	}
 }
 
-func TestSimLoneNodeWaitsForNoWave(t *testing.T) {
-	slow.Test(t)
-	simulateFleet(t, 4, 3, 0, func(f fleet) {
-		began := time.Now()
-		f.change(1, nil)
-		f.change(0, f.All()[:1])
-		if took := time.Since(began); took > 200*time.Millisecond {
-			t.Errorf("a join and a leave took %v", took)
-		}
-	})
-}
-
 func TestSimBadJoinerHoldsNobodyUp(t *testing.T) {
 	slow.Test(t)
 	for name, fault := range map[string]func(fleet, *harness.SimNode){

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -48,68 +47,6 @@ func TestSimLateNodeRevivesNothing(t *testing.T) {
 	}
 }
 
-// A node that has given up still needs the other for its next file.
-func TestSimNextFileNeedsTheLateNode(t *testing.T) {
-	pair(t, func(s *site, a, b *machine) {
-		s.stop(a, b)
-		s.start(a)
-		s.fill(a)
-		s.stop(a)
-		s.start(b)
-		s.must(b.cache().Delete(ctx, key(0)))
-		kill(b)
-		s.start(a)
-		s.has(0, a)
-	})
-}
-
-func TestSimFileIsUsedOnce(t *testing.T) {
-	pair(t, func(s *site, a, b *machine) {
-		s.stop(a, b)
-		s.start(a, b)
-		s.has(keys, a)
-		kill(a, b)
-		if took := s.start(a, b); took > 5*time.Second {
-			t.Errorf("the start after a crash took %v", took)
-		}
-		s.without(a, "crashed", "did not leave in order")
-		s.has(0, a, b)
-	})
-}
-
-func TestSimNodeJoinsAServingClusterAtOnce(t *testing.T) {
-	pair(t, func(s *site, a, b *machine) {
-		s.stop(a, b)
-		s.start(a)
-		if took := s.start(b); took > time.Second {
-			t.Errorf("b has waited for %v", took)
-		}
-		s.without(b, "outdated", "a serves already")
-		s.has(0, a, b)
-		s.fill(a)
-		s.stop(b)
-		if took := s.start(b); took > time.Second || b.node().Stats().NotRestored != "" {
-			t.Errorf("a rolling restart took %v, and reports %q", took, b.node().Stats().NotRestored)
-		}
-		s.has(keys, b)
-	})
-}
-
-// c has never met a, and hears of it from b.
-func TestSimNeedsPassToLaterMembers(t *testing.T) {
-	slow.Test(t)
-	simulate(t, 3, func(s *site, all ...*machine) {
-		a, b, c := all[0], all[1], all[2]
-		s.filled(a, b)
-		s.stop(a)
-		s.start(c)
-		s.stopApart(inTurn, b, c)
-		s.logged(c, "entries are saved", "needs=a,b")
-		s.start(a, b, c)
-		s.has(keys, a)
-	})
-}
-
 // The first node of a cluster often has no Join, so the others have to find it in time.
 func TestSimLateNodeWithoutJoinIsFound(t *testing.T) {
 	pair(t, func(s *site, a, b *machine) {
@@ -119,16 +56,6 @@ func TestSimLateNodeWithoutJoinIsFound(t *testing.T) {
 			s.startApart(59*time.Second, b, a)
 			s.has(keys, a)
 		}
-	})
-}
-
-func TestSimNewNodeWaitsWithTheOthers(t *testing.T) {
-	slow.Test(t)
-	simulate(t, 3, func(s *site, all ...*machine) {
-		s.filled(all[0], all[2])
-		s.stop(all[0], all[2])
-		s.startApart(10*time.Second, all...)
-		s.has(keys, all...)
 	})
 }
 
@@ -155,23 +82,6 @@ func TestSimOverride(t *testing.T) {
 		s.start(a)
 		s.logged(a, "DataOverride has no effect")
 		s.without(a, "incomplete", "have not come: b")
-	})
-}
-
-func TestSimLostMemberMayHaveServed(t *testing.T) {
-	pair(t, func(s *site, a, b *machine) {
-		s.Net.Split([]string{a.host.Name()}, []string{b.host.Name()}, sim.BlackHole)
-		s.agreed(a)
-		s.agreed(b)
-		time.Sleep(11 * time.Minute)
-		s.stop(a)
-		s.logged(a, "only together with the files of", "lost=b")
-		s.must(b.cache().Delete(ctx, key(0)))
-		kill(b)
-		s.Net.Heal()
-		s.start(a, b)
-		s.without(a, "outdated", "b was lost")
-		s.has(0, a)
 	})
 }
 

@@ -16,19 +16,11 @@ func TestSimStoriesNeedRulesOfFolders(t *testing.T) {
 		story     story
 		violation string
 	}{
-		{"ignores-lost-run", lateStories["a node has crashed in between, and serves again"], "reads the old value"},
-		{"trusts-lost-node", lateStories["the missing node was not seen to stop"], "reads the old value"},
-		{"merges-unexpected", lateStories["a member crashes before the late node comes"], "reads the old value"},
-		{"expects-after-crash", lateStories["a member crashes before the late node comes"], "reads the old value"},
 		{"merges-without-keeper", lateStories["the other crashes as the late node comes"], "reads the old value"},
 		{"lists-beside-late-node", lateStories["a user's sessions are ended just as the late node comes"], "reads the old value"},
-		{"forgets-expired", lateStories["a new value expires before the late node comes"], "reads the old value"},
 		{"supersedes-dropped", strictStories["the same, and they have little time"], "entries, want 200"},
 		{"expects-beside-folderless", lateStories["a member without a folder comes and goes"], "reads the old value"},
-		{"ends-tombstones", lateStories["other keys were deleted long before the late node comes"], "entries, want 200"},
 		{"vouches-for-folderless", strictStories["a node without a folder outlasts both sides"], "reads the old value"},
-		{"expects-trusted-briefly", returnStories["it comes an hour after the other"], "entries, want 180"},
-		{"empty-start-raises-floors", returnStories["it comes an hour after the other"], "entries, want 180"},
 		{"drops-only-with-folder", returnStories["it has crashed, and a member has no folder"], "entries, want 0"},
 		{"saves-no-ends", lateStories["a store's end outlasts a restart"], "reads the old value"},
 		{"hands-over-at-once", stopStories["three are 80 % full, 1 s apart"], "entries are lost"},

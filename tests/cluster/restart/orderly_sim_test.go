@@ -142,23 +142,6 @@ func TestSimLastNodeLogsWhatDoesNotFit(t *testing.T) {
 	})
 }
 
-// Each node starts again as soon as it has ended, as with "docker compose restart".
-func TestSimRestartsThatOverlapKeepEverything(t *testing.T) {
-	slow.Test(t)
-	simulate(t, 3, func(s *site, all ...*machine) {
-		s.filled(all...)
-		for _, apart := range []time.Duration{0, 3 * time.Millisecond, 100 * time.Millisecond, 700 * time.Millisecond} {
-			each(apart, all, func(m *machine) {
-				s.stop(m)
-				m.begin()
-			})
-			s.serve(all...)
-			s.agreed(all...)
-			s.has(keys, all[0])
-		}
-	})
-}
-
 func TestSimTokensRiseAcrossAStop(t *testing.T) {
 	simulate(t, 1, func(s *site, all ...*machine) {
 		m, ahead := all[0], 30*time.Second

@@ -15,10 +15,6 @@ import (
 // trust is the DataTrust of the packages.
 const trust = 15 * time.Minute
 
-// With the fence, a stop moves the versions 4 s ahead. An empty node that begins alone before that time would give its
-// deletions lower versions than the saved entries have, so the files are set aside. After leadPasses they are merged.
-const leadPasses = 5 * time.Second
-
 // A story is a mishap and its right result. It reports through site.Errorf, so that it can also find a deliberate mistake.
 type story struct {
 	nodes  int
@@ -54,13 +50,6 @@ func tellAll(t *testing.T, stories map[string]story) {
 	slow.Test(t)
 	for _, name := range slices.Sorted(maps.Keys(stories)) {
 		t.Run(name, func(t *testing.T) { stories[name].tell(t, false) })
-	}
-}
-
-// cutAll takes the network away from all machines.
-func (s *site) cutAll(how sim.Cut) {
-	for i, m := range s.machines {
-		s.cutOff(how, s.machines[i+1:], m)
 	}
 }
 

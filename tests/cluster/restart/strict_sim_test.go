@@ -13,21 +13,6 @@ import (
 
 func TestSimFilesWithoutTrust(t *testing.T) { tellAll(t, strictStories) }
 
-func networkGoesFirst(how sim.Cut) func(s *site, m ...*machine) {
-	return func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.remove(m[0], 20)
-		s.cutAll(how)
-		time.Sleep(300 * time.Millisecond)
-		each(0, m, func(m *machine) { _ = m.leave() }) // with an error if it has not dropped the others yet
-		s.Net.Heal()
-		s.start(m...)
-		s.agreed(m...)
-		s.hasAllBut(20, m...)
-		s.noTrouble(m...)
-	}
-}
-
 // pausedDuringStop plays a node that wakes up when the others have saved. It drops its copies, and then saves too.
 func pausedDuringStop(leaveTime time.Duration) func(s *site, m ...*machine) {
 	return func(s *site, m ...*machine) {
@@ -55,18 +40,8 @@ func pausedDuringStop(leaveTime time.Duration) func(s *site, m ...*machine) {
 }
 
 var strictStories = map[string]story{
-	"the network goes before the nodes":   {3, nil, networkGoesFirst(sim.BlackHole)},
-	"the same with the fence":             {3, fenced, networkGoesFirst(sim.BlackHole)},
-	"the same, and it rejects":            {3, nil, networkGoesFirst(sim.Refuse)},
 	"one is paused while the others stop": {3, nil, pausedDuringStop(10 * time.Second)},
 	"the same, and they have little time": {3, nil, pausedDuringStop(3 * time.Second)},
-	"a node that was cut off comes back to a serving cluster": {2, noBackups, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stopCutOff(m)
-		s.replaceBriefly(m[1], 20)
-		s.start(m[0])
-		s.lacks(20, m...)
-	}},
 	"sessions were ended while it was away": {2, noBackups, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.tagFirst(m[0], 20, "ada")
@@ -103,15 +78,6 @@ var strictStories = map[string]story{
 		s.start(m[:2]...)
 		s.lacks(20, m[0])
 	}},
-	"a new value has expired while it was away": {2, noBackups, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stopCutOff(m)
-		time.Sleep(5 * time.Minute)
-		s.replaceBriefly(m[1], 20)
-		s.stop(m[1])
-		s.start(m...)
-		s.hasAllBut(20, m...)
-	}},
 	"the majority has ended sessions, and restarts": {3, both(fenced, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.tagFirst(m[0], 20, "ada")
@@ -125,20 +91,6 @@ var strictStories = map[string]story{
 		s.start(m[1:]...)
 		s.start(m[0])
 		s.lacks(20, m[1])
-	}},
-	"a majority is enough with the fence": {3, fenced, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stopApart(300*time.Millisecond, m...)
-		if took := s.start(m[:2]...); took > 10*time.Second {
-			s.Errorf("they have waited for %v", took)
-		}
-		s.agreed(m[:2]...)
-		s.remove(m[0], 20)
-		s.hasAllBut(20, m[:2]...)
-		s.start(m[2])
-		s.agreed(m...)
-		s.hasAllBut(20, m...)
-		s.noTrouble(m...)
 	}},
 	"the nodes start in another order, and with other names": {2, nil, func(s *site, m ...*machine) {
 		s.filled(m...)

@@ -1,9 +1,6 @@
 package restart
 
 import (
-	"fmt"
-	"os"
-	"slices"
 	"testing"
 	"time"
 
@@ -11,7 +8,6 @@ import (
 	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNodeComesLate(t *testing.T) { tellAll(t, lateStories) }
@@ -47,71 +43,6 @@ var lateStories = map[string]story{
 		time.Sleep(time.Minute)
 		check(m[0])
 	}},
-	"the node with the empty volume is first, with the fence": {2, both(trusting, fenced), func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.must(os.RemoveAll(m[0].dir))
-		time.Sleep(leadPasses)
-		s.start(m[0])
-		s.start(m[1])
-		s.agreed(m...)
-		s.has(keys, m...)
-		s.noTrouble(m...)
-	}},
-	"the empty node begins while the saved versions are ahead": {2, both(trusting, fenced), func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.must(os.RemoveAll(m[0].dir))
-		s.start(m[0])
-		s.start(m[1])
-		s.without(m[1], "outdated", "a serves already")
-		s.logged(m[1], "level=WARN", "an unused file is set aside")
-	}},
-	"one of two is removed, and the other restarts": {2, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m[0])
-		time.Sleep(5 * time.Minute)
-		s.stop(m[1])
-		s.start(m[1])
-		s.has(keys, m[1])
-		if missing := m[1].node().Stats().FilesMissing; len(missing) > 0 {
-			s.Errorf("b misses the files of %q", missing)
-		}
-	}},
-	"the node that has handed everything over is first": {2, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stopApart(inTurn, m...)
-		s.start(m[0])
-		s.without(m[0], "incomplete", "have not come: b")
-		s.remove(m[0], 20)
-		s.start(m[1])
-		s.hasAllBut(20, m...)
-		s.noTrouble(m...)
-	}},
-	"the stop is too long ago": {2, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		time.Sleep(trust - 30*time.Second)
-		s.start(m[0])
-		s.logged(m[0], "waiting for the nodes", `then="sets its file aside"`)
-		s.has(0, m[0])
-		s.remove(m[0], 20)
-		s.start(m[1]) // now nobody is missing
-		s.hasAllBut(20, m...)
-	}},
-	"the missing node was not seen to stop": {2, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.cutAll(sim.BlackHole)
-		s.agreed(m[0])
-		s.agreed(m[1])
-		time.Sleep(cluster.DefaultPatience) // until then Leave would wait for b
-		s.stop(m[0])
-		time.Sleep(10 * time.Second) // for the leases of a
-		s.remove(m[1], 20)
-		s.start(m[0])
-		s.lacks(20, m[0])
-		s.without(m[0], "incomplete", "have not come: b")
-	}},
 	"a clear before the late node comes": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stop(m...)
@@ -119,14 +50,6 @@ var lateStories = map[string]story{
 		s.must(m[0].cache().Clear(ctx))
 		s.start(m[1])
 		s.has(0, m...)
-	}},
-	"a new value expires before the late node comes": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.start(m[0])
-		s.replaceBriefly(m[0], 20)
-		s.start(m[1])
-		s.hasAllBut(20, m...)
 	}},
 	"a user's sessions are ended before the late node comes": {3, both(trusting, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
@@ -213,42 +136,6 @@ var lateStories = map[string]story{
 			s.Errorf("b reports %q", got)
 		}
 	}},
-	"a node has crashed in between, and serves again": {2, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.start(m[0])
-		s.remove(m[0], 20)
-		kill(m[0])
-		s.start(m[0])
-		s.start(m[1])
-		s.lacks(20, m...)
-		s.without(m[1], "outdated", "a serves already")
-	}},
-	"it has crashed behind a partition, and serves again": {2, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.cutAll(sim.BlackHole)
-		s.start(m...)
-		s.remove(m[0], 20)
-		kill(m[0])
-		s.start(m[0])
-		s.Net.Heal()
-		s.agreed(m...)
-		harness.Eventually(s.T, "b drops its entries", func() bool { return m[1].node().Stats().NotRestored != "" || s.ExpectsErrors })
-		s.lacks(20, m...)
-	}},
-	"a member crashes before the late node comes": {3, both(trusting, noBackups), func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.start(m[:2]...)
-		s.remove(m[0], 100)
-		kill(m[1])
-		s.must(os.RemoveAll(m[1].dir)) // so it cannot tell
-		s.start(m[1])
-		s.start(m[2])
-		s.lacks(100, m...)
-		s.without(m[2], "outdated", "serves already")
-	}},
 	"a member without a folder comes and goes": {3, both(trusting, noBackups), func(s *site, m ...*machine) {
 		// No Join names the late node, so only the folders know that it is missing.
 		m[0].change = func(c *cluster.Config) { c.Join = nil }
@@ -280,33 +167,6 @@ var lateStories = map[string]story{
 		m[1].disk = nil
 		s.start(m[1])
 		s.has(keys, m...)
-	}},
-	"other keys were deleted long before the late node comes": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.start(m[0])
-		for i := range 1000 {
-			s.must(m[0].cache().Delete(ctx, fmt.Sprint("other", i)))
-		}
-		time.Sleep(time.Hour)
-		if st := m[0].node().Stats(); st.SlotsLost > 0 || !slices.Equal(st.FilesMissing, []string{"b"}) {
-			s.Errorf("a reports %d lost slots, and misses the files of %q", st.SlotsLost, st.FilesMissing)
-		}
-		s.start(m[1])
-		s.has(keys, m...)
-		if st := m[0].node().Stats(); st.SlotsLost > 0 || len(st.FilesMissing) > 0 {
-			s.Errorf("a reports %d lost slots, and misses the files of %q", st.SlotsLost, st.FilesMissing)
-		}
-	}},
-	"the late node has lost its file": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		s.start(m[0])
-		s.must(os.RemoveAll(m[1].dir))
-		s.start(m[1])
-		if st := m[0].node().Stats(); st.SlotsLost == 0 || len(st.FilesMissing) > 0 {
-			s.Errorf("a reports %d lost slots, and misses the files of %q", st.SlotsLost, st.FilesMissing)
-		}
 	}},
 	"the other crashes as the late node comes": {2, trusting, func(s *site, m ...*machine) {
 		s.filled(m...)

@@ -26,6 +26,13 @@ func (w *world) isWithin(s step) error {
 	return nil
 }
 
+func (w *world) isAfter(s step) error {
+	if took := w.now() - w.markedAt; took < s.time {
+		return fmt.Errorf("it has taken only %v", took)
+	}
+	return nil
+}
+
 func (w *world) isStable(step) error {
 	if count := w.dropped.Load(); count > 0 {
 		return fmt.Errorf("%d members were dropped", count)
@@ -43,13 +50,6 @@ func (w *world) sees(s step) error {
 		}
 		return fmt.Errorf("the members have these tables:%s", w.describeTables())
 	})(w, s)
-}
-
-func isActive(_ *world, p *process) error {
-	if p.Stats().SlotsActive == 0 {
-		return errors.New("it has no active slot")
-	}
-	return nil
 }
 
 func hasDroppedForLostWrites(w *world, p *process) error {
@@ -98,6 +98,16 @@ func (w *world) findsEntries(p *process, mayLose int) error {
 	return nil
 }
 
+func findsNothing(w *world, p *process) error {
+	c := workOf[*ledger](w).on(p).kept
+	return w.inParallel(accounts, func(_ *story, i int) error {
+		if value, err := c.Get(w.life, fmt.Sprint(i)); !cluster.IsMiss(err) {
+			return fmt.Errorf("the key %d has %q, %v", i, value, err)
+		}
+		return nil
+	})
+}
+
 // watch reads for twice the default Patience and more. These reads may fail. Then it does what keeps does.
 func (w *world) watch(s step) error {
 	for range 9 {
@@ -111,6 +121,19 @@ func (w *world) deleteAccounts(s step) error {
 	return onEach(func(w *world, p *process) error {
 		return w.callAccounts(s, func(ctx context.Context, s *story, i int) error { return workOf[*ledger](w).post(ctx, s, p, i, "") })
 	})(w, s)
+}
+
+// expireAccounts gives each account a new value, and waits until that has long expired.
+func expireAccounts(w *world, p *process) error {
+	x := workOf[*ledger](w)
+	c := x.on(p).kept
+	err := w.callAccounts(step{}, func(ctx context.Context, _ *story, i int) error {
+		item, _ := c.Read(ctx, fmt.Sprint(i)) // a miss has a version too
+		x.noteRemoved(i)
+		return c.SetIf(ctx, fmt.Sprint(i), []byte("brief"), item.Version, cluster.TTL(time.Second))
+	})
+	time.Sleep(time.Minute)
+	return err
 }
 
 // untagged is how many accounts may lose their tags after the step login. Two of the others share each tag.

@@ -58,18 +58,27 @@ var expectations = map[string]struct {
 
 	// See audits_test.go. From keeps on, they need the workload ledger.
 	"mark":    {"()", (*world).mark},
-	"within":  {"d", (*world).isWithin},  // since the mark, or the first start
+	"within":  {"d", (*world).isWithin}, // since the mark, or the first start
+	"after":   {"d", (*world).isAfter},
 	"stable":  {"()", (*world).isStable}, // nobody was dropped since then
 	"sees":    {"h*n", (*world).sees},
-	"active":  {"h+", onEach(isActive)},
 	"doubted": {"h", onEach(hasDroppedForLostWrites)},
 	"keeps":   {"h*n?", (*world).keeps}, // all entries but so many in a hundred
 	"audit":   {"n?", ifQuorate((*world).keeps)},
+	"empty":   {"h*", onEach(findsNothing)},
+	"expire":  {"h", onEach(expireAccounts)},
 	"watch":   {"hn?", (*world).watch},
 	"delete":  {"h", (*world).deleteAccounts},
 	"login":   {"()", ifQuorate((*world).logIn)},
 	"revoke":  {"n?", ifQuorate((*world).revoke)},
 	"page":    {"d", (*world).page},
+
+	// See reports_test.go. A q is a text in double quotes. From says on, they need the feature logs.
+	"reports":    {"h*q+", (*world).reports}, // "Field=value" or "Field!=value" of its Stats
+	"untroubled": {"()", onEach(hasNoTroubleWithItsFile)},
+	"says":       {"hn?q+", (*world).says}, // a line of its log has all the texts, or exactly so many lines
+	"omits":      {"hq+", (*world).omits},
+	"unrestored": {"hqq", (*world).isUnrestored}, // the cause, and a part of the explanation
 }
 
 func init() {

@@ -20,6 +20,7 @@ type step struct {
 	verb   string
 	hosts  []string // a letter, and perhaps a number
 	words  []string
+	quotes []string // texts in double quotes, without them
 	time   time.Duration
 	number uint64
 }
@@ -146,7 +147,7 @@ func parse(text string) (plan, error) {
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		for part := range strings.SplitSeq(line, ";") {
-			fields := strings.Fields(part)
+			fields := field.FindAllString(part, -1)
 			if len(fields) == 0 {
 				continue
 			}
@@ -164,7 +165,10 @@ func parse(text string) (plan, error) {
 	return p, nil
 }
 
-var hostName = regexp.MustCompile(`^[a-z][0-9]*$`)
+var (
+	field    = regexp.MustCompile(`"[^"]*"|\S+`)
+	hostName = regexp.MustCompile(`^[a-z][0-9]*$`)
+)
 
 func parseStep(fields []string) (step, error) {
 	s := step{text: strings.Join(fields, " "), verb: fields[0]}
@@ -185,11 +189,14 @@ func parseStep(fields []string) (step, error) {
 	for _, a := range arguments {
 		number, notNumber := strconv.ParseUint(a, 10, 64)
 		duration, notDuration := time.ParseDuration(a)
+		quote, notQuote := strconv.Unquote(a)
 		switch {
 		case notNumber == nil:
 			s.number, form = number, append(form, 'n')
 		case notDuration == nil:
 			s.time, form = duration, append(form, 'd')
+		case notQuote == nil:
+			s.quotes, form = append(s.quotes, quote), append(form, 'q')
 		case hostName.MatchString(a):
 			s.hosts, form = append(s.hosts, a), append(form, 'h')
 		case slices.Contains(known, a):
@@ -204,7 +211,7 @@ func parseStep(fields []string) (step, error) {
 	}
 	slices.Sort(form)
 	if !regexp.MustCompile("^" + want + "$").Match(form) {
-		return s, fmt.Errorf("has the arguments %q, want %q (duration, host, number, word)", form, want)
+		return s, fmt.Errorf("has the arguments %q, want %q (duration, host, number, quote, word)", form, want)
 	}
 	return s, nil
 }

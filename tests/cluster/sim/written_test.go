@@ -141,8 +141,13 @@ func TestSimDemandsCanFail(t *testing.T) {
 			t.Errorf("after %q, it stays true that %s", text, what)
 		}
 	}
-	w := play(t, read(t, "run ledger; with idle logs; start a b; mark; kill a; 1s; within 500ms; stable; doubted b"))
-	if len(w.violations) != 3 {
-		t.Errorf("three steps must fail, and the violations are %v", w.violations)
+	failing := []string{
+		"within 500ms", "after 1m", "stable", "doubted b", "empty", `unrestored b "crashed" ""`,
+		`reports "Members=2"`, `reports "Members!=1"`, `reports "Unknown!=1"`,
+		`says b "member left"`, `says b 2 "member lost"`, `omits b "member lost"`,
+	}
+	w := play(t, read(t, "run ledger; with idle logs; start a b; fill; mark; kill a; 1s;"+strings.Join(failing, ";")))
+	if len(w.violations) != len(failing) {
+		t.Errorf("%d steps must fail, and the violations are %v", len(failing), w.violations)
 	}
 }
