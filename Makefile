@@ -10,8 +10,8 @@ MISTAKES = $(GO) run ./tests/tools/mistakes/go
 NODE = ./internal/node $(addprefix ./internal/node/,client listing loading typedcache waiting)
 # The tests of whole clusters. With fewer slots, their simulations see more.
 CLUSTERS = $(NODE) ./tests/cluster/...
-# The tests that make test leaves to make stories. With their build, they take a third of go test ./...
-STORIES = $(NODE) $(addprefix ./tests/cluster/,calls failures loads membership patience restart) ./tests/chaos/...
+# The tests that make test leaves to make stories. With their build, they take over a third of go test ./...
+STORIES = $(NODE) $(addprefix ./tests/cluster/,calls failures loads membership patience restart) ./internal/usersessions ./tests/chaos/...
 except = $(GO) list ./... | grep -vxF "$$($(GO) list $(1))"
 FEWSLOTS = -overlay testdata/fewslots.json
 
@@ -39,7 +39,7 @@ quick: vet ## all code builds and passes vet, and the documents' examples and li
 
 # Many tests only wait, so more packages run at a time than there are processors.
 PACKAGES_AT_ONCE ?= $(shell expr $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)
-test: ## every layer in a short form; a second run repeats only what has changed
+test: ## the short tests, except the stories; a second run repeats only what has changed
 	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) $(ARGS) $$($(call except,$(STORIES)))
 
 stories: ## the rest of go test ./...: single cases of calls and faults in whole clusters

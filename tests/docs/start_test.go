@@ -11,7 +11,6 @@ import (
 
 // Two runs of the first page's program print what its table says, and nothing else.
 func TestStartPage(t *testing.T) {
-	slow.Long(t)
 	slow.Programs(t)
 	const page = "../../docs/start.md"
 	binary := buildProgram(t, page)

@@ -176,7 +176,7 @@ func (p *Peer) run(ctx context.Context, dialed func()) {
 		if err == nil {
 			timeout = firstDialFor
 			p.use(ctx, c, relayed)
-			// The pause counts too. Otherwise, between regular resets, it would keep each connection short and itself long.
+			// This time includes the pause. Otherwise a long pause between regular resets would never get short again.
 			if cfg.Now() >= lost+lastRedial {
 				pause.Reset()
 			}

@@ -99,13 +99,16 @@ func (w *world) findsEntries(p *process, mayLose int) error {
 }
 
 func findsNothing(w *world, p *process) error {
-	c := workOf[*ledger](w).on(p).kept
-	return w.inParallel(accounts, func(_ *story, i int) error {
-		if value, err := c.Get(w.life, fmt.Sprint(i)); !cluster.IsMiss(err) {
-			return fmt.Errorf("the key %d has %q, %v", i, value, err)
-		}
-		return nil
-	})
+	x := workOf[*ledger](w)
+	keys := x.untouchedKeys()
+	for i := range accounts {
+		keys = append(keys, fmt.Sprint(i))
+	}
+	values, err := x.on(p).kept.GetMany(w.life, keys)
+	if len(values) > 0 {
+		return fmt.Errorf("it finds %d values", len(values))
+	}
+	return err
 }
 
 // watch reads for twice the default Patience and more. These reads may fail. Then it does what keeps does.
@@ -126,11 +129,9 @@ func (w *world) deleteAccounts(s step) error {
 // expireAccounts gives each account a new value, and waits until that has long expired.
 func expireAccounts(w *world, p *process) error {
 	x := workOf[*ledger](w)
-	c := x.on(p).kept
 	err := w.callAccounts(step{}, func(ctx context.Context, _ *story, i int) error {
-		item, _ := c.Read(ctx, fmt.Sprint(i)) // a miss has a version too
 		x.noteRemoved(i)
-		return c.SetIf(ctx, fmt.Sprint(i), []byte("brief"), item.Version, cluster.TTL(time.Second))
+		return x.set(ctx, p, fmt.Sprint(i), []byte("brief"), cluster.TTL(time.Second))
 	})
 	time.Sleep(time.Minute)
 	return err

@@ -76,7 +76,7 @@ var expectations = map[string]struct {
 	// See reports_test.go. A q is a text in double quotes. From says on, they need the feature logs.
 	"reports":    {"h*q+", (*world).reports}, // "Field=value" or "Field!=value" of its Stats
 	"untroubled": {"()", onEach(hasNoTroubleWithItsFile)},
-	"says":       {"hn?q+", (*world).says}, // a line of its log has all the texts, or exactly so many lines
+	"says":       {"hn?q+", (*world).says}, // a line of its log has all the texts, or exactly so many lines (1 or more)
 	"omits":      {"hq+", (*world).omits},
 	"unrestored": {"hqq", (*world).isUnrestored}, // the cause, and a part of the explanation
 }

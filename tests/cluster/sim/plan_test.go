@@ -58,6 +58,7 @@ var features = []string{
 	"fresh",     // loaded rows are refreshed
 	"aged",      // the first nodes run for a minute before the calls; until then they forget no deletion or expiry
 	"vanishing", // after a Leave the host is silent, as that of a pod is
+	"final",     // the ledger has KeepDeleted
 	"trust",     // DataTrust is set
 	"logs",      // each process keeps its log for the steps, and does not print it
 	"idle",      // until the cluster has healed, only steps make calls
@@ -141,7 +142,7 @@ func (p plan) String() string {
 	return strings.Join(texts, "; ")
 }
 
-// parse reads a plan. A semicolon or a line ends a step, and # begins a comment.
+// parse reads a plan. A semicolon or a line ends a step, and # begins a comment, even inside quotes.
 func parse(text string) (plan, error) {
 	var p plan
 	for line := range strings.Lines(text) {

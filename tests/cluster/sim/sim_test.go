@@ -139,7 +139,7 @@ func TestWrongPlansAreRefused(t *testing.T) {
 }
 
 func TestSeedsDrawEveryStep(t *testing.T) {
-	drawn := map[string]bool{"demand": true, "busless": true, "swap": true, "idle": true, "trust": true, "logs": true, "vanishing": true} // only written plans have these
+	drawn := map[string]bool{"demand": true, "busless": true, "swap": true, "idle": true, "trust": true, "final": true, "logs": true, "vanishing": true} // only written plans have these
 	for name := range expectations {
 		drawn[name] = true
 	}

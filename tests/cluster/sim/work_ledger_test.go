@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -49,6 +50,9 @@ func (x *ledger) open(p *process) {
 	o := cluster.Options[[]byte]{WriteTimeout: writeTimeout}
 	a := &ledgerApp{cleared: openBytes(p, "cleared", o), tagged: openBytes(p, "tagged", o)}
 	o.Reserve = x.w.Reserve() * 2 / 3
+	if x.w.with("final") {
+		o.KeepDeleted = 10 * time.Minute
+	}
 	a.kept = openBytes(p, "ledger", o)
 	x.put(p, a)
 }
@@ -77,12 +81,29 @@ func (x *ledger) post(ctx context.Context, s *story, p *process, account int, va
 	if post.value == "" {
 		err = x.on(p).kept.Delete(ctx, fmt.Sprint(account))
 	} else {
-		err = x.on(p).kept.Set(ctx, fmt.Sprint(account), []byte(post.value), o...)
+		err = x.set(ctx, p, fmt.Sprint(account), []byte(post.value), o...)
 	}
 	if err == nil && s.stateOf(p) != killed {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		post.To = min(post.To, s.now())
+	}
+	return err
+}
+
+// set also replaces a deletion that KeepDeleted keeps.
+func (x *ledger) set(ctx context.Context, p *process, key string, value []byte, o ...cluster.SetOption) error {
+	c := x.on(p).kept
+	if !x.w.with("final") {
+		return c.Set(ctx, key, value, o...)
+	}
+	var err error
+	for range 10 { // another caller may write in between
+		item, _ := c.Read(ctx, key) // a miss has a version too
+		err = c.SetIf(ctx, key, value, item.Version, o...)
+		if !errors.Is(err, cluster.ErrChanged) {
+			break
+		}
 	}
 	return err
 }
@@ -156,12 +177,15 @@ func (x *ledger) readUntouched(s *story, p *process) error {
 	return err
 }
 
-func (x *ledger) missUntouched(s *story, p *process) ([]string, error) {
-	var keys []string
+func (x *ledger) untouchedKeys() (keys []string) {
 	for _, e := range x.untouched {
 		keys = append(keys, e.key)
 	}
-	values, err := x.on(p).kept.GetMany(context.Background(), keys)
+	return keys
+}
+
+func (x *ledger) missUntouched(s *story, p *process) ([]string, error) {
+	values, err := x.on(p).kept.GetMany(context.Background(), x.untouchedKeys())
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +196,12 @@ func (x *ledger) missUntouched(s *story, p *process) ([]string, error) {
 	return missing, nil
 }
 
-func (x *ledger) probe(p *process) error { return x.w.probeOwners(p, x.on(p).kept) }
+func (x *ledger) probe(p *process) error {
+	if x.w.with("final") { // after a loss, KeepDeleted refuses a plain Set
+		return x.w.probeOwners(p, x.on(p).tagged)
+	}
+	return x.w.probeOwners(p, x.on(p).kept)
+}
 
 func (x *ledger) check(s *story) {
 	for _, p := range s.running() {
