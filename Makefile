@@ -50,7 +50,7 @@ test-long: test stories ## make test, make stories, and the long tests
 	$(MAKE) real-time
 
 NIGHTLY = clusters seeds search mistakes race upgrade fuzz others
-test-nightly: $(NIGHTLY:%=nightly-%) ## what takes too long for each change; each job, such as nightly-fuzz, also runs alone
+test-nightly: $(NIGHTLY:%=nightly-%) ## what takes too long for each change; nightly-clusters, -seeds, -search, -mistakes, -race, -upgrade, -fuzz and -others also run alone
 
 nightly-clusters:
 	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
@@ -191,9 +191,10 @@ SEEDS ?= 100
 SEED ?= $(shell date +%s)
 MINUTES ?= 0
 REPLAY = $(GO) run ./tests/tools/replay/go test -vet=off -count=1 -timeout 24h -v ./tests/cluster/sim
+given = $(if $(filter file,$(origin $(1))),,$(2) $($(1)))
 sim: ## the simulator plays SEEDS (100) seeds from SEED on, with at least MINUTES virtual minutes of faults, or one PLAN
 ifdef PLAN
-	$(REPLAY) -run '^TestSim$$' -plan '$(PLAN)' $(ARGS)
+	$(REPLAY) -run '^TestSim$$' -plan "$$PLAN" $(call given,SEED,-seed) $(call given,SEEDS,-seeds) $(ARGS)
 else
 	$(REPLAY) -run '^TestSim$$' -seed $(SEED) -seeds $(SEEDS) -for $(MINUTES)m -shrink 100 $(ARGS)
 endif

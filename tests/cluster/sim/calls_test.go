@@ -84,6 +84,11 @@ var expectations = map[string]struct {
 func init() {
 	for name, e := range expectations {
 		verbs[name] = verb{e.form, func(w *world, s step) {
+			defer func() {
+				if cause := recover(); cause != nil { // the plan lacks the step's workload, or an earlier step
+					w.fail("a step fits its plan", "at %v, %s: %v", w.now(), s.text, cause)
+				}
+			}()
 			if err := e.do(w, s); err != nil {
 				w.fail(expected, "at %v, %s: %v", w.now(), s.text, err)
 			}
@@ -174,6 +179,9 @@ const filled = 1000
 // fill writes every account, and sets entries that nobody writes again.
 func (w *world) fill(s step) error {
 	ctx, x, list := context.Background(), workOf[*ledger](w), w.servingIn(s)
+	if len(list) == 0 {
+		return errNobodyServes
+	}
 	x.untouched = nil
 	for i := range filled {
 		x.untouched = append(x.untouched, entry{fmt.Sprint("kept", i), w.now()})
@@ -223,7 +231,7 @@ func (w *world) callAccounts(s step, call func(context.Context, *story, int) err
 
 // writeAccounts leaves some out, so that it does not hide what earlier steps have done.
 func (w *world) writeAccounts(s step) error {
-	list := w.servingIn(s)
+	x, list := workOf[*ledger](w), w.servingIn(s)
 	return w.callAccounts(s, func(ctx context.Context, s *story, i int) error {
 		if len(list) == 0 {
 			return errNobodyServes
@@ -231,7 +239,7 @@ func (w *world) writeAccounts(s step) error {
 		if s.oneIn(3) {
 			return nil
 		}
-		return workOf[*ledger](w).write(ctx, s, oneOf(s.r, list...), i)
+		return x.write(ctx, s, oneOf(s.r, list...), i)
 	})
 }
 

@@ -4,14 +4,15 @@
 //
 //	go test -v -run 'TestSim$' ./tests/cluster/sim -plan 'start a b c; partition c; 3s; start d; heal'
 //
-// "make sim" runs seeds so that most replay exactly, and shrinks a plan that fails. Once the fault is mended, keep
-// that plan as a file in testdata.
+// "make sim" runs seeds so that they replay, and shrinks a plan that fails. Once the fault is mended, keep
+// that plan as a .txt file in testdata.
 //
 //	sim_test.go         runs seeds and plans, and shrinks them
 //	plan_test.go        the text of a plan, and its settings
 //	steps_test.go       what each step does
 //	calls_test.go       the steps that make calls, and expect something
 //	audits_test.go      the steps that demand something at one point of a run
+//	reports_test.go     the steps that check Stats and logs
 //	stops_test.go       the steps that stop all nodes, and start them again
 //	written_test.go     plays the plans in testdata
 //	draw_test.go        draws a plan from a seed

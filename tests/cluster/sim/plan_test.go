@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -88,6 +90,14 @@ const (
 	expected = "a step gets what it expects"
 )
 
+func (c *settings) addWorkloads(s step) {
+	for _, name := range s.words {
+		if !slices.Contains(c.workloads, name) {
+			c.workloads = append(c.workloads, name)
+		}
+	}
+}
+
 func (c *settings) demand(s step) {
 	for _, word := range s.words {
 		c.demanded = append(c.demanded, demands[word]...)
@@ -106,16 +116,16 @@ var setters = map[string]struct {
 	set  func(*settings, step)
 }{
 	"seed":     {"n", func(c *settings, s step) { c.seed = s.number }},
-	"run":      {"w+", func(c *settings, s step) { c.workloads = append(c.workloads, s.words...) }}, // without it, all run
+	"run":      {"w+", (*settings).addWorkloads}, // without it, all run
 	"with":     {"w+", func(c *settings, s step) { c.features = append(c.features, s.words...) }},
 	"demand":   {"w+", (*settings).demand},
 	"busless":  {"h+", func(c *settings, s step) { c.busless = s.hosts }},
 	"backups":  {"n", func(c *settings, s step) { c.backups = int(s.number) }},
 	"fence":    {"n", func(c *settings, s step) { c.fence = int(s.number) }},
 	"zones":    {"n", func(c *settings, s step) { c.zones = int(s.number) }},
-	"kib":      {"n", func(c *settings, s step) { c.memory = int64(s.number) << 10 }},
+	"kib":      {"n", func(c *settings, s step) { c.memory = int64(s.number) << 10 }}, // of memory
 	"older":    {"n", func(c *settings, s step) { c.older, c.minor = true, byte(s.number) }},
-	"near":     {"d", func(c *settings, s step) { c.near = s.time }},
+	"near":     {"d", func(c *settings, s step) { c.near = s.time }}, // NearTTL
 	"failover": {"d", func(c *settings, s step) { c.failover = s.time }},
 	"patience": {"d", func(c *settings, s step) { c.patience = s.time }},
 	"switch":   {"d", func(c *settings, s step) { c.switchTakes = s.time }},
@@ -177,6 +187,11 @@ func parseStep(fields []string) (step, error) {
 	if _, err := time.ParseDuration(s.verb); err == nil {
 		s.verb, arguments = "wait", fields
 	}
+	want := verbs[s.verb].form + setters[s.verb].form
+	if want == "" {
+		return s, fmt.Errorf("has the unknown verb %q, want a duration such as 3s, a setting of %v, or one of %v",
+			s.verb, slices.Sorted(maps.Keys(setters)), slices.Sorted(maps.Keys(verbs)))
+	}
 	known := linkWords
 	switch s.verb {
 	case "run":
@@ -203,16 +218,38 @@ func parseStep(fields []string) (step, error) {
 		case slices.Contains(known, a):
 			s.words, form = append(s.words, a), append(form, 'w')
 		default:
-			return s, fmt.Errorf("has the word %q, want one of %q", a, known)
+			return s, fmt.Errorf("has the word %q, want a host such as a or b2, a number, a duration, a quote, or one of %q", a, known)
 		}
-	}
-	want := verbs[s.verb].form + setters[s.verb].form
-	if want == "" {
-		return s, fmt.Errorf("has the unknown verb %q", s.verb)
 	}
 	slices.Sort(form)
 	if !regexp.MustCompile("^" + want + "$").Match(form) {
 		return s, fmt.Errorf("has the arguments %q, want %q (duration, host, number, quote, word)", form, want)
 	}
-	return s, nil
+	return s, s.checkRange()
+}
+
+func (s step) checkRange() error {
+	switch {
+	case s.time < 0 && verbs[s.verb].do != nil && s.verb != "clock":
+		return errors.New("has a negative duration")
+	case s.time == 0 && (s.verb == "reset" || s.verb == "starve"):
+		return errors.New("needs a duration above 0")
+	case s.verb == "lose" && s.number > 50: // all losses of a segment are drawn at once, and would outlast heal
+		return errors.New("loses more than 50 packets in a hundred: use partition")
+	case s.verb == "older" && s.number > math.MaxUint8:
+		return errors.New("has a minor version above 255")
+	}
+	return nil
+}
+
+// unstarted returns the hosts that steps name, but none starts.
+func (p plan) unstarted() []string {
+	var named, started []string
+	for _, s := range p {
+		named = append(named, s.hosts...)
+		if slices.Contains([]string{"start", "client", "move", "replace", "swap"}, s.verb) {
+			started = append(started, s.hosts...)
+		}
+	}
+	return slices.DeleteFunc(named, func(host string) bool { return slices.Contains(started, host) })
 }

@@ -30,7 +30,7 @@ func eachSeed(t *testing.T, run func(*testing.T, plan)) {
 			case *harness.Seed == 0 && *harness.Seeds == 0:
 				run(t, read(t, *planText))
 			default:
-				run(t, read(t, fmt.Sprint(*planText, "; seed ", seed)))
+				run(t, read(t, fmt.Sprint(*planText, "\nseed ", seed)))
 			}
 		})
 	}
@@ -74,8 +74,11 @@ func TestSimReplays(t *testing.T) {
 
 func expectPromises(t *testing.T, p plan) {
 	t.Log(p)
+	if hosts := p.unstarted(); len(hosts) > 0 {
+		t.Logf("no step starts %v, so nothing happens there", hosts)
+	}
 	w := play(t, p)
-	t.Logf("%d results checked, %d excused; healed in %v; traffic %x", w.checked, w.excused, w.healing.Round(time.Millisecond), w.traffic)
+	t.Logf("%d results checked, %d others excused; healed in %v; traffic %x", w.checked, w.excused, w.healing.Round(time.Millisecond), w.traffic)
 	if len(w.violations) == 0 {
 		return
 	}
@@ -131,7 +134,10 @@ func TestShrink(t *testing.T) {
 }
 
 func TestWrongPlansAreRefused(t *testing.T) {
-	for _, text := range []string{"", "kill a", "start", "start a; explode a", "start a; cut a", "start a; 3", "run all; start a", "start a; slow a"} {
+	for _, text := range []string{
+		"", "kill a", "start", "start a; explode a", "start a; cut a", "start a; 3", "run all; start a", "start a; slow a",
+		"start a; -3s", "start a b; reset a b 0s", "start a; lose a 100", "older 300; start a",
+	} {
 		if _, err := parse(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}

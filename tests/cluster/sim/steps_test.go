@@ -41,7 +41,7 @@ var verbs = map[string]verb{
 	"lose":      {"h+n", (*world).losePackets},  // so many in a hundred
 	"reset":     {"dhh", (*world).resetStreams}, // that often
 	"forget":    {"hh", (*world).forgetStreams},
-	"heal":      {"h*", (*world).healLinks}, // ends the network's faults that name just these hosts, or all
+	"heal":      {"h*", (*world).healLinks}, // ends the network's faults that name just these hosts in this order, or all
 }
 
 func onProcesses(do func(*world, *process)) func(*world, step) {

@@ -142,7 +142,7 @@ func TestSimDemandsCanFail(t *testing.T) {
 		}
 	}
 	failing := []string{
-		"within 500ms", "after 1m", "stable", "doubted b", "empty", `unrestored b "crashed" ""`,
+		"within 500ms", "after 1m", "stable", "doubted b", "empty", "turns 1s", `unrestored b "crashed" ""`,
 		`reports "Members=2"`, `reports "Members!=1"`, `reports "Unknown!=1"`,
 		`says b "member left"`, `says b 2 "member lost"`, `omits b "member lost"`,
 	}
