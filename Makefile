@@ -39,7 +39,7 @@ quick: vet ## all code builds and passes vet, and the documents' examples and li
 
 # Many tests only wait, so more packages run at a time than there are processors.
 PACKAGES_AT_ONCE ?= $(shell expr $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)
-test: ## the short tests, except the stories; a second run repeats only what has changed
+test: ## the everyday tests, except the stories; a second run repeats only what has changed
 	$(GO) test -vet=off -p $(PACKAGES_AT_ONCE) $(ARGS) $$($(call except,$(STORIES)))
 
 stories: ## the rest of go test ./...: single cases of calls and faults in whole clusters

@@ -570,7 +570,7 @@ func TestOverflowIsNeverSkipped(t *testing.T) {
 }
 
 func TestSimStories(t *testing.T) {
-	slow.Test(t) // also for the race detector; make long runs each file with slow.IsLong
+	slow.Test(t) // make long runs it, because this file calls slow.IsLong
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) { simulate(t, 1, story) })
 	}

@@ -121,8 +121,9 @@ func (w *world) watch(s step) error {
 }
 
 func (w *world) deleteAccounts(s step) error {
+	x := workOf[*ledger](w)
 	return onEach(func(w *world, p *process) error {
-		return w.callAccounts(s, func(ctx context.Context, s *story, i int) error { return workOf[*ledger](w).post(ctx, s, p, i, "") })
+		return w.callAccounts(s, func(ctx context.Context, s *story, i int) error { return x.post(ctx, s, p, i, "") })
 	})(w, s)
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -85,8 +86,12 @@ func init() {
 	for name, e := range expectations {
 		verbs[name] = verb{e.form, func(w *world, s step) {
 			defer func() {
-				if cause := recover(); cause != nil { // the plan lacks the step's workload, or an earlier step
-					w.fail("a step fits its plan", "at %v, %s: %v", w.now(), s.text, cause)
+				switch cause := recover().(type) {
+				case nil:
+				case misfit:
+					w.fail("a step fits its plan", "%s: %s", s.text, cause)
+				default:
+					w.fail("no step panics", "%s: %v\n%s", s.text, cause, debug.Stack())
 				}
 			}()
 			if err := e.do(w, s); err != nil {
@@ -96,13 +101,16 @@ func init() {
 	}
 }
 
+// A misfit says what a plan lacks for one of its steps.
+type misfit string
+
 func workOf[T workload](w *world) (x T) {
 	for _, candidate := range w.work {
 		if x, ok := candidate.(T); ok {
 			return x
 		}
 	}
-	panic(fmt.Sprintf("a step needs the workload %T", x))
+	panic(misfit(fmt.Sprintf("it needs the workload %T", x)))
 }
 
 func (s step) means(p *process) bool {

@@ -242,14 +242,15 @@ func (s step) checkRange() error {
 	return nil
 }
 
-// unstarted returns the hosts that steps name, but none starts.
+// unstarted returns the hosts that steps name, and that none can start.
 func (p plan) unstarted() []string {
 	var named, started []string
 	for _, s := range p {
 		named = append(named, s.hosts...)
-		if slices.Contains([]string{"start", "client", "move", "replace", "swap"}, s.verb) {
+		if slices.Contains([]string{"start", "client", "move", "replace", "swap", "ambush"}, s.verb) {
 			started = append(started, s.hosts...)
 		}
 	}
-	return slices.DeleteFunc(named, func(host string) bool { return slices.Contains(started, host) })
+	slices.Sort(named)
+	return slices.DeleteFunc(slices.Compact(named), func(host string) bool { return slices.Contains(started, host) })
 }

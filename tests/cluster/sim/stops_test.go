@@ -48,6 +48,7 @@ func (w *world) bootHosts(s step) error {
 
 // gather is boot. Unless it needs a quorum, the first node must have all entries as soon as it serves.
 func (w *world) gather(s step) error {
+	workOf[*ledger](w) // fails here, and not in a goroutine
 	var anyServes atomic.Bool
 	return w.onHosts(s, func(h *host) error {
 		p := w.start(h, false)

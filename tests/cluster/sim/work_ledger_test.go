@@ -99,7 +99,10 @@ func (x *ledger) set(ctx context.Context, p *process, key string, value []byte, 
 	}
 	var err error
 	for range 10 { // another caller may write in between
-		item, _ := c.Read(ctx, key) // a miss has a version too
+		item, readErr := c.Read(ctx, key) // a miss has a version too
+		if readErr != nil && !cluster.IsMiss(readErr) {
+			return readErr
+		}
 		err = c.SetIf(ctx, key, value, item.Version, o...)
 		if !errors.Is(err, cluster.ErrChanged) {
 			break

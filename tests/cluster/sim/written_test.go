@@ -151,6 +151,6 @@ func TestSimDemandsCanFail(t *testing.T) {
 		t.Errorf("%d steps must fail, and the violations are %v", len(failing), w.violations)
 	}
 	if !play(t, read(t, "run ledger; with idle disk; start a; kill a; boot; untroubled")).breaks(expected) {
-		t.Error("a node that starts after a crash has no trouble with its file")
+		t.Error("the step untroubled passes after a crash")
 	}
 }
