@@ -20,7 +20,7 @@ type incident struct {
 	kind       kind
 	of         *process // nil unless it concerns one
 	hosts      []string // that a fault names
-	members    int      // that served at its beginning
+	members    int      // that served at its beginning; of a split, the most that served during it
 	untilWhole bool     // the monitor ends it when the cluster is whole
 	saved      bool     // of a stop of all: each host that was ever a member saves its entries
 	awake      bool     // of a split: a node was left out while it was not paused
@@ -194,6 +194,11 @@ func sharesMember(p, o *process) bool {
 }
 
 func (w *world) noteRepairs(members []*process) {
+	w.locked(func() {
+		if w.split != nil {
+			w.split.members = max(w.split.members, w.countServing())
+		}
+	})
 	if !agree(members) {
 		return
 	}
