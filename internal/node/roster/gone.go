@@ -9,7 +9,7 @@ import (
 
 // drop removes a member, and returns what is remembered of it. All ways out of the roster lead through here.
 func (r *Roster) drop(now time.Duration, o *other, how fate) *departed {
-	g := &departed{Record: o.Record, drops: drops{byUs: o.byUs, byThem: o.byThem}, fate: how, replaced: r.Members.runsAgain(&o.Record)}
+	g := &departed{Record: o.Record, latest: o.Record, drops: drops{byUs: o.byUs, byThem: o.byThem}, fate: how, replaced: r.Members.runsAgain(&o.Record)}
 	g.inTouch = g.seemsEnded() && o.lease.answeredAt > 0 && now < o.lease.answeredAt+r.Members.table.Times.Quorum
 	g.early = o.early || g.inTouch && !r.Pause.isAbsent()
 	mayHaveServed := (r.Pause.isAbsent() || r.Inquiry.open) && o.InTable() && o.isFirsthand()

@@ -44,6 +44,12 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	if g.neverReturns() || g != nil && from == FromOthers {
 		return
 	}
+	if g != nil && rec.State > g.latest.State {
+		g.latest = *rec
+	}
+	if g != nil && from == FromDial && rec.State < g.latest.State { // it may not tell again that it is active
+		rec = &g.latest
+	}
 	if g != nil && g.fate == portClosed && from != FromDial {
 		g.gossiped = g.gossiped || from == FromGossip
 		g.redial(rec, &r.out)

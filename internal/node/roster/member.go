@@ -146,8 +146,9 @@ const (
 type departed struct {
 	Record
 	drops
-	fate fate
-	at   time.Duration
+	fate   fate
+	at     time.Duration
+	latest Record // with its furthest state, which it may have told after the drop
 
 	inTouch     bool // its process seemed to have ended while its answer to a ping still counted
 	gossiped    bool // gossip still lists it

@@ -22,6 +22,7 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"awaiting-never-restarts", "four", ".pp.18 p...5", falseMiss},
 	{"awaits-ended-process", "two", ".p10 .x3", needlessWait},
 	{"bypassed-node-never-holds", "five", "s....9 .ss..14", staleRead},
+	{"dial-brings-old-state", "two", "c.32", noAgreement},
 	{"dropped-node-trusts-minority", "five", "p....9 .xx..9", oldValue},
 	{"drops-instead-of-holding", "five", "p....9 .pp..12", needlessDrop},
 	{"drops-without-witnesses", "three", "pp.10", hastyDrop},

@@ -49,6 +49,13 @@ var eventRules = map[string]func(*Roster) bool{
 		r.Heard(t0, FromGossip, recordOf('b', Active))
 		return len(r.Effects(false).Redial) == 1 && r.MayReturn('b')
 	},
+	"forgets-state-after-refusal": func(r *Roster) bool {
+		r.Heard(t0, FromGossip, recordOf('f', Joining))
+		r.Refused(t0, 'f')
+		r.Heard(t0, FromItself, recordOf('f', Active))
+		r.Heard(t0, FromDial, r.Effects(false).Redial...)
+		return len(r.Effects(false).Meet) == 1
+	},
 	"disowns-heard-member": func(r *Roster) bool {
 		b, f := r.Members.others['b'], r.Members.list('f', Active, voter)
 		b.known, f.known = true, true

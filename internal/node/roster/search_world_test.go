@@ -279,7 +279,11 @@ func (w *world) dial(i int) {
 	for j := range w.linked(i).all() {
 		if o := n.Members.others[idOf(j)]; (o == nil || !o.isFirsthand()) && w.finds(i, j) {
 			w.spreadHearsay(i)
-			n.Heard(w.now, FromDial, w.nodes[j].Self())
+			rec := w.nodes[j].Self()
+			if g := n.Members.gone[rec.ID]; g != nil && g.latest == rec { // the dials may have begun before it was active
+				rec.State = Joining
+			}
+			n.Heard(w.now, FromDial, rec)
 			w.apply(i)
 		}
 	}
