@@ -48,7 +48,7 @@ func (d *Directory) keep(now time.Duration, g *departed) {
 
 func (d *Directory) forgetLongGone(now time.Duration) {
 	maps.DeleteFunc(d.gone, func(_ protocol.Member, g *departed) bool {
-		return now >= g.at+rememberedFor && (g.neverReturns() || g.State < Active)
+		return now >= g.at+rememberedFor && (g.neverReturns() || max(g.State, g.latest.State) < Active)
 	})
 }
 

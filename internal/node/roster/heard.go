@@ -47,7 +47,7 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	if g != nil && rec.State > g.latest.State {
 		g.latest = *rec
 	}
-	if g != nil && from == FromDial && rec.State < g.latest.State { // it may not tell again that it is active
+	if g != nil && rec.State < g.latest.State { // a dial brings an old record, and the member might never repeat the new one
 		rec = &g.latest
 	}
 	if g != nil && g.fate == portClosed && from != FromDial {

@@ -53,6 +53,7 @@ var eventRules = map[string]func(*Roster) bool{
 		r.Heard(t0, FromGossip, recordOf('f', Joining))
 		r.Refused(t0, 'f')
 		r.Heard(t0, FromItself, recordOf('f', Active))
+		r.Members.forgetLongGone(t0 + rememberedFor)
 		r.Heard(t0, FromDial, r.Effects(false).Redial...)
 		return len(r.Effects(false).Meet) == 1
 	},
