@@ -40,8 +40,8 @@ func (w *world) isStable(step) error {
 	return nil
 }
 
-// sees returns at the moment when the hosts' tables have so many members.
-func (w *world) sees(s step) error {
+// awaitMembers returns at the moment when the hosts' tables have so many members.
+func (w *world) awaitMembers(s step) error {
 	return onEach(func(w *world, p *process) error {
 		for end := w.now() + healsWithin; w.now() < end; time.Sleep(200 * time.Microsecond) {
 			if len(p.parts.Members.View().Table.Members) == int(s.number) {
@@ -52,14 +52,7 @@ func (w *world) sees(s step) error {
 	})(w, s)
 }
 
-func hasDroppedForLostWrites(w *world, p *process) error {
-	if p.log.Count("rule=writes-lost") == 0 {
-		return fmt.Errorf("its log does not name the rule:\n%s", &p.log)
-	}
-	return hasDroppedInDoubt(w, p)
-}
-
-func (w *world) keeps(s step) error {
+func (w *world) boundLoss(s step) error {
 	return onEach(func(w *world, p *process) error { return w.findsEntries(p, int(s.number)) })(w, s)
 }
 
@@ -92,8 +85,9 @@ func (w *world) findsEntries(p *process, mayLose int) error {
 		return errors.Join(err, errMany)
 	}
 	count := len(missing) + int(missed.Load())
-	if 100*count > mayLose*(len(x.untouched)+int(written.Load())) {
-		w.fail(lost, "at %v, %v misses %d entries", begun, p, count)
+	total := len(x.untouched) + int(written.Load())
+	if 100*count > mayLose*total {
+		w.fail(lost, "at %v, %v misses %d of %d entries, want at most %d%%", begun, p, count, total, mayLose)
 	}
 	return nil
 }
@@ -111,13 +105,13 @@ func findsNothing(w *world, p *process) error {
 	return err
 }
 
-// watch reads for twice the default Patience and more. These reads may fail. Then it does what keeps does.
-func (w *world) watch(s step) error {
+// readRepeatedly reads for twice the default Patience and more. These reads may fail.
+func (w *world) readRepeatedly(s step) error {
 	for range 9 {
 		_ = w.readAccounts(step{hosts: s.hosts, time: time.Second})
 		time.Sleep(4 * time.Second)
 	}
-	return w.keeps(s)
+	return nil
 }
 
 func (w *world) deleteAccounts(s step) error {
@@ -138,12 +132,12 @@ func expireAccounts(w *world, p *process) error {
 	return err
 }
 
-// untagged is how many accounts may lose their tags after the step login. Two of the others share each tag.
+// untagged is how many accounts may lose their tags after writeTagged. Two of the others share each tag.
 const untagged = 40
 
 func userOf(account int) string { return fmt.Sprint("user", account/2) }
 
-func (w *world) logIn(s step) error {
+func (w *world) writeTagged(s step) error {
 	x, p := workOf[*ledger](w), w.servingIn(s)[0]
 	x.killedAtLogin = w.countKilled()
 	return w.callAccounts(s, func(ctx context.Context, s *story, i int) error {
@@ -164,8 +158,8 @@ func ifQuorate(do func(*world, step) error) func(*world, step) error {
 	}
 }
 
-// revoke removes some values of the step login in each way that there is, and overwrites so many others.
-func (w *world) revoke(overwrites step) error {
+// deleteInEachWay removes some values of writeTagged in each way that there is, and overwrites so many others.
+func (w *world) deleteInEachWay(overwrites step) error {
 	x, s := workOf[*ledger](w), w.newStory()
 	p := s.pick()
 	c := x.on(p).kept
@@ -189,8 +183,8 @@ func (w *world) revoke(overwrites step) error {
 	return errors.Join(errs...)
 }
 
-// page lists the ledger again and again for the duration, beside the next steps, in small pages and in large ones.
-func (w *world) page(s step) error {
+// beginListings lists the ledger again and again for the duration, beside the next steps, in small pages and in large ones.
+func (w *world) beginListings(s step) error {
 	x := workOf[*ledger](w)
 	c, want, end := x.on(w.servingIn(s)[0]).kept, x.untouched, w.now()+s.time
 	err := w.inParallel(50, func(s *story, _ int) error {

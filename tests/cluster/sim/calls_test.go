@@ -5,101 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
 )
-
-// expectations are the steps that only written plans have. Each takes time, and nothing excuses its error.
-// Without hosts, a step means all processes that serve and are not paused.
-var expectations = map[string]struct {
-	form string
-	do   func(*world, step) error
-}{
-	"settle":  {"d?h*", (*world).settle}, // within the duration
-	"gone":    {"h+", (*world).awaitEnd},
-	"probe":   {"h*", onEach((*world).probeProcess)},
-	"dropped": {"h+", onEach(hasDroppedInDoubt)},
-	"hits":    {"h+", onEach(func(w *world, p *process) error { return workOf[*locals](w).stillKeeps(p) })},
-
-	// These need the workload ledger. With a duration, each call has that deadline and may fail.
-	"fill":    {"()", (*world).fill},
-	"litter":  {"()", (*world).litter},
-	"write":   {"d?h*", (*world).writeAccounts},
-	"read":    {"d?h*", (*world).readAccounts},
-	"logout":  {"d", (*world).logOut},
-	"clear":   {"h", onEach(clearAndInvalidate)},
-	"recover": {"()", (*world).recover},
-
-	// These need the workload messages.
-	"open":     {"h+", onEach(openBusLate)},
-	"publish":  {"h+n?", (*world).publishOnce}, // to so many receivers
-	"warned":   {"d?h", expectLoss(true)},      // within the duration, or a minute
-	"unwarned": {"d?h", expectLoss(false)},
-
-	"races": {"()", (*world).beginLogouts}, // needs the workload sessions
-
-	// These need the workload locks.
-	"turns":    {"dh*", (*world).awaitTurns}, // the duration is the TTL
-	"unharmed": {"h+", onEach(hasKeptItsLocks)},
-
-	// See stops_test.go.
-	"boot":     {"d?h*", (*world).bootHosts},
-	"gather":   {"d", (*world).gather},
-	"stumble":  {"dh+", (*world).stumble},
-	"ambush":   {"dh+", (*world).ambush},
-	"stop":     {"d?h*", (*world).stopHosts},
-	"halt":     {"d?h*", (*world).halt},
-	"drain":    {"d", (*world).drain},
-	"collapse": {"d", (*world).collapse},
-	"wipe":     {"h", (*world).wipe}, // empties its data directory
-
-	// See audits_test.go. From keeps on, they need the workload ledger.
-	"mark":    {"()", (*world).mark},
-	"within":  {"d", (*world).isWithin}, // since the mark, or the first start
-	"after":   {"d", (*world).isAfter},
-	"stable":  {"()", (*world).isStable}, // nobody was dropped since then
-	"sees":    {"h*n", (*world).sees},
-	"doubted": {"h", onEach(hasDroppedForLostWrites)},
-	"keeps":   {"h*n?", (*world).keeps}, // all entries but so many in a hundred
-	"audit":   {"n?", ifQuorate((*world).keeps)},
-	"empty":   {"h*", onEach(findsNothing)},
-	"expire":  {"h", onEach(expireAccounts)},
-	"watch":   {"hn?", (*world).watch},
-	"delete":  {"h", (*world).deleteAccounts},
-	"login":   {"()", ifQuorate((*world).logIn)},
-	"revoke":  {"n?", ifQuorate((*world).revoke)},
-	"page":    {"d", (*world).page},
-
-	// See reports_test.go. A q is a text in double quotes. From says on, they need the feature logs.
-	"reports":    {"h*q+", (*world).reports}, // "Field=value" or "Field!=value" of its Stats
-	"untroubled": {"()", onEach(hasNoTroubleWithItsFile)},
-	"says":       {"hn?q+", (*world).says}, // a line of its log has all the texts, or exactly so many lines (1 or more)
-	"omits":      {"hq+", (*world).omits},
-	"unrestored": {"hqq", (*world).isUnrestored}, // the cause, and a part of the explanation
-}
-
-func init() {
-	for name, e := range expectations {
-		verbs[name] = verb{e.form, func(w *world, s step) {
-			defer func() {
-				switch cause := recover().(type) {
-				case nil:
-				case misfit:
-					w.fail("a step fits its plan", "%s: %s", s.text, cause)
-				default:
-					w.fail("no step panics", "%s: %v\n%s", s.text, cause, debug.Stack())
-				}
-			}()
-			if err := e.do(w, s); err != nil {
-				w.fail(expected, "at %v, %s: %v", w.now(), s.text, err)
-			}
-		}}
-	}
-}
 
 // A misfit says what a plan lacks for one of its steps.
 type misfit string
@@ -174,12 +85,7 @@ func (w *world) awaitEnd(s step) error {
 	return nil
 }
 
-func hasDroppedInDoubt(_ *world, p *process) error {
-	if p.Stats().DroppedInDoubt == 0 {
-		return errors.New("it counts no dropped entry")
-	}
-	return nil
-}
+func hasLocalHit(w *world, p *process) error { return workOf[*locals](w).stillKeeps(p) }
 
 // filled is how many entries the step fill sets. They fit into the reserve of a full node.
 const filled = 1000
@@ -208,8 +114,8 @@ func (w *world) fill(s step) error {
 	})
 }
 
-// litter gives most slots something to forget: values are deleted, or replaced by some that expire within 20 s.
-func (w *world) litter(s step) error {
+// fillTombstones gives most slots something to forget: values are deleted, or replaced by some that expire within 20 s.
+func (w *world) fillTombstones(s step) error {
 	ctx, c := context.Background(), workOf[*ledger](w).on(w.servingIn(s)[0]).kept
 	return w.inParallel(2*filled, func(s *story, i int) error {
 		key := "litter" + s.log.Next()
@@ -251,9 +157,9 @@ func (w *world) writeAccounts(s step) error {
 	})
 }
 
-// logOut deletes a few of the values that it finds. A quorum that has started empty finds none, which is as well,
+// deleteSome deletes a few of the values that it finds. A quorum that has started empty finds none, which is as well,
 // because the guarantees except that it vanishes unseen.
-func (w *world) logOut(s step) error {
+func (w *world) deleteSome(s step) error {
 	x, list := workOf[*ledger](w), w.servingIn(s)
 	return w.callAccounts(s, func(ctx context.Context, s *story, i int) error {
 		if len(list) == 0 || !s.oneIn(6) {
@@ -287,12 +193,16 @@ func clearAndInvalidate(w *world, p *process) error {
 	return errors.Join(x.on(p).cleared.Clear(ctx), x.on(p).tagged.InvalidateTags(ctx, "all"))
 }
 
+func (w *world) healEverything(step) error {
+	w.endFaults()
+	return nil
+}
+
 // recoversWithin is how soon no call fails any more, after trouble in which no process has died.
 const recoversWithin = 3 * time.Second
 
-// recover ends all faults, and lets all joins and leaves finish. Soon after that, reads and writes must succeed.
-func (w *world) recover(s step) error {
-	w.endFaults()
+// isAvailable lets all joins and leaves finish. Soon after that, reads and writes must succeed.
+func (w *world) isAvailable(s step) error {
 	await(startsWithin, func() bool {
 		return len(w.all(func(p *process) bool { return p.state < serving || p.state == leaving })) == 0
 	})

@@ -47,11 +47,13 @@ var faults = []func(*draft){
 	func(d *draft) { d.add(0, "roll", d.some(1+d.r.IntN(4))) },
 	(*draft).replace,
 	(*draft).churn,
-	func(d *draft) { d.add(0, "reboot", d.between(10*time.Millisecond, 5*time.Second)) },
+	func(d *draft) { d.add(0, "reboot", "downtime="+d.between(10*time.Millisecond, 5*time.Second).String()) },
 
 	func(d *draft) { d.during("resume", "pause", d.victim()) },
 	func(d *draft) { d.during("resume", "pause", d.side()) },
-	func(d *draft) { d.during("resume", "starve", d.side(), d.between(200*time.Millisecond, 3*time.Second)) },
+	func(d *draft) {
+		d.during("resume", "starve", d.side(), "pauses<="+d.between(200*time.Millisecond, 3*time.Second).String())
+	},
 	func(d *draft) { d.add(0, "clock", d.some(1), clockError(d.r)) },
 
 	func(d *draft) { d.during("heal", "partition", d.victim()) },
@@ -60,15 +62,19 @@ var faults = []func(*draft){
 		d.during("heal", "partition", d.side(), oneOf(d.r, linkWords...), oneOf(d.r, "", "", "rejecting"))
 	},
 	func(d *draft) {
-		d.during("heal", "partition", d.side(), d.between(100*time.Millisecond, 5*time.Second), oneOf(d.r, "", "", "rejecting"))
+		d.during("heal", "partition", d.side(), "flap="+d.between(100*time.Millisecond, 5*time.Second).String(), oneOf(d.r, "", "", "rejecting"))
 	},
 	func(d *draft) { d.during("heal", "cut", d.pair(), oneOf(d.r, "", "", "rejecting")) },
 	func(d *draft) {
 		d.during("heal", "slow", d.victim(), d.between(2*time.Millisecond, 300*time.Millisecond))
 	},
-	func(d *draft) { d.during("heal", "lose", d.some(1+d.r.IntN(9)), 1+d.r.IntN(1+d.r.IntN(30))) },
-	func(d *draft) { d.during("heal", "reset", d.pair(), d.between(20*time.Millisecond, time.Second)) },
-	func(d *draft) { d.add(0, "forget", d.pair()) },
+	func(d *draft) {
+		d.during("heal", "lose", d.some(1+d.r.IntN(9)), fmt.Sprintf("packets=%d%%", 1+d.r.IntN(1+d.r.IntN(30))))
+	},
+	func(d *draft) {
+		d.during("heal", "reset", d.pair(), "every="+d.between(20*time.Millisecond, time.Second).String())
+	},
+	func(d *draft) { d.add(0, "reset", d.pair(), "silently") },
 }
 
 // draw returns the plan of a seed.
@@ -117,13 +123,13 @@ func (d *draft) drawSettings(size int) {
 	set(4, "failover", cluster.MinFailover)
 	set(10, "patience -1s")
 	set(4, "zones", 2+r.IntN(2))
-	set(3, "switch", oneOf(r, "50ms", "100ms"))
+	set(3, "table-switch", oneOf(r, "50ms", "100ms"))
 	if majority := d.named/2 + 1; majority > 1 && majority <= size {
 		set(3, "fence", majority)
 	}
 	set(4, "with uneven")
 	set(5, "with skew")
-	set(3, "with rush")
+	set(3, "with simultaneous-start")
 	set(4, "with expiry")
 	set(3, "with standby")
 	set(3, "with keytags")
@@ -135,13 +141,13 @@ func (d *draft) drawSettings(size int) {
 	// These settings exclude each other, and some workloads need more memory or a newer protocol.
 	var unfit []string
 	switch {
-	case len(d.clients) == 0 && set(40, "older 0"):
+	case len(d.clients) == 0 && set(40, "older a protocol=5.0"):
 		unfit = []string{"change", "local", "messages", "locks"}
-	case set(14, "older", 2+r.IntN(2)):
+	case set(14, fmt.Sprint("older a protocol=5.", 2+r.IntN(2))):
 		unfit = []string{"change", "local", "messages"}
-	case set(20, "kib", tinyMemory>>10):
+	case set(20, fmt.Sprintf("memory %dKiB", tinyMemory>>10)):
 		unfit = []string{"change", "local", "messages", "locks", "sessions"}
-	case set(12, "kib", shortMemory>>10):
+	case set(12, fmt.Sprintf("memory %dKiB", shortMemory>>10)):
 		unfit = []string{"change", "local", "messages"}
 	default:
 		set(7, oneOf(r, "with full", "with padding"))
@@ -179,11 +185,11 @@ func (d *draft) during(end, verb, hosts string, more ...any) {
 func (d *draft) restart(verb string) {
 	name := d.victim()
 	d.add(0, verb, name)
-	again := oneOf(d.r, "start", "start", "move")
+	again := oneOf(d.r, "start", "start", "start new-address")
 	if !harness.OneIn(d.r, 6) {
 		d.add(d.between(10*time.Millisecond, 20*time.Second), again, name)
 	}
-	d.relocates = d.relocates || again == "move"
+	d.relocates = d.relocates || again == "start new-address"
 }
 
 // churn changes the members within milliseconds, so that they hear of the changes in different orders.
@@ -253,7 +259,7 @@ func (d *draft) pair() string {
 func (d *draft) victim() string {
 	name := oneOf(d.r, slices.Concat(d.members, d.clients)...)
 	if harness.OneIn(d.r, 3) {
-		d.add(0, "committed", name)
+		d.add(0, "await commit", name)
 	}
 	return name
 }

@@ -8,8 +8,10 @@
 // that plan as a .txt file in testdata.
 //
 //	sim_test.go         runs seeds and plans, and shrinks them
-//	plan_test.go        the text of a plan, and its settings
-//	steps_test.go       what each step does
+//	grammar_test.go     lists and explains all steps and settings
+//	parse_test.go       reads the text of a plan
+//	plan_test.go        a plan, and its settings
+//	steps_test.go       plays a step, and has the faults of processes
 //	calls_test.go       the steps that make calls, and expect something
 //	audits_test.go      the steps that demand something at one point of a run
 //	reports_test.go     the steps that check Stats and logs

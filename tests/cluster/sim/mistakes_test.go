@@ -31,7 +31,7 @@ const (
 var findings = []struct{ mistakes, breaks, plan string }{
 	{
 		"local/no-begin local/ignores-running local/ignores-ended local/shares-named-query local/ends-after-failure local/miss-lacks-tags",
-		behind, "run local; start a b c; 3s; committed a; kill a; 3s",
+		behind, "run local; start a b c; 3s; await commit a; kill a; 3s",
 	},
 	{"roster/returned-member-stays-missing", heals, "run local; start a b c; partition c; 3s; start d; 2s; heal"},
 	{"local/ignores-lag", behind, "run local; with standby; start a b"},
@@ -39,15 +39,15 @@ var findings = []struct{ mistakes, breaks, plan string }{
 		"change/no-marks change/no-first-delete change/removes-all-marks change/unmarks-after-failure change/ignores-marks " +
 			"change/answers-waiters change/stores-marked-result change/no-cache-marks change/no-first-invalidation change/no-first-clear " +
 			"change/ignores-everything change/ignores-marked-tags change/miss-is-unmarked protocol/miss-outlives-tags",
-		behind, "run change; start a b c; 3s; committed a; kill a; 3s",
+		behind, "run change; start a b c; 3s; await commit a; kill a; 3s",
 	},
 
 	{"stories/update-blindly", stale, "run updates; start a b"},
 	{"stories/update-loops", "Update ends", "run updates; start a b"},
 	{"stories/remove-always-finds stories/client-removes-nothing", "no two Removes find a value", "run updates; start a b; client x y"},
 	{"stories/keys-are-lost", "Keys lists every key", "run entries; start a b"},
-	{"stories/needs-newest-protocol", "calls are supported", "run entries; older 2; start a b"},
-	{"node/lists-only-owners", "no node serves an unlisted key", "run entries; kib 64; start a b c; 3s; 3s; 3s"},
+	{"stories/needs-newest-protocol", "calls are supported", "run entries; older a protocol=5.2; start a b"},
+	{"node/lists-only-owners", "no node serves an unlisted key", "run entries; memory 64KiB; start a b c; 3s; 3s; 3s"},
 	{"stories/wait-sleeps-on", "Wait wakes", "run waits; start a b"},
 	{"stories/wait-returns-at-once", "Wait waits", "run waits; start a b"},
 	{"stories/lock-is-taken-over", "a lock has one holder", "run locks; start a b"},
@@ -74,11 +74,11 @@ var findings = []struct{ mistakes, breaks, plan string }{
 	{"protocol/takes-from-one", heals, "run entries; backups 0; start a; start b; 1s; start c; 1s; start d"},
 	{"protocol/shows-before-validate", stale, "run shared; backups 2; with uneven; start a b c; 3s"},
 	{"cluster/wall-clock cluster/coarse-clock cluster/deadline-again", late, "run shared; start a b c; pause a; 500ms; clock b -1m; 3s"},
-	{"cluster/over-budget", "memory has its limit", "run entries; kib 18; start a b"},
+	{"cluster/over-budget", "memory has its limit", "run entries; memory 18KiB; start a b"},
 	{"cluster/repeats-grant", heals, "run locks; backups 0; with uneven; patience -1s; start a b c d; partition c rejecting; 2s; heal; 3s; kill d"},
 	{"cluster/same-incarnation", heals, "run entries; start a b c; kill a; 1s; start a; 2s; roll b"},
-	{"cluster/drops-failures", heals, "run entries; older 3; start a b c d; poweroff b; partition c; 10s; heal"},
-	{"cluster/late-events", heals, "run ledger; with idle; backups 0; patience -1s; older 3; start a b c d e f; lose a b c d e f 20; 20s; partition c f rejecting; 2580ms; heal c f; 30s"},
+	{"cluster/drops-failures", heals, "run entries; older a protocol=5.3; start a b c d; poweroff b; partition c; 10s; heal"},
+	{"cluster/late-events", heals, "run ledger; with idle; backups 0; patience -1s; older a protocol=5.3; start a b c d e f; lose a b c d e f packets=20%; 20s; partition c f rejecting; 2580ms; heal c f; 30s"},
 	{"protocol/depends-on-forgotten", "a SetIf fails after another write", "run updates; with aged; start a b; 5s"},
 
 	{"pubsub/publishes-before-start pubsub/publishes-without-waiting", inOrder, "messages/no-fault"},

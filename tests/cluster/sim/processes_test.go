@@ -252,7 +252,7 @@ func (w *world) configOf(p *process) cluster.Config {
 			return nil
 		}
 	}
-	if w.with("trust") {
+	if w.with("data-trust") {
 		c.DataTrust = 15 * time.Minute
 	}
 	if w.with("logs") {
@@ -366,7 +366,7 @@ func (w *world) leaveWithin(p *process, limit time.Duration) {
 		s.claimInTime("Leave", s.begun, limit+closesWithin)
 		w.revisit(p)
 		time.Sleep(w.roundTrip()) // a real host still sends what the process has written
-		if w.with("vanishing") {
+		if w.with("silent-after-leave") {
 			w.unplug(p.host)
 		}
 		w.bury(p)

@@ -31,19 +31,12 @@ func (p *process) hasStats(conditions ...string) error {
 	return nil
 }
 
-func hasNoTroubleWithItsFile(_ *world, p *process) error {
-	return p.hasStats("NotRestored=", "FileAside=")
+func (w *world) hasLogLine(s step) error {
+	return w.checkLog(s, func(lines int) bool { return lines > 0 })
 }
 
-func (w *world) says(s step) error {
-	if s.number == 0 {
-		return w.checkLog(s, func(lines int) bool { return lines > 0 })
-	}
+func (w *world) countLogLines(s step) error {
 	return w.checkLog(s, func(lines int) bool { return lines == int(s.number) })
-}
-
-func (w *world) omits(s step) error {
-	return w.checkLog(s, func(lines int) bool { return lines == 0 })
 }
 
 // checkLog counts the lines that have all of a step's quotes. It takes the host's last process, even if that has ended.
@@ -64,6 +57,6 @@ func (w *world) isUnrestored(s step) error {
 	cause, why := s.quotes[0], s.quotes[1]
 	return errors.Join(
 		w.reports(step{hosts: s.hosts, quotes: []string{"NotRestored=" + cause, "Restored=0"}}),
-		w.says(step{hosts: s.hosts, quotes: []string{"level=WARN", "starting without saved entries", why, "cause=" + cause}}),
+		w.hasLogLine(step{hosts: s.hosts, quotes: []string{"level=WARN", "starting without saved entries", why, "cause=" + cause}}),
 	)
 }

@@ -136,7 +136,7 @@ func TestShrink(t *testing.T) {
 func TestWrongPlansAreRefused(t *testing.T) {
 	for _, text := range []string{
 		"", "kill a", "start", "start a; explode a", "start a; cut a", "start a; 3", "run all; start a", "start a; slow a",
-		"start a; -3s", "start a b; reset a b 0s", "start a; lose a 100", "older 300; start a",
+		"start a; -3s", "start a b; reset a b every=0s", "start a; lose a packets=100%", "older a protocol=5.300; start a",
 	} {
 		if _, err := parse(text); err == nil {
 			t.Errorf("%q is accepted", text)
@@ -145,19 +145,29 @@ func TestWrongPlansAreRefused(t *testing.T) {
 }
 
 func TestSeedsDrawEveryStep(t *testing.T) {
-	drawn := map[string]bool{"demand": true, "busless": true, "swap": true, "idle": true, "trust": true, "final": true, "logs": true, "vanishing": true} // only written plans have these
-	for name := range expectations {
-		drawn[name] = true
-	}
-	for seed := range uint64(200) {
-		for _, s := range draw(seed) {
-			drawn[s.verb] = true
+	drawn := make(map[string]bool)
+	note := func(p plan) {
+		for _, s := range p {
+			drawn[s.form.usage] = true
 			for _, word := range s.words {
 				drawn[word] = true
 			}
 		}
 	}
-	if want := len(verbs) + len(setters) + len(features) + len(workloads) + len(linkWords); len(drawn) != want {
-		t.Errorf("only %d of %d words are drawn: %v", len(drawn), want, drawn)
+	// Only written plans have these.
+	note(read(t, "demand no-stale-read; no-pubsub a; with idle data-trust keep-deleted logs silent-after-leave; start a; replace a b at-once"))
+	for seed := range uint64(200) {
+		note(draw(seed))
+	}
+	wanted := slices.Concat(features, workloadNames(), linkWords, []string{"new-address"})
+	for _, f := range grammar {
+		if _, isTask := f.does.(task); !isTask {
+			wanted = append(wanted, f.usage)
+		}
+	}
+	for _, want := range wanted {
+		if !drawn[want] {
+			t.Errorf("no seed draws %q", want)
+		}
 	}
 }

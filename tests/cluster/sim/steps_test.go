@@ -1,47 +1,34 @@
 package sim
 
 import (
+	"runtime/debug"
 	"slices"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-type verb struct {
-	form string
-	do   func(*world, step)
+func (w *world) playStep(s step) {
+	if inject, ok := s.form.does.(fault); ok {
+		inject(w, s)
+		return
+	}
+	defer func() {
+		switch cause := recover().(type) {
+		case nil:
+		case misfit:
+			w.fail("a step fits its plan", "%s: %s", s.text, cause)
+		default:
+			w.fail("no step panics", "%s: %v\n%s", s.text, cause, debug.Stack())
+		}
+	}()
+	if err := s.form.does.(task)(w, s); err != nil {
+		w.fail(expected, "at %v, %s: %v", w.now(), s.text, err)
+	}
 }
 
-// verbs are the steps of a plan. A form is a pattern of the sorted arguments: d is a duration, h a host, n a number and
-// w a word. Only the first start, wait, committed and reboot take time. The others go on beside the next steps.
-// calls_test.go adds the steps of written plans.
-var verbs = map[string]verb{
-	"wait":      {"d", (*world).wait},
-	"committed": {"h", onProcesses((*world).awaitCommit)}, // so that the next step hits a Change after its commit
-
-	"start":    {"h+", (*world).startMembers},
-	"client":   {"h+", (*world).startClients},
-	"move":     {"h+", (*world).move}, // starts with another address
-	"leave":    {"h+", onProcesses((*world).leave)},
-	"kill":     {"h+", onProcesses(func(w *world, p *process) { w.kill(p, crash) })},
-	"poweroff": {"h+", onProcesses(func(w *world, p *process) { w.kill(p, powerLoss) })},
-	"roll":     {"h+", (*world).roll},
-	"replace":  {"(hh)+", (*world).replace},
-	"swap":     {"(hh)+", (*world).swap},
-	"reboot":   {"d", (*world).reboot},
-
-	"pause":  {"h+", onProcesses((*world).pause)},
-	"starve": {"dh+", (*world).starve},
-	"resume": {"h+", onProcesses((*world).resume)},
-	"clock":  {"dh", (*world).jumpClock},
-
-	"partition": {"d?h+w*", (*world).partition}, // from all others; with a duration, it comes and goes that often
-	"cut":       {"hhw*", (*world).cutLink},
-	"slow":      {"dh+", (*world).slowLinks},
-	"lose":      {"h+n", (*world).losePackets},  // so many in a hundred
-	"reset":     {"dhh", (*world).resetStreams}, // that often
-	"forget":    {"hh", (*world).forgetStreams},
-	"heal":      {"h*", (*world).healLinks}, // ends the network's faults that name just these hosts in this order, or all
+func killBy(how kind) fault {
+	return onProcesses(func(w *world, p *process) { w.kill(p, how) })
 }
 
 func onProcesses(do func(*world, *process)) func(*world, step) {
@@ -69,19 +56,13 @@ func (w *world) awaitCommit(p *process) {
 
 func (w *world) startMembers(s step) {
 	for _, name := range s.hosts {
-		w.start(w.host(name, false), false)
+		w.start(w.host(name, false), s.has("new-address"))
 	}
 }
 
 func (w *world) startClients(s step) {
 	for _, name := range s.hosts {
 		w.start(w.host(name, true), false)
-	}
-}
-
-func (w *world) move(s step) {
-	for _, name := range s.hosts {
-		w.start(w.host(name, false), true)
 	}
 }
 
@@ -110,8 +91,7 @@ func (w *world) replace(s step) {
 	})
 }
 
-// swap is replace for all pairs at once.
-func (w *world) swap(s step) {
+func (w *world) replaceAtOnce(s step) {
 	w.deploys.Go(func() {
 		var fresh, old []*process
 		for pair := range slices.Chunk(s.hosts, 2) {

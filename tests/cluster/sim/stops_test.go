@@ -46,8 +46,8 @@ func (w *world) bootHosts(s step) error {
 	return w.onHosts(s, func(h *host) error { return w.awaitStart(w.start(h, false)) })
 }
 
-// gather is boot. Unless it needs a quorum, the first node must have all entries as soon as it serves.
-func (w *world) gather(s step) error {
+// bootAndCheckFirst expects that the first node has all entries as soon as it serves, unless it needs a quorum.
+func (w *world) bootAndCheckFirst(s step) error {
 	workOf[*ledger](w) // fails here, and not in a goroutine
 	var anyServes atomic.Bool
 	return w.onHosts(s, func(h *host) error {
@@ -59,8 +59,8 @@ func (w *world) gather(s step) error {
 	})
 }
 
-// stumble is boot, but some processes die early, or when DataWait is over.
-func (w *world) stumble(s step) error {
+// bootWithCrashes lets some processes die early, or when DataWait is over.
+func (w *world) bootWithCrashes(s step) error {
 	return w.onHosts(s, func(h *host) error {
 		p := w.start(h, false)
 		defer w.doom(p, oneOf(w.random(), time.Second, dataWait+time.Second))()
@@ -92,8 +92,8 @@ func (p *process) watchDisk(beforeStep func(string)) (stop func()) {
 	return func() { p.beforeDiskStep.Store(nil) }
 }
 
-// ambush boots the first host. The others are killed the duration after it has decided to merge its file.
-func (w *world) ambush(s step) error {
+// bootAndKillOthers boots the first host. The others are killed the duration after it has decided to merge its file.
+func (w *world) bootAndKillOthers(s step) error {
 	p, victims := w.start(w.host(s.hosts[0], false), false), w.runningOn(s.hosts[1:]...)
 	defer p.watchDisk(func(step string) {
 		if step != "remove entries" {
@@ -107,35 +107,24 @@ func (w *world) ambush(s step) error {
 }
 
 func (w *world) stopHosts(s step) error {
+	if s.has("under-writes") {
+		defer w.keepWriting()()
+	}
+	if s.has("some-crash") {
+		for _, p := range w.members() {
+			defer w.doom(p, 0)()
+		}
+	}
 	return w.onHosts(s, func(h *host) (err error) {
 		for _, p := range w.runningOn(h.Name()) {
 			w.leaveWithin(p, stopsWithin)
 			<-p.ended
-			err = p.leaveErr
+			if !s.has("may-fail") {
+				err = p.leaveErr
+			}
 		}
 		return err
 	})
-}
-
-// halt is stop, but a Leave may fail.
-func (w *world) halt(s step) error {
-	_ = w.stopHosts(s)
-	return nil
-}
-
-// drain is stop under writes.
-func (w *world) drain(s step) error {
-	defer w.keepWriting()()
-	return w.stopHosts(s)
-}
-
-// collapse is drain, but some processes die.
-func (w *world) collapse(s step) error {
-	defer w.keepWriting()()
-	for _, p := range w.members() {
-		defer w.doom(p, 0)()
-	}
-	return w.halt(s)
 }
 
 // keepWriting gives each untagged account one writer, so a confirmed write must win over the failed ones before it.

@@ -50,7 +50,7 @@ func (x *ledger) open(p *process) {
 	o := cluster.Options[[]byte]{WriteTimeout: writeTimeout}
 	a := &ledgerApp{cleared: openBytes(p, "cleared", o), tagged: openBytes(p, "tagged", o)}
 	o.Reserve = x.w.Reserve() * 2 / 3
-	if x.w.with("final") {
+	if x.w.with("keep-deleted") {
 		o.KeepDeleted = 10 * time.Minute
 	}
 	a.kept = openBytes(p, "ledger", o)
@@ -94,7 +94,7 @@ func (x *ledger) post(ctx context.Context, s *story, p *process, account int, va
 // set also replaces a deletion that KeepDeleted keeps.
 func (x *ledger) set(ctx context.Context, p *process, key string, value []byte, o ...cluster.SetOption) error {
 	c := x.on(p).kept
-	if !x.w.with("final") {
+	if !x.w.with("keep-deleted") {
 		return c.Set(ctx, key, value, o...)
 	}
 	var err error
@@ -200,7 +200,7 @@ func (x *ledger) missUntouched(s *story, p *process) ([]string, error) {
 }
 
 func (x *ledger) probe(p *process) error {
-	if x.w.with("final") { // after a loss, KeepDeleted refuses a plain Set
+	if x.w.with("keep-deleted") { // after a loss, KeepDeleted refuses a plain Set
 		return x.w.probeOwners(p, x.on(p).tagged)
 	}
 	return x.w.probeOwners(p, x.on(p).kept)

@@ -20,7 +20,7 @@ type locks struct {
 	w    *world
 	last sync.Map // the last holding of each lock
 
-	// Only the step turns begins a contest, for one more lock.
+	// Only awaitTurns begins a contest, for one more lock.
 	contest    context.Context
 	endContest context.CancelFunc
 	prize      string

@@ -20,7 +20,7 @@ import (
 type sessions struct {
 	apps[[]*sessionStore]
 	w       *world
-	logouts logouts // only the step races begins them
+	logouts logouts // only beginLogouts begins them
 }
 
 // sessionStore is what the story needs of each store.

@@ -118,7 +118,7 @@ func (w *world) run(p plan) {
 	if w.with("skew") {
 		w.begin(incident{kind: wrongClock})
 	}
-	steps := slices.DeleteFunc(slices.Clone(p), func(s step) bool { return verbs[s.verb].do == nil })
+	steps := p.withoutSettings()
 	if !w.form(steps[0]) {
 		return
 	}
@@ -135,7 +135,7 @@ func (w *world) run(p plan) {
 		if s.verb != "wait" {
 			w.say("> %s", s.text)
 		}
-		verbs[s.verb].do(w, s)
+		w.playStep(s)
 		w.stir()
 	}
 	w.endFaults()
@@ -160,7 +160,7 @@ func (w *world) form(first step) bool {
 	}
 	for i, h := range w.memberHosts() {
 		p := w.start(h, false)
-		if !w.with("rush") && i+1 >= w.fence {
+		if !w.with("simultaneous-start") && i+1 >= w.fence {
 			<-p.started
 		}
 	}

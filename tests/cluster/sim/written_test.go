@@ -115,6 +115,34 @@ func cutOptions(text string) (options []string, rest string) {
 	panic("a brace is not closed: " + text)
 }
 
+// Each variant parses with many choices, and the grammar has no task that the plans never use.
+func TestWrittenPlansParse(t *testing.T) {
+	used := make(map[string]bool)
+	for name, written := range writtenPlans() {
+		seeds := uint64(1)
+		if choice.MatchString(written) {
+			seeds = 20
+		}
+		for _, text := range variants(written) {
+			for seed := range seeds {
+				p, err := parse(resolve(text, seed))
+				if err != nil {
+					t.Errorf("%s: %v", name, err)
+					break
+				}
+				for _, s := range p {
+					used[s.form.usage] = true
+				}
+			}
+		}
+	}
+	for _, f := range grammar {
+		if _, isTask := f.does.(task); isTask && !used[f.usage] {
+			t.Errorf("no plan has the step %q", f.usage)
+		}
+	}
+}
+
 func TestWrittenPlansVary(t *testing.T) {
 	plans := make(map[string]bool)
 	for seed := range uint64(100) {
@@ -131,26 +159,27 @@ func TestWrittenPlansVary(t *testing.T) {
 func TestSimDemandsCanFail(t *testing.T) {
 	slow.Test(t)
 	for what, text := range map[string]string{
-		lost:     "demand entries; backups 0; kill a",
-		lastWins: "demand merges; backups 0; kill a",
-		stale:    "demand reads; partition a; settle a; settle b; write a; read b",
-		deployed: "demand deploys; patience 1m; pause a; leave b; 25s",
-		expected: "partition a; 5s; settle 1s",
+		lost:     "demand no-lost-entry; backups 0; kill a",
+		lastWins: "demand last-write-wins; backups 0; kill a",
+		stale:    "demand no-stale-read; partition a; expect settled a; expect settled b; write a; read b",
+		deployed: "demand deploys-succeed; patience 1m; pause a; leave b; 25s",
+		expected: "partition a; 5s; expect settled within=1s",
 	} {
 		if !play(t, read(t, "run ledger; with idle; start a b; fill;"+text)).breaks(what) {
 			t.Errorf("after %q, it stays true that %s", text, what)
 		}
 	}
 	failing := []string{
-		"within 500ms", "after 1m", "stable", "doubted b", "empty", "turns 1s", `unrestored b "crashed" ""`,
-		`reports "Members=2"`, `reports "Members!=1"`, `reports "Unknown!=1"`,
-		`says b "member left"`, `says b 2 "member lost"`, `omits b "member lost"`,
+		"expect elapsed<=500ms", "expect elapsed>=1m", "expect no-member-dropped", "expect empty", "expect lock-acquired ttl=1s",
+		`expect not-restored b "crashed" ""`, `expect stats b "DroppedInDoubt!=0"`,
+		`expect stats "Members=2"`, `expect stats "Members!=1"`, `expect stats "Unknown!=1"`,
+		`expect log b "member left"`, `expect log b lines=2 "member lost"`, `expect log b lines=0 "member lost"`,
 	}
 	w := play(t, read(t, "run ledger; with idle logs; start a b; fill; mark; kill a; 1s;"+strings.Join(failing, ";")))
 	if len(w.violations) != len(failing) {
 		t.Errorf("%d steps must fail, and the violations are %v", len(failing), w.violations)
 	}
-	if !play(t, read(t, "run ledger; with idle disk; start a; kill a; boot; untroubled")).breaks(expected) {
-		t.Error("the step untroubled passes after a crash")
+	if !play(t, read(t, `run ledger; with idle disk; start a; kill a; boot; expect stats "NotRestored="`)).breaks(expected) {
+		t.Error("NotRestored is empty after a crash")
 	}
 }
