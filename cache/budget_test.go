@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The stores of these tests have 32 shards, as one with the default Config has.
@@ -46,6 +48,7 @@ func evictions(s *Store) uint64 {
 }
 
 func TestDefaultStoreHolds255ValuesOf1MiB(t *testing.T) {
+	slow.Test(t)
 	s, _ := open(t, Config{})
 	for i := range 255 {
 		put(t, s, numbered(0, i), Entry{Version: 1, Value: zeros})

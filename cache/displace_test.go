@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The caches of a crowded store. All its entries are of one size.
@@ -115,6 +117,7 @@ func TestHotCopiesLeaveASmallCacheMostOfItsRoom(t *testing.T) {
 
 // A tenth of the new entries are set, and nobody reads them. Without hot copies they would have a tenth of the store.
 func TestSkippedValuesDoNotPushOutTheLoadedOnes(t *testing.T) {
+	slow.Test(t)
 	c := newCrowded(t, crowdedEntries)
 	most := 0
 	for range 100 {

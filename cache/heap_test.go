@@ -12,6 +12,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const testBudget = 16 << 20
@@ -72,6 +74,7 @@ func TestStoreWithRoomHasNoColdRecord(t *testing.T) {
 
 // Each key is read all the time, so no record gives way by itself.
 func TestHeapOfAFullStoreIsSmall(t *testing.T) {
+	slow.Test(t)
 	for _, size := range []int{100, 8000, 100_000} {
 		s := openMapping(t)
 		count := fillPart(t, s, 1, 0.999, size)
@@ -88,6 +91,7 @@ func TestHeapOfAFullStoreIsSmall(t *testing.T) {
 }
 
 func TestValueThatIsReadOftenBecomesAndStaysHot(t *testing.T) {
+	slow.Test(t)
 	for name, read := range map[string]func(*Store, Ref){
 		"Get": func(s *Store, ref Ref) { get(s, Owned, ref) },
 		"Use": (*Store).Use,
@@ -169,6 +173,7 @@ func TestColdValueThatIsDecodedOftenGetsItsForm(t *testing.T) {
 }
 
 func TestMemoryReturns(t *testing.T) {
+	slow.Test(t)
 	needsMapping(t)
 	for name, end := range map[string]func(*Store){
 		"Close": (*Store).Close,
@@ -237,6 +242,7 @@ func TestSegmentsFollowAMemoryLimit(t *testing.T) {
 
 // Some values of each size are read, so they stay among those of the next size.
 func TestValuesThatChangeTheirSize(t *testing.T) {
+	slow.Test(t)
 	needsMapping(t)
 	s := openMapping(t)
 	liveHeap := func() float64 {
@@ -350,6 +356,7 @@ func TestPeekWithoutValueHasTheRest(t *testing.T) {
 }
 
 func TestSegmentsAreMappedAgainAfterALimit(t *testing.T) {
+	slow.Test(t)
 	needsMapping(t)
 	s := openMapping(t)
 	debug.SetMemoryLimit(1 << 40)

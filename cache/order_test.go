@@ -155,7 +155,7 @@ func TestOrderNeverEvictsTheRecordToKeep(t *testing.T) {
 // The hit ratio is at least that of an exact LRU with the same budget and the same cost of
 // an entry. A miss stores the key.
 func TestHitRatio(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	const keys, draws, budget = 20_000, 160_000, 3 << 19 // about a twelfth of all
 	for _, w := range []struct {
 		name string

@@ -21,8 +21,11 @@ func TestModel(t *testing.T) {
 	for _, mode := range modelModes {
 		t.Run(mode.name, func(t *testing.T) {
 			evicted := uint64(0)
-			for range 10 {
-				seed := rand.Uint64()
+			seeds := []uint64{1, 2}
+			for range slow.Rounds(0, 10) {
+				seeds = append(seeds, rand.Uint64())
+			}
+			for _, seed := range seeds {
 				if !t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { evicted += runModel(t, mode, seed) }) {
 					return
 				}

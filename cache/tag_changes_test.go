@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func invalidateTags(s *Store, cacheNumber uint32, count int) {
@@ -15,6 +17,7 @@ func invalidateTags(s *Store, cacheNumber uint32, count int) {
 
 // The default budget always has the newest 250,000 tags of a cache.
 func TestRoomForTags(t *testing.T) {
+	slow.Test(t)
 	forgotten := make(map[uint32]int)
 	s, _ := open(t, Config{ForgotTags: func(number uint32, count int) { forgotten[number] += count }})
 	count := s.tags.room + 1
@@ -28,6 +31,7 @@ func TestRoomForTags(t *testing.T) {
 }
 
 func TestTagsOfManyCachesAreBounded(t *testing.T) {
+	slow.Test(t)
 	s, _ := open(t, Config{Budget: 8 << 20})
 	invalidateTags(s, 0, 100)
 	for number := range uint32(2 * fullCaches) {

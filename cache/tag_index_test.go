@@ -6,10 +6,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The index follows every way in which an entry comes and goes: listings equal a scan of the slot.
 func TestTagIndexFollowsEntries(t *testing.T) {
+	slow.Test(t)
 	const slots, tags = 3, 6
 	s, err := New(Config{Budget: 20_000, MaxValue: 100, Clock: func() time.Duration { return 0 }})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func open(t *testing.T, n *cluster.Node, o cluster.Options[string]) *cluster.Cache[string] {
@@ -23,6 +24,7 @@ func open(t *testing.T, n *cluster.Node, o cluster.Options[string]) *cluster.Cac
 }
 
 func TestSimAnHourPassesInABubble(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := clustertest.Start(t, 2)
 		options := cluster.Options[string]{TTL: time.Hour}
@@ -93,6 +95,7 @@ func TestPausedNodeIsDroppedAndComesBack(t *testing.T) {
 
 // The bubble ends only if no goroutine is left.
 func TestPausedNodesCanBeClosed(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := clustertest.Start(t, 3)
 		clustertest.Pause(t, nodes[2])
@@ -144,6 +147,7 @@ func TestPauseNeedsABubble(t *testing.T) {
 }
 
 func TestPauseFailsCallsOnlyWithProductionsTimeout(t *testing.T) {
+	slow.Test(t)
 	for _, asInProduction := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			nodes := clustertest.Start(t, 3, func(c *cluster.Config) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const (
@@ -50,6 +51,7 @@ func readPages(t *harness.Bubble, withLoader bool, page func(read int) int) *sta
 }
 
 func TestCatalogueIsTooLarge(t *testing.T) {
+	slow.Test(t)
 	for _, withLoader := range []bool{true, false} {
 		harness.Virtual(t, func(t *harness.Bubble) {
 			random := rand.New(rand.NewPCG(1, 2))
@@ -74,6 +76,7 @@ func TestCatalogueIsTooLarge(t *testing.T) {
 }
 
 func TestMemoryDoesNotHelpKeysThatAreReadOnce(t *testing.T) {
+	slow.Test(t)
 	harness.Virtual(t, func(t *harness.Bubble) {
 		s := readPages(t, true, func(read int) int { return read })
 		if pages := s.row("pages"); pages.Evictions == 0 || pages.MissesEvicted > 0 || s.Sizing != "" {

@@ -7,10 +7,12 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // From the first failed call on, the headline names the node that hangs.
 func TestHeadlineNamesTheNodeThatHangs(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		d := New(nodes[0].Node, Options{}).(*dashboard)

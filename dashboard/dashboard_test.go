@@ -68,7 +68,7 @@ func testState(t *harness.Bubble) {
 
 // A node that crashes is shown as failed, and its last minutes stay.
 func TestCrash(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	harness.Virtual(t, testCrash)
 }
 

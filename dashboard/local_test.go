@@ -92,6 +92,7 @@ func TestStatusOfLocalCaches(t *testing.T) {
 }
 
 func TestStatusSaysWhatWasCheckedForStaleValues(t *testing.T) {
+	slow.Test(t)
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, all := start(t, 2, Options{Sampler: true})
 		wantStatus(t, all[1], nil, []string{"Verify"})
@@ -127,6 +128,7 @@ func TestFindSaysThatACacheIsLocal(t *testing.T) {
 }
 
 func TestStatusSaysWhyLocalValuesWereDropped(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		page := New(nodes[0].Node, Options{})
@@ -214,6 +216,7 @@ func TestPageWithLocalCachesAndLongNames(t *testing.T) {
 }
 
 func TestNoCrashIsCalledHarmlessAfterALoss(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		d := New(nodes[0].Node, Options{})

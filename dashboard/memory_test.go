@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // startWithSmallNode starts three nodes, of which n3 has room for about 250 values of fill.
@@ -38,7 +39,10 @@ func fill(t testing.TB, c *cluster.Cache[[]byte]) {
 }
 
 // Only n1 opens the cache, so the full node learns from the writes that it has KeepDeleted.
-func TestFullNodeWithSessions(t *testing.T) { harness.Virtual(t, testFullNodeWithSessions) }
+func TestFullNodeWithSessions(t *testing.T) {
+	slow.Test(t)
+	harness.Virtual(t, testFullNodeWithSessions)
+}
 
 func testFullNodeWithSessions(t *harness.Bubble) {
 	var log harness.NodeLog
@@ -65,7 +69,10 @@ func testFullNodeWithSessions(t *harness.Bubble) {
 }
 
 // A full cache of pages is no trouble. But its entries lack backups, until they are gone.
-func TestFullNodeWithPages(t *testing.T) { harness.Virtual(t, testFullNodeWithPages) }
+func TestFullNodeWithPages(t *testing.T) {
+	slow.Test(t)
+	harness.Virtual(t, testFullNodeWithPages)
+}
 
 func testFullNodeWithPages(t *harness.Bubble) {
 	var log harness.NodeLog
@@ -82,7 +89,10 @@ func testFullNodeWithPages(t *harness.Bubble) {
 }
 
 // A small node joins, and has no room for what it is sent.
-func TestSmallNodeJoins(t *testing.T) { harness.Virtual(t, testSmallNodeJoins) }
+func TestSmallNodeJoins(t *testing.T) {
+	slow.Test(t)
+	harness.Virtual(t, testSmallNodeJoins)
+}
 
 func testSmallNodeJoins(t *harness.Bubble) {
 	nodes, all := start(t, 1, Options{})
@@ -130,7 +140,10 @@ func TestFullNodeBesideAnOlderMember(t *testing.T) {
 }
 
 // A node leaves, and the one that takes over has no room. No backup is left to show what is missing.
-func TestHandoverToAFullNode(t *testing.T) { harness.Virtual(t, testHandoverToAFullNode) }
+func TestHandoverToAFullNode(t *testing.T) {
+	slow.Test(t)
+	harness.Virtual(t, testHandoverToAFullNode)
+}
 
 func testHandoverToAFullNode(t *harness.Bubble) {
 	var log harness.NodeLog

@@ -10,9 +10,11 @@ import (
 	"github.com/peercache/peercache/internal/layout"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestPatternsThatDifferAreTrouble(t *testing.T) {
+	slow.Test(t)
 	harness.Virtual(t, testPatternsThatDifferAreTrouble)
 }
 

@@ -10,12 +10,14 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const someFile = "5f0c1e77a2b94d30"
 
 // A crash loses the saved entries only if no other node has kept serving.
 func TestCrashWithADataFolder(t *testing.T) {
+	slow.Test(t)
 	folders := map[string]string{"n1": t.TempDir(), "n2": t.TempDir()}
 	harness.Virtual(t, func(t *harness.Bubble) {
 		startNode := func(name string, join ...*cluster.Node) (*cluster.Node, *dashboard) {
@@ -40,6 +42,7 @@ func TestCrashWithADataFolder(t *testing.T) {
 }
 
 func TestLateFileIsTroubleUntilItIsMerged(t *testing.T) {
+	slow.Test(t)
 	folders := map[string]string{"n1": t.TempDir(), "n2": t.TempDir(), "n3": t.TempDir()}
 	harness.Virtual(t, func(t *harness.Bubble) {
 		startNode := func(name string, join ...*cluster.Node) (*cluster.Node, *dashboard) {

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/symptoms"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // listed returns the text and advice of the trouble with a title, or "".
@@ -57,6 +58,7 @@ func sendToListener(t *harness.Bubble, n *cluster.Node, p redisfront.Pattern, co
 }
 
 func TestListenerReachesThePageOfAnotherNode(t *testing.T) {
+	slow.Test(t)
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, all := start(t, 2, Options{})
 		sendToListener(t, nodes[0], redisfront.Pattern{Match: "sess:*", Cache: "logins"}, "SELECT 1\nSET sess:a v\n")
@@ -65,6 +67,7 @@ func TestListenerReachesThePageOfAnotherNode(t *testing.T) {
 }
 
 func TestSymptomsAreTroubleAndThenPast(t *testing.T) {
+	slow.Test(t)
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, all := start(t, 2, Options{})
 		began := time.Now()

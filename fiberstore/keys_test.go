@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func digest(id string) string {
@@ -48,6 +49,7 @@ func open(t testing.TB, node *cluster.Node, o Options) *Storage {
 }
 
 func TestCallsFindTheKeyOfAnID(t *testing.T) {
+	slow.Test(t)
 	for name, keyOf := range keyFormats {
 		for _, caller := range []string{"has served the login", "has served nothing"} {
 			t.Run(name+"/"+caller, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func openPlain(t testing.TB, node *cluster.Node) *Plain {
@@ -114,6 +115,7 @@ func TestIncrement(t *testing.T) {
 
 // The third replica hangs while the others use keys of all owners.
 func TestSimPlainOutlastsAPause(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.BackedUp(1)
@@ -170,6 +172,7 @@ func TestPlainWritesOutlastTheirVisitor(t *testing.T) {
 }
 
 func TestFullPlainForgetsNoAnswer(t *testing.T) {
+	slow.Test(t)
 	harness.Virtual(t, func(t *harness.Bubble) {
 		node := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Memory = 16 << 20 })[0]
 		answers, err := NewPlain(node, PlainOptions{Name: "answers", NeverEvict: true})

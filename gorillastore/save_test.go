@@ -19,6 +19,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/tests/tools/logintest"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // request is a request that has called Get.
@@ -264,6 +265,7 @@ func TestRenamedType(t *testing.T) {
 }
 
 func TestBelowFence(t *testing.T) {
+	slow.Test(t)
 	node, loseQuorum := logintest.Fenced(t)
 	s := open(t, node)
 	early := begin(t, s, nil)

@@ -26,7 +26,7 @@ func (s *site) startInVain(host *sim.Host, change func(*cluster.Config)) {
 func withAnotherSecret(c *cluster.Config) { c.Secret = wire.NewSecret() }
 
 func TestReplicaThatIsRefusedIsAmber(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	for cause, change := range map[string]func(*cluster.Config){
 		"it has another secret":        withAnotherSecret,
 		`it belongs to cluster "blog"`: func(c *cluster.Config) { c.Cluster = "blog" },
@@ -56,7 +56,7 @@ func TestReplicaThatIsRefusedIsAmber(t *testing.T) {
 }
 
 func TestRefusalIsForgottenAndStrangersDoNotCount(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	incident(t, func(s *site) {
 		s.start("a", "b")
 		s.BackedUp(1)
@@ -77,7 +77,7 @@ func TestRefusalIsForgottenAndStrangersDoNotCount(t *testing.T) {
 }
 
 func TestPauseAfterAReplacementBlamesOnlyThePausedNode(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		s.kill("c")

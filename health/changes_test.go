@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // repeat starts f at each interval, also if earlier calls still run. stop waits for all calls.
@@ -106,6 +107,7 @@ func TestShortDelayIsNoTroubleHoweverOftenOneAsks(t *testing.T) {
 }
 
 func TestSlowWriterBlamesNobody(t *testing.T) {
+	slow.Test(t)
 	for name, c := range map[string]struct {
 		nodes           []string
 		latency, jitter time.Duration
@@ -130,6 +132,7 @@ func TestSlowWriterBlamesNobody(t *testing.T) {
 
 // A member of v0.8.0 gets no announcements, so it is neither late nor a proof that the writer is prompt.
 func TestSlowChangesBesideOlderMembers(t *testing.T) {
+	slow.Test(t)
 	incident(t, func(s *site) {
 		s.hosts["d"] = s.Host()
 		s.start("a", "b")

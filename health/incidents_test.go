@@ -310,7 +310,7 @@ func TestMemberWithoutAMonitor(t *testing.T) {
 }
 
 func TestClientHasTheVerdict(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		client := s.startClient()

@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func (s *site) openLocal(node string) *local.Cache[int, int] {
@@ -119,6 +120,7 @@ func TestLossBesideLocalCachesIsRed(t *testing.T) {
 }
 
 func TestLossOfACacheThatTheSurvivorNeverHeldIsRed(t *testing.T) {
+	slow.Test(t)
 	incident(t, func(s *site) {
 		s.startWithLocalCaches()
 		survivor, key := s.nodes["a"].Node, "k"

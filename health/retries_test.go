@@ -74,7 +74,7 @@ var storiesWithRetries = map[string]func(s *site, n *cluster.Node) func(ctx cont
 }
 
 func TestFailureThatARetryMakesGoodDoesNotCount(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	for name, story := range storiesWithRetries {
 		t.Run(name, func(t *testing.T) {
 			incident(t, func(s *site) {
@@ -96,7 +96,7 @@ func TestFailureThatARetryMakesGoodDoesNotCount(t *testing.T) {
 }
 
 func TestLockThatFailsCountsOnce(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) { c.Patience = time.Minute }
 		s.start("a", "b", "c")

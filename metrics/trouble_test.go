@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // scraper returns a function that scrapes a node. That returns the counters and gauges by their name
@@ -71,6 +72,7 @@ func TestLastNode(t *testing.T) {
 
 // Slots that only a late file has do not count as lost, so the file itself must show.
 func TestMissingFile(t *testing.T) {
+	slow.Test(t)
 	folders := t.TempDir()
 	withFolder := func(c *cluster.Config) {
 		c.DataDir = filepath.Join(folders, c.Name)
@@ -142,6 +144,7 @@ func TestUnwrittenCaches(t *testing.T) {
 
 // Evictions and missing copies of a protected cache have series of their own, on which the alerts fire.
 func TestFullNode(t *testing.T) {
+	slow.Test(t)
 	harness.Virtual(t, testFullNode)
 }
 

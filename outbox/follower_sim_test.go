@@ -570,15 +570,19 @@ func TestOverflowIsNeverSkipped(t *testing.T) {
 }
 
 func TestSimStories(t *testing.T) {
-	slow.Test(t) // make long runs it, because this file calls slow.IsLong
 	for name, story := range stories {
-		t.Run(name, func(t *testing.T) { simulate(t, 1, story) })
+		t.Run(name, func(t *testing.T) {
+			if name != "a deploy" {
+				slow.Test(t)
+			}
+			simulate(t, 1, story)
+		})
 	}
 }
 
 // Rows change during random faults. No read after a Wait is behind what was committed before that Wait.
 func TestSimRandomFaults(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	seeds := uint64(1)
 	if slow.IsLong() {
 		seeds = 2

@@ -8,9 +8,11 @@ import (
 
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestPausedClientLearnsOfAMemberThatCameAndLeft(t *testing.T) {
+	slow.Test(t)
 	for pause := 1100 * time.Millisecond; pause <= 2*time.Second; pause += 300 * time.Millisecond {
 		t.Run(fmt.Sprint(pause), func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *harness.Simulation) {
@@ -48,6 +50,7 @@ func losses(sub *pubsub.Subscription) (count int) {
 }
 
 func TestHangOfAnyLengthIsNoLossForTheOtherNode(t *testing.T) {
+	slow.Test(t)
 	for _, killed := range []bool{false, true} {
 		simulate(t, func(t *testing.T, s *harness.Simulation) {
 			nodes := s.Cluster(2)
@@ -70,6 +73,7 @@ func TestHangOfAnyLengthIsNoLossForTheOtherNode(t *testing.T) {
 }
 
 func TestLeavingNodeCountsTheMessagesThatItDiscards(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		subscribe(t, nodes[1], "news")

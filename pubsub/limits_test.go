@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func withMaxValue(bytes int) func(*cluster.Config) {
@@ -54,6 +55,7 @@ func expectTooLarge(t *testing.T, n *harness.SimNode, payload string, words ...a
 }
 
 func TestSimPayloadFollowsMaxValue(t *testing.T) {
+	slow.Test(t)
 	const limit = 16 << 20
 	payload := numbered(limit)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
@@ -72,6 +74,7 @@ func TestSimPayloadFollowsMaxValue(t *testing.T) {
 }
 
 func TestLowestMaxValueCountsButNotBelowMaxPayload(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		low := s.JoinWith(s.Host(), "low", withMaxValue(1000))
 		high := s.JoinWith(s.Host(), "high", withMaxValue(2<<20))
@@ -104,6 +107,7 @@ func TestLongPayloadBesideOlderNodes(t *testing.T) {
 }
 
 func TestSimLongMessagesLeaveRoomForTheCache(t *testing.T) {
+	slow.Test(t)
 	payload := numbered(16 << 20)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Change = withMaxValue(len(payload))
@@ -141,6 +145,7 @@ func patternsOfUsers(format string, count int) (patterns []string) {
 }
 
 func TestSimPatternsWithTheirOwnBeginningHaveTheLimitOfChannels(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes, ctx := s.Cluster(2), context.Background()
 		sub := subscribe(t, nodes[0])
@@ -160,6 +165,7 @@ func TestSimPatternsWithTheirOwnBeginningHaveTheLimitOfChannels(t *testing.T) {
 
 // A node of v0.3.0 ends its link if it is told of more than MaxPatterns.
 func TestOlderNodeReachesMorePatternsThanItAccepts(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		member, ctx := s.Cluster(1)[0], context.Background()
 		early := s.JoinWith(s.Host(), "early", posingAsV030)

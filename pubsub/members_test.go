@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestMembersAndClientsReachEachOtherInOrder(t *testing.T) {
@@ -31,6 +32,7 @@ func TestMembersAndClientsReachEachOtherInOrder(t *testing.T) {
 }
 
 func TestJoinsAndLeavesCostNothing(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		member, client := subscribe(t, nodes[0], "news"), subscribe(t, startClient(s, "c"), "news")
@@ -79,6 +81,7 @@ func TestClientNeedsAMemberWithABus(t *testing.T) {
 
 // Each leaving member is the one that publishes for the client.
 func TestClientPublishesThroughARollingRestart(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		bus(nodes[0])

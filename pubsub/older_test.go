@@ -9,11 +9,13 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The member "old" poses as one of v0.3.0. make upgrade exchanges messages with the real program.
 
 func TestOlderMemberDropsAnOvertakenMessage(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		old := s.JoinWith(s.Host(), "old", posingAsV030)

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestNamesComeAndGo(t *testing.T) {
@@ -97,6 +98,7 @@ func TestMessagesEndWithTheNode(t *testing.T) {
 }
 
 func TestLimitsAreNamedAndNamesAreNot(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes, ctx := s.Cluster(2), context.Background()
 		b, sub := bus(nodes[0]), subscribe(t, nodes[0], "news")

@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // took returns how much virtual time f takes.
@@ -84,6 +85,7 @@ func TestSilentMemberIsAGapAndFailsCounts(t *testing.T) {
 }
 
 func TestFloodLeavesRoomForTheCache(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		t, nodes := s.T, s.Cluster(2)
 		received := readAll(subscribe(t, nodes[1], "up"))
@@ -134,6 +136,7 @@ func readAll(sub *pubsub.Subscription) func() (messages, gaps int) {
 }
 
 func TestSlowSubscriberGetsAGapAndHoldsUpNobody(t *testing.T) {
+	slow.Test(t)
 	for publisher := range 2 {
 		simulate(t, func(t *testing.T, s *harness.Simulation) {
 			nodes := s.Cluster(2)
@@ -173,6 +176,7 @@ func TestSlowSubscriberDoesNotSetThePace(t *testing.T) {
 }
 
 func TestNodeWithoutQuorumDoesNotPublish(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Fence = 2 }
 		nodes := []*harness.SimNode{s.StartOn(s.Host(), "n1", nil, nil)}
@@ -193,6 +197,7 @@ func TestNodeWithoutQuorumDoesNotPublish(t *testing.T) {
 
 // The cluster closes a relayed connection a minute after it has replaced it.
 func TestLinkLeavesARelayWhenTheWayIsOpen(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		sub := subscribe(t, nodes[0], "news")
@@ -223,6 +228,7 @@ func TestSubscribeAfterAPauseWaitsAndHasNoGap(t *testing.T) {
 }
 
 func TestUnreadMessageDoesNotKeepTheOthersOfItsCall(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		sub, client := subscribe(t, s.Cluster(1)[0], "news"), startClient(s, "c")
 		const calls = 40
@@ -242,6 +248,7 @@ func TestUnreadMessageDoesNotKeepTheOthersOfItsCall(t *testing.T) {
 
 // After a reset both members dial, and a link may begin on the connection that they do not share.
 func TestLinkOutlivesTheMoveToASharedConnection(t *testing.T) {
+	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		sub := subscribe(t, nodes[0], "news")

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const loginPattern = "sess:*=logins,keep-deleted=1m"
@@ -43,6 +44,7 @@ func (c *client) misses(key string) {
 }
 
 func TestPatternThatOneNodeLacksFailsItsCommands(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	nodes := startNodes(t, 3) // the third has no listener
 	a, b := serve(t, nodes[0], patterns(t, "c:*=c")), serve(t, nodes[1], patterns(t, "c:*=c"))
@@ -87,6 +89,7 @@ func TestPatternThatOneNodeLacksFailsItsCommands(t *testing.T) {
 }
 
 func TestChangedPatternsServeNoDeletedValue(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ first, second []string }{
 		"added and removed":   {nil, []string{loginPattern}},
@@ -113,6 +116,7 @@ func TestChangedPatternsServeNoDeletedValue(t *testing.T) {
 }
 
 func TestNewPatternKeepsWhatGoCodeHasStored(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	f := startOne(t, Options{})
 	if err := f.cache("logins").Set(t.Context(), "1", []byte("alice")); err != nil {
@@ -122,6 +126,7 @@ func TestNewPatternKeepsWhatGoCodeHasStored(t *testing.T) {
 }
 
 func TestChangeOfPatternsIsLogged(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	f := startOne(t, patterns(t, "c:*=c", "old:*=old"))
 	if err := f.Shutdown(t.Context()); err != nil {
@@ -154,6 +159,7 @@ func TestOtherOptionsOnlyWarn(t *testing.T) {
 }
 
 func TestLostRecordOfPatternsIsWrittenAgain(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	f := startOne(t, patterns(t, loginPattern))
 	if err := f.cache(layout.Cache).Delete(t.Context(), layout.Key); err != nil {
@@ -166,6 +172,7 @@ func TestLostRecordOfPatternsIsWrittenAgain(t *testing.T) {
 }
 
 func TestClientLearnsThePatternsAndIsHeldToThem(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	member := startNodes(t, 1)[0]
 	node, err := cluster.Start(t.Context(), cluster.Config{Client: true, Join: []string{member.GossipAddr()}, RequestTimeout: 30 * time.Second})

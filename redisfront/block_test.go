@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestMulti(t *testing.T) {
@@ -148,6 +150,7 @@ func TestDeletionOfAMissingKeyIsKeptToo(t *testing.T) {
 }
 
 func TestKeyWithoutKeepDeletedCanBeSetAgain(t *testing.T) {
+	slow.Test(t)
 	everyWay(t, patterns(t, "s:*=s"), "SET s:k 1 NX => +OK \n DEL s:k => :1 \n SET s:k 2 NX => +OK \n DEL s:k => :1 \n SET s:k 3 => +OK \n GET s:k => 3")
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/internal/symptoms"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // expectClosed checks that the server has closed one connection for each of the reasons, and no other.
@@ -50,6 +51,7 @@ func (c *client) sendAndDrain(input string) {
 }
 
 func TestEachClosedConnectionHasOneReason(t *testing.T) {
+	slow.Test(t)
 	secure, _ := certificate(t)
 	large := strings.Repeat("v", 40<<10)
 	for reason, c := range map[closeReason]struct {

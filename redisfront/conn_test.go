@@ -107,6 +107,7 @@ func testIdleClientStays(t *harness.Bubble) {
 }
 
 func TestClientThatWritesAllBeforeItReads(t *testing.T) {
+	slow.Test(t)
 	c := startOne(t, Options{ClientTimeout: generous}).dial()
 	// In each direction this is more than the sockets hold.
 	c.pipe(strings.Repeat("ECHO "+strings.Repeat("v", 20000)+" => v…\n", 1500))
@@ -229,7 +230,7 @@ func testGuestGetsNoQueueForItsReplies(t *harness.Bubble) {
 
 // The connections are in memory, because the limit of open files may be lower.
 func TestTenThousandConnections(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	const count = 10000
 	f := startOne(t, Options{})
 	inUse := func() int64 {

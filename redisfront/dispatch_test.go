@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // hooked returns options whose pattern "p:*" calls f during each write.
@@ -131,6 +132,7 @@ func TestRefusalsNameTheCommandAndKeepTheConnection(t *testing.T) {
 }
 
 func TestNoArgumentsMakeACommandPanic(t *testing.T) {
+	slow.Test(t)
 	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 1000 })[0], patterns(t, "1*=p,keep-deleted=1m"))
 	c := f.dial()
 	var commands [][]string

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // simulated returns a server for clients in memory.
@@ -20,6 +21,7 @@ func simulated(s *harness.Simulation, n *harness.SimNode) *front {
 }
 
 func TestSimMonitoringAndMessagesWhileNodesHang(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		nodes := s.Cluster(4)
 		var fronts []*front
@@ -59,6 +61,7 @@ func TestSimMonitoringAndMessagesWhileNodesHang(t *testing.T) {
 }
 
 func TestSimSubscriberIsClosedOnlyForALoss(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		here, there := simulated(s, nodes[0]), simulated(s, nodes[1])
@@ -87,6 +90,7 @@ func TestSimSubscriberIsClosedOnlyForALoss(t *testing.T) {
 
 // A backup answers these reads at once, except that of WATCH. It needs a version, and so waits for the failover.
 func TestSimReadsOutlastAHangingNode(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Near = time.Second
 		nodes := s.Cluster(3)

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // figure returns a number of INFO, or -1 if that lacks it.
@@ -25,6 +26,7 @@ func (c *client) figure(name string) int {
 }
 
 func TestInfoCountsTheKeysOfTheCluster(t *testing.T) {
+	slow.Test(t)
 	var clients []*client
 	for _, node := range startNodes(t, 3) {
 		f := serve(t, node, patterns(t, "p:*=p", "*=all,db=2"))

@@ -152,7 +152,7 @@ func TestRenameCopiesAWriteThatOverlapsIt(t *testing.T) {
 }
 
 func TestFailureOfTheClusterIsNeverNilOrZero(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	nodes := startNodes(t, 2, func(c *cluster.Config) { c.Fence = 2 })
 	f := serve(t, nodes[0], Options{})
 	c := f.dial()

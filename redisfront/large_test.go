@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestRefusedOverwriteDropsTheOldValue(t *testing.T) {
@@ -50,6 +51,7 @@ func TestRefusedOverwriteDropsTheOldValue(t *testing.T) {
 
 // Session stores send EXPIRE with each request, so one may arrive while the value is dropped.
 func TestExpireDoesNotKeepADroppedValue(t *testing.T) {
+	slow.Test(t)
 	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 2000 })[0], Options{})
 	c, other := f.dial(), f.dial()
 	var done atomic.Bool
@@ -67,6 +69,7 @@ func TestExpireDoesNotKeepADroppedValue(t *testing.T) {
 }
 
 func TestErrorForAHugeValueNamesTheRealLimit(t *testing.T) {
+	slow.Test(t)
 	f := startOne(t, Options{})
 	c, huge := f.dial(), strings.Repeat("v", 17<<20)
 	c.talk(`
@@ -82,6 +85,7 @@ func TestErrorForAHugeValueNamesTheRealLimit(t *testing.T) {
 }
 
 func TestManyLargeValuesDoNotOverloadIdleNodes(t *testing.T) {
+	slow.Test(t)
 	nodes := startNodes(t, 2, func(c *cluster.Config) { c.Memory, c.MaxValue = 32<<20, 512<<10 })
 	f, value := serve(t, nodes[0], Options{}), strings.Repeat("v", 512<<10-1)
 	c, mset, appends := f.dial(), []string{"MSET"}, ""

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Each client counts until its connection ends. It must get no error, and each INCR that ran must have its reply.
@@ -65,6 +67,7 @@ func TestShutdownFinishesAPipelineThatHasArrivedInPart(t *testing.T) {
 }
 
 func TestServerEndsWithItsNode(t *testing.T) {
+	slow.Test(t)
 	f := startOne(t, Options{})
 	c := f.dial()
 	c.talk("PING => +PONG")

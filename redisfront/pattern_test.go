@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/session"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestParsePattern(t *testing.T) {
@@ -161,6 +162,7 @@ func TestNewKeyWithAnInvalidatedTagIsAnError(t *testing.T) {
 }
 
 func TestFullDatabaseLeavesSessionsAlone(t *testing.T) {
+	slow.Test(t)
 	node := startNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 4<<20, 4<<10 })[0]
 	c := serve(t, node, patterns(t, "kept:*=kept,keep-deleted=1m", "v:*="+session.DefaultName, "off:*=off,keep-deleted=1m,reserve=0")).dial()
 	c.talk("MSET kept:k v v:k v off:k v => +OK")

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // scanAll asks the clients in turn, and returns the sorted keys.
@@ -24,6 +26,7 @@ func scanAll(t *testing.T, clients []*client, options ...string) (keys []string,
 }
 
 func TestScanCoversAllCachesOfADatabase(t *testing.T) {
+	slow.Test(t)
 	texts := []string{"a:b:*=ab", "a:*=a"}
 	for i := range 29 { // so that the last cache has the highest cursors
 		texts = append(texts, fmt.Sprintf("empty%d:*=e%d", i, i))

@@ -12,7 +12,7 @@ import (
 const increment = `return(redis.call('incr',KEYS[1]))`
 
 func TestScripts(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	sha := fmt.Sprintf("%x", sha1.Sum([]byte(increment)))
 	everyWay(t, patterns(t, "s:*=s,keep-deleted=10m"), `
 		EVALSHA `+sha+` 1 k         => -NOSCRIPT …

@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // hears expects the next frames.
@@ -211,6 +212,7 @@ func TestMessagesStayBetweenTheirConfirmations(t *testing.T) {
 }
 
 func TestSubscriberThatFallsBehindIsClosed(t *testing.T) {
+	slow.Test(t)
 	log := logged(t, Options{ClientTimeout: generous}, fallBehind)
 	if !strings.Contains(log, "read more slowly than its messages arrived") || strings.Contains(log, "secret") {
 		t.Errorf("the log is %q", log)
@@ -265,6 +267,7 @@ func TestSubscriberOverTLS(t *testing.T) {
 }
 
 func TestSubscribersWhenNodesGo(t *testing.T) {
+	slow.Test(t)
 	harness.Virtual(t, func(t *harness.Bubble) {
 		clients := dialVirtual(t, 3)
 		stays, leaves, crashes := clients[0], clients[1], clients[2]

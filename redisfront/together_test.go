@@ -10,9 +10,11 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestPipelineReadsHitsAndMissesOfSeveralCaches(t *testing.T) {
+	slow.Test(t)
 	const keys = 2*keyspace.Width + 3
 	for count := 1; count <= 3; count += 2 {
 		f := serve(t, startNodes(t, count)[0], patterns(t, "p:*=p"))

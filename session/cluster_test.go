@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/tests/tools/logintest"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestCanceledCallIsNoWarning(t *testing.T) {
@@ -110,6 +111,7 @@ func TestClusterForeignEntries(t *testing.T) {
 }
 
 func TestClusterBelowFence(t *testing.T) {
+	slow.Test(t)
 	node, loseQuorum := logintest.Fenced(t)
 	var log bytes.Buffer
 	c := open(t, []*cluster.Node{node}, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})[0]

@@ -33,7 +33,7 @@ func liveHeap() int64 {
 }
 
 func TestSessionsThatWereReadStayWithinMemory(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	const budget = 16 << 20
 	ctx := context.Background()
 	_, c := nodeWith(t, budget)

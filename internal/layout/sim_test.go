@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // world has listeners that start, stop, crash and pause with any patterns, and the caches that they share.
@@ -155,12 +157,14 @@ func simulate(trust time.Duration, purges bool) error {
 }
 
 func TestSimNoOrderOfPatternsServesAnOldValue(t *testing.T) {
+	slow.Test(t)
 	if err := simulate(Trust, true); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestSimNeedsEachRule(t *testing.T) {
+	slow.Test(t)
 	for rule, err := range map[string]error{"the purge": simulate(Trust, false), "the limit of trust": simulate(time.Hour, true)} {
 		if err == nil || !strings.Contains(err.Error(), "the last write was") {
 			t.Errorf("without %s the result is %v, want a stale read", rule, err)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 var changesSeed = flag.Uint64("changes.seed", 0, "search only the case of TestChanges with this seed")
@@ -51,7 +53,7 @@ func changeCases() []scenario {
 // each member hears of that in its own order. With one backup, one crash loses nothing. Nor
 // does a second one after all slots have their backups again.
 func TestChanges(t *testing.T) {
-	count, limit := uint64(200), 20_000
+	count, limit := uint64(slow.Rounds(50, 200)), 20_000
 	if *searchFull {
 		count, limit = 10_000, 1_000_000
 	}

@@ -11,7 +11,7 @@ import (
 
 // Before a slot is due, Tick changes nothing and sends nothing.
 func TestTickBeforeDueDoesNothing(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	early, late := 0, 0
 	for _, sc := range scenarios() {

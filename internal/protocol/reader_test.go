@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // This file is about reads at backups. The search gives a lease in one step, and ends it in one step at its
@@ -417,6 +418,7 @@ func besideOlder(cases []scenario) (list []scenario) {
 
 // Each condition under which a member gives a backup lease is needed.
 func TestLeaseConditionsAreNeeded(t *testing.T) {
+	slow.Test(t)
 	for lax, name := range map[laxness]string{
 		anyTable:  "B dropped, set",
 		anySlot:   "B dropped, set",

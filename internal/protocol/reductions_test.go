@@ -10,6 +10,7 @@ import (
 // Packets that arrive at once have no further effect if they arrive later: every other
 // event can also happen after them, and the resulting world covers the other one.
 func TestEarlyArrivalCoversLateOne(t *testing.T) {
+	slow.Test(t)
 	most := min(300, shortLimit/4)
 	if *searchFull {
 		most = 20_000

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The search runs this package's own code through every order of events in a small case. It
@@ -353,6 +355,9 @@ func (res *result) row() string {
 
 func TestSearch(t *testing.T) {
 	limit := shortLimit
+	if *searchOnly == "" {
+		limit = slow.Rounds(shortLimit/6, shortLimit)
+	}
 	if *searchFull {
 		limit = math.MaxInt
 	}

@@ -12,7 +12,7 @@ import (
 
 // A busy machine answers late. The story says how often, and does not fail.
 func TestStoryCountsLateAnswers(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	t.Parallel()
 	sessions, err := readSessions("../../testdata/vendure-sessions.jsonl", time.Now())
 	if err != nil {
@@ -33,6 +33,7 @@ func TestStoryCountsLateAnswers(t *testing.T) {
 
 // Every mistake of the cluster ends the story with an error.
 func TestStoryFindsMistakes(t *testing.T) {
+	slow.Test(t)
 	sessions, err := readSessions("../../testdata/vendure-sessions.jsonl", time.Now())
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/session"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // repeated returns JSON of about size bytes: a list of one element between two texts.
@@ -19,6 +20,7 @@ func repeated(before, element, after string, size int) string {
 
 // A body that is refused takes little more memory than its bytes.
 func TestRefusedBodiesTakeLittleMemory(t *testing.T) {
+	slow.Test(t)
 	h := startTestNode(t, "n1").srv.Config.Handler
 	channels := repeated(`{"token":"t","user":{"channelPermissions":[`, "{}", "]}}", 1_000_000)
 	for what, c := range map[string]struct{ method, path, body, message string }{
@@ -41,6 +43,7 @@ func TestRefusedBodiesTakeLittleMemory(t *testing.T) {
 
 // The largest sessions that a shop can write are stored, whatever their strings have.
 func TestLargeSessionsAreStored(t *testing.T) {
+	slow.Test(t)
 	n := startTestNode(t, "n1")
 	const size = cluster.DefaultMaxValue - 200
 	for _, doc := range []string{

@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // tryDeleteRow sends the API a DELETE for the cache "rows".
@@ -56,6 +57,7 @@ func wantNoRow(s *harness.Simulation, c *cluster.Cache[[]byte], key string) {
 }
 
 func TestKindsSharedDeleteIgnoresAHungMember(t *testing.T) {
+	slow.Test(t)
 	for _, isOnlyOpen := range []bool{false, true} {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			nodes := settledCluster(s)
@@ -82,6 +84,7 @@ func TestKindsSharedDeleteIgnoresAHungMember(t *testing.T) {
 }
 
 func TestKindsCommandsWaitForNoFailover(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := settledCluster(s)
 		command := simulatedTool(s)
@@ -101,6 +104,7 @@ func TestKindsCommandsWaitForNoFailover(t *testing.T) {
 }
 
 func TestKindsBothAreDeleted(t *testing.T) {
+	slow.Test(t)
 	for _, areOwnersSilent := range []bool{false, true} {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			nodes := settledCluster(s)
@@ -126,6 +130,7 @@ func TestKindsBothAreDeleted(t *testing.T) {
 
 // Only a client has the local cache, so no member can tell that the write was a mistake.
 func TestKindsMistakenWriteEndsWithItsValue(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		settledCluster(s)
 		rows := openRows(s.T, s.StartClient("worker", s.Addrs()).Node)
@@ -138,6 +143,7 @@ func TestKindsMistakenWriteEndsWithItsValue(t *testing.T) {
 }
 
 func TestKindsOnlyProofsAreRemembered(t *testing.T) {
+	slow.Test(t)
 	for _, test := range []struct {
 		speaks    wire.Version
 		otherErr  error

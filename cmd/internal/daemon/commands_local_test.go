@@ -15,6 +15,7 @@ import (
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // localRows is a local cache of the keys 1 to 3, whose odd ones have the tag "odd".
@@ -149,6 +150,7 @@ func TestClearReachesLocalCachesOfOlderMembers(t *testing.T) {
 }
 
 func TestCommandsSayThatACacheIsLocal(t *testing.T) {
+	slow.Test(t)
 	nodes := clustertest.Start(t, 2)
 	s := &shell{t: t, env: variables("PEERCACHE_JOIN", nodes[0].GossipAddr())}
 	openRows(t, nodes[1])
@@ -165,6 +167,7 @@ func TestCommandsSayThatACacheIsLocal(t *testing.T) {
 }
 
 func TestDeleteWarnsOfStrayCharacters(t *testing.T) {
+	slow.Test(t)
 	n := clustertest.Start(t, 1)[0]
 	s := &shell{t: t, env: variables("PEERCACHE_JOIN", n.GossipAddr())}
 	load := func(context.Context, string) (int, error) { return 0, nil }

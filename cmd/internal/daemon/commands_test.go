@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // shell runs commands against one cluster.
@@ -91,6 +92,7 @@ func TestCommandsKeysAndDelete(t *testing.T) {
 }
 
 func TestDeleteReadsFilesFromWindows(t *testing.T) {
+	slow.Test(t)
 	s, _ := newShell(t)
 	s.run(exitOK, "", "", "set", "c", "a", "1")
 	s.run(exitFailed, "UTF-16", "\xff\xfea\x00\r\x00\n\x00", "delete", "c")
@@ -105,6 +107,7 @@ func TestDeleteReadsFilesFromWindows(t *testing.T) {
 }
 
 func TestCommandsAskBeforeTheyClear(t *testing.T) {
+	slow.Test(t)
 	s, _ := newShell(t)
 	s.run(exitOK, "", "", "set", "c", "a", "1", "-tag", "x", "-tag", "y")
 	s.run(exitOK, "", "", "set", "c", "b", "2")

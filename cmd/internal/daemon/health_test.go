@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // runs runs peercache to its end, and checks its exit status and that its output has a text.
@@ -23,6 +24,7 @@ func runs(t *testing.T, status int, says string, env func(string) string, args .
 }
 
 func TestHealthFailsBelowTheFence(t *testing.T) {
+	slow.Test(t)
 	n1 := startRun(t, "-fence", "2", "-leave-timeout", "1s", "-http-token-file", writeFile(t, wire.NewSecret()))
 	env := variables("PEERCACHE_HTTP", n1.http, "PEERCACHE_HTTP_TOKEN_FILE", "a file that the check may not read")
 	runs(t, exitFailed, "below the fence", env, "health")

@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/dashboard"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // FuzzParseKeys checks that a list is refused or read exactly.
@@ -34,7 +35,10 @@ func FuzzParseKeys(f *testing.F) {
 }
 
 // Large answers are written in parts. Four answers of 32 MiB need less memory than one of them.
-func TestLargeListsTakeLittleMemory(t *testing.T) { harness.Virtual(t, testLargeListsTakeLittleMemory) }
+func TestLargeListsTakeLittleMemory(t *testing.T) {
+	slow.Test(t)
+	harness.Virtual(t, testLargeListsTakeLittleMemory)
+}
 
 // counting is an answer that only counts its bytes.
 type counting struct {

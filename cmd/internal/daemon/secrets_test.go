@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/cmd/internal/transfer"
 	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestReadSecrets(t *testing.T) {
@@ -86,6 +87,7 @@ func TestUnreadableSecretsAreLoggedOnce(t *testing.T) {
 
 // A new secret file changes the node's secrets. An invalid one does not.
 func TestNewSecretsWithoutARestart(t *testing.T) {
+	slow.Test(t)
 	file := filepath.Join(t.TempDir(), "secret")
 	old, next := wire.NewSecret(), wire.NewSecret()
 	write := func(lines ...string) {

@@ -45,6 +45,7 @@ func brokenPipe(t *testing.T) *os.File {
 
 // The node serves, and hands its entries over at the end.
 func TestProcessOutlivesItsLog(t *testing.T) {
+	slow.Test(t)
 	slow.Programs(t)
 	n1, socket := startSidecar(t).accepts(t), socketPath(t)
 	n2 := startAs(t, Peercache, func(cmd *exec.Cmd) { cmd.Stdout, cmd.Stderr = brokenPipe(t), brokenPipe(t) },

@@ -18,6 +18,7 @@ import (
 // While a member is silent, calls that need it end in time with an error. A delete that it
 // has not confirmed takes effect when it wakes.
 func TestProcessSilentMember(t *testing.T) {
+	slow.Test(t)
 	slow.Programs(t)
 	n1 := startProgram(t, append(freePorts, "-name", "n1")...).accepts(t)
 	n2 := startProgram(t, append(freePorts, "-name", "n2", "-join", n1.line.Gossip)...).accepts(t)

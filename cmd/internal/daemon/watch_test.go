@@ -23,7 +23,7 @@ func TestPageNeedsNoToken(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	s := startTestNode(t, "n1")
 	token := wire.NewSecret()
 	s.srv.Config.Handler.(*api).token = token

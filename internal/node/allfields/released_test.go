@@ -86,6 +86,7 @@ func readValues(t *testing.T, prefix string) {
 
 // The test runs itself once more, with the package's code of v0.7.0. Each run reads what the other has written.
 func TestExchangeWithReleasedCode(t *testing.T) {
+	slow.Test(t)
 	const variable = "PEERCACHE_TEST_EXCHANGE"
 	if dir := os.Getenv(variable); dir != "" {
 		readValues(t, filepath.Join(dir, "new"))

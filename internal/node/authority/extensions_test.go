@@ -127,7 +127,7 @@ func searchExtensions() (way string, hits int) {
 }
 
 func TestNoExtensionOutlastsTheOwnersWait(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	if way, hits := searchExtensions(); way != "" || hits == 0 {
 		t.Errorf("%d worlds have a hit, and a stale copy counts after:%s", hits, way)
 	}

@@ -32,7 +32,7 @@ func allocated(f func()) int64 {
 
 // All that is allocated counts, so the result does not depend on when the collector runs.
 func TestSavingAndLoadingStream(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	const budget = 64 << 20
 	for _, valueBytes := range []int{200, 3000, 10_000} {
 		m, next, cfg := filled(t, budget, valueBytes), newMemory(t, budget), config(t.TempDir())

@@ -4,11 +4,13 @@ import (
 	"os"
 	"testing"
 
+	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/system"
 )
 
 // A process with fips140=only reads all earlier folders, and a process without it reads what that one writes.
 func TestFolderWithFIPS(t *testing.T) {
+	slow.Test(t)
 	if system.IsFIPS() {
 		TestSamplesOfAllFormats(t)
 		TestValuesOfAllSizes(t)

@@ -259,6 +259,7 @@ func TestSamplesOfAllFormats(t *testing.T) {
 
 // The sizes are on both sides of what the store copies, and of a frame.
 func TestValuesOfAllSizes(t *testing.T) {
+	slow.Test(t)
 	m, cfg := sample(t), config(t.TempDir())
 	for i, size := range []int{1, 500, 2000, copiedUpTo, copiedUpTo + 1, frameBytes, frameBytes + 1, 1 << 20} {
 		for j := range 2 {
@@ -321,7 +322,7 @@ func TestFileOfAnEarlierStopIsRefused(t *testing.T) {
 
 // After a crash at any step, a folder has its old file and its old run, or a later run. A file that it offers is whole.
 func TestCrashAtEveryStep(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	m, errCrash := sample(t), errors.New("crash")
 	for crashAt, err := 1, errCrash; err != nil; crashAt++ {
 		cfg, steps, served := config(t.TempDir()), 0, false

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // In these scenarios any time passes between BeginChange and Commit. The scripts are those of a Commit that goes ahead
@@ -20,6 +21,7 @@ var pendingScenarios = []scenario{
 }
 
 func TestSearchOfPendingChanges(t *testing.T) {
+	slow.Test(t)
 	for _, sc := range pendingScenarios {
 		if violation, _ := search(&sc); violation != "" {
 			t.Errorf("%s: %s", sc.name, violation)

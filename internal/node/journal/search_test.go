@@ -15,7 +15,7 @@ func TestSearch(t *testing.T) {
 	for _, sc := range scenarios {
 		t.Run(sc.name, func(t *testing.T) {
 			if len(sc.events) > 2 {
-				slow.NotShort(t)
+				slow.Test(t)
 			}
 			violation, states := search(&sc)
 			if violation != "" {

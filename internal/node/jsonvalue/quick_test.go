@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 type shopSession struct {
@@ -105,6 +107,7 @@ func (m *maker) damaged(text []byte) []byte {
 
 // Each seed makes a type. It gets the JSON of one of its values, of another type, and damaged forms of both.
 func TestQuickAgreesWithEncodingJSON(t *testing.T) {
+	slow.Test(t)
 	decoded := uint64(0)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		m := &maker{Rand: rand.New(rand.NewPCG(seed, 1))}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // sized returns a function that decodes a document, and returns the value and its Size.
@@ -41,6 +43,7 @@ func heap() int64 {
 }
 
 func TestSizeIsCloseToTheHeap(t *testing.T) {
+	slow.Test(t)
 	type line struct {
 		Name  string
 		Count int

@@ -230,6 +230,9 @@ func TestSearch(t *testing.T) {
 	}
 	for _, b := range list {
 		t.Run(b.name, func(t *testing.T) {
+			if b.nodes > 2 {
+				slow.Test(t)
+			}
 			states, wrong := b.search()
 			t.Logf("%d states", states)
 			if wrong != "" {

@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // decisions are all that the versions of its members change about a table.
@@ -27,6 +28,7 @@ type decisions struct {
 // Members of all versions must come to the same decisions, so these never change. The test tries this node with up to two
 // others, in all states and versions.
 func TestDecisionsBesideOlderMembers(t *testing.T) {
+	slow.Test(t)
 	var kinds []Record
 	for minor := range uint8(compat.Minor + 1) {
 		for _, state := range []State{Joining, Active, Leaving} {

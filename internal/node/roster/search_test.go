@@ -156,6 +156,9 @@ func (w *world) explore(past []string, yield func(schedule, wrong string) bool) 
 func TestSearch(t *testing.T) {
 	for _, b := range allSearches() {
 		t.Run(b.name, func(t *testing.T) {
+			if b.fence > 0 && b.founders+b.joiners > 3 {
+				slow.Test(t)
+			}
 			if *searchFull {
 				b.phases++
 			} else if !slow.IsLong() {

@@ -197,6 +197,7 @@ func explore(start *world) (why string, trace *step, states int) {
 }
 
 func TestSearch(t *testing.T) {
+	slow.Test(t)
 	list := scenarios
 	if slow.IsLong() {
 		list = slices.Concat(list, deepScenarios)

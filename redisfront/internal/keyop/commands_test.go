@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
 	"github.com/peercache/peercache/redisfront/internal/transcript"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const testNow = 1_800_000_000_000
@@ -102,6 +103,7 @@ func TestValueCannotGrowPastTheLimit(t *testing.T) {
 
 // A quadratic search would need 10^10 comparisons for each of these commands.
 func TestCommandsWithManyMembers(t *testing.T) {
+	slow.Test(t)
 	const count = 150_000
 	args := transcript.Words("SADD k")
 	for i := range count {

@@ -9,10 +9,12 @@ import (
 
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/transcript"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // On a slow machine the budget of time may end before that of steps, so any budget will do.
 func TestEndlessScriptsStop(t *testing.T) {
+	slow.Test(t)
 	e := New()
 	for _, source := range []string{
 		`while true do end`,
@@ -32,6 +34,7 @@ func TestEndlessScriptsStop(t *testing.T) {
 }
 
 func TestGreedyScriptsStopBeforeTheyAllocate(t *testing.T) {
+	slow.Test(t)
 	e := New()
 	const big = `local big = ("x"):rep(1e6) local t = {} `
 	for _, source := range []string{
@@ -112,6 +115,7 @@ func TestEndOfTheContextStopsAScript(t *testing.T) {
 }
 
 func TestDeepOrHugeScriptsAreErrors(t *testing.T) {
+	slow.Test(t)
 	e := New()
 	for source, want := range map[string]string{
 		strings.Repeat(" ", maxSource+1):                                 "the limit is 32768",

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const (
@@ -60,6 +61,7 @@ type costs struct {
 
 // Without faults and below the limits, a change reloads only what it may have changed, and starves no call for another key.
 func TestSimCostOfChanges(t *testing.T) {
+	slow.Test(t)
 	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
 		for _, keyTags := range []bool{false, true} {
 			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) { countCosts(newStory(s), keyTags) })

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // sqlError is like the errors of pgx and lib/pq.
@@ -98,6 +99,7 @@ func changeWaitsAfterAPause(x *story) {
 }
 
 func TestSimUnseenCommitIsLogged(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = harness.LogTo(&log)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimModel(t *testing.T) {
@@ -36,6 +37,7 @@ func TestSimModelOfLoadingCache(t *testing.T) {
 
 // A cache within its reserve behaves as it does with free memory.
 func TestSimModelOnFullNodes(t *testing.T) {
+	slow.Test(t)
 	harness.EachSeed(t, 3, func(t *testing.T, seed uint64) {
 		p := drawPlan(seed)
 		p.full, p.steps = true, p.steps[:stepsOfAPlan/2]

@@ -1,9 +1,10 @@
 // Package slow says which tests run. The switch is the variable PEERCACHE_TESTS.
 //
-//	not set  every layer in a short form                make test, make stories
-//	slow     also those that call Test                  make test-nightly
-//	long     also those that call Long, at full size    make test-long, make test-nightly
+//	not set  the everyday tests, which make test runs
+//	slow     also those that call Test, and all Rounds
+//	long     also those that call Long, at full size
 //
+// The scripts .ci/long and .ci/nightly choose a level for each package.
 // With -short, go test also skips those that call NotShort or Programs.
 package slow
 
@@ -23,12 +24,21 @@ func NotShort(t testing.TB) {
 	}
 }
 
-// Test skips a test that is too slow for the short run, unless the switch is slow or long.
+// Test skips a test that is too slow for the everyday run, unless the switch is slow or long.
 func Test(t testing.TB) {
 	t.Helper()
 	if level(t) == "" {
 		t.Skip("slow: set " + Switch + "=slow")
 	}
+}
+
+// Rounds returns how many seeds or repetitions a test runs: few in the everyday run, and otherwise all.
+// CI may run only all, so a test that passes with all must pass with few.
+func Rounds(few, all int) int {
+	if os.Getenv(Switch) == "" {
+		return few
+	}
+	return all
 }
 
 // Programs is NotShort for a test that starts other programs. The race detector does not see into

@@ -31,6 +31,9 @@ func TestGates(t *testing.T) {
 		if runs(Test) != tt.test || runs(Programs) != tt.programs || runs(Long) != tt.long || IsLong() != tt.long {
 			t.Errorf("with %q: Test runs %v, Programs %v, Long %v, and IsLong is %v", tt.value, runs(Test), runs(Programs), runs(Long), IsLong())
 		}
+		if rounds := Rounds(1, 9); (rounds == 9) != tt.test {
+			t.Errorf("with %q: %d of 9 rounds run", tt.value, rounds)
+		}
 	}
 	t.Setenv(Switch, "1")
 	o := &outcome{TB: t}

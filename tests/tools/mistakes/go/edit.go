@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -60,25 +59,25 @@ type place struct {
 
 // find returns all places that have the lines. White space and comments between words do not count.
 func find(files map[string]string, lines []oldLine) (found []place) {
-	var words []string
-	longest := ""
+	var words, quoted []string
 	for _, line := range lines {
 		for _, word := range strings.Fields(line.text) {
-			words = append(words, regexp.QuoteMeta(word))
-			if len(word) > len(longest) {
-				longest = word
-			}
+			words = append(words, word)
+			quoted = append(quoted, regexp.QuoteMeta(word))
 		}
 	}
-	old := regexp.MustCompile(strings.Join(words, `\s(?:\s|//.*\n)*`))
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if !strings.Contains(files[name], longest) { // much faster than the expression
+	old := regexp.MustCompile(strings.Join(quoted, `\s(?:\s|//.*\n)*`))
+	slices.SortFunc(words, func(a, b string) int { return len(b) - len(a) }) // long words are rare
+	for name, text := range files {
+		isMissing := func(word string) bool { return !strings.Contains(text, word) }
+		if slices.ContainsFunc(words, isMissing) { // much faster than the expression
 			continue
 		}
-		for _, at := range old.FindAllStringIndex(files[name], -1) {
+		for _, at := range old.FindAllStringIndex(text, -1) {
 			found = append(found, place{name, at[0], at[1]})
 		}
 	}
+	slices.SortStableFunc(found, func(a, b place) int { return strings.Compare(a.file, b.file) })
 	return found
 }
 
