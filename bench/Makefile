@@ -33,7 +33,7 @@ bench-quick: build ## one short round of everything (5 minutes); writes results/
 one: build ## one of them: make one BENCH=remote
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
-beside: build base ## the same with the library of another commit first: make beside BASE=338b518b BENCH=idle
+beside: build base ## the same with the library of another commit first: make beside BASE=904861ce BENCH=idle
 	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
 	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)

@@ -76,6 +76,9 @@ func TestReleasedLinks(t *testing.T) {
 		"docs/operations.md#sizing", // the manifests for Kubernetes
 		"docs/reference.md",         // an alert, and the status
 		"docs/vendure.md",           // the npm package's README
+
+		"docs/guide.md#changing-the-type-of-a-value", // the status
+		"docs/guide.md#protobuf",                     // an error of AllFields
 	} {
 		links.check(t, "../../a release", link)
 	}

@@ -95,7 +95,7 @@ func (p Peer) HasKeyTags() bool    { return p.minor >= 8 } // Want.Tags, which o
 
 func (p Peer) HasAnnouncements() bool { return p.minor >= 9 } // KindChanges; older nodes keep the changes of local caches in an entry
 
-// Protocol 5.10.
+// Protocol 5.10, of v0.10.0.
 
 func (p Peer) HasCompanions() bool { return p.minor >= 10 } // a node's terms name members that it has never dropped
 func (p Peer) HasLocalNames() bool { return p.minor >= 10 } // the service of KindAsk that lists local caches

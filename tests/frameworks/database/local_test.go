@@ -22,7 +22,8 @@ import (
 
 const (
 	lastWithEntry = "614dbeec" // v0.8.0
-	lastRelease   = "338b518b" // v0.9.0
+	firstJournal  = "338b518b" // v0.9.0
+	lastRelease   = "904861ce" // v0.10.0
 	localProducts = 4          // the first changes only when the test says so
 )
 
@@ -81,7 +82,7 @@ func TestNoLocalReadIsBehindUnderFaults(t *testing.T) {
 }
 
 func TestNoLocalReadIsBehindInAnUpgrade(t *testing.T) {
-	for _, commit := range []string{lastWithEntry, lastRelease} {
+	for _, commit := range []string{lastWithEntry, firstJournal, lastRelease} {
 		t.Run(commit, func(t *testing.T) { upgradeAndRollBack(t, commit) })
 	}
 }
@@ -138,11 +139,13 @@ func buildLocalReplica(t *testing.T, commit string) string {
 		if err := os.CopyFS(filepath.Join(dir, source), os.DirFS(filepath.Join(top, source))); err != nil {
 			t.Fatal(err)
 		}
+		top = dir
+	}
+	if commit == lastWithEntry || commit == firstJournal {
 		const behind = "package node\nfunc Behind[T any](f Facade[T]) *T { return Of(f) }" // its name up to v0.9.0
 		if err := os.WriteFile(filepath.Join(dir, "internal/node/behind.go"), []byte(behind), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		top = dir
 	}
 	program := filepath.Join(dir, "replica")
 	run(filepath.Join(top, source), "go", "build", "-o", program)

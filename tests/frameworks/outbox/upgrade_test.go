@@ -12,7 +12,7 @@ import (
 	"github.com/peercache/peercache/outbox"
 )
 
-var releases = map[string]string{"v0.7.0": "daa9a544", "v0.8.0": "614dbeec", "v0.9.0": "338b518b"}
+var releases = map[string]string{"v0.7.0": "daa9a544", "v0.8.0": "614dbeec", "v0.9.0": "338b518b", "v0.10.0": "904861ce"}
 
 // printsMigration makes the released test program print its migration for a Config.
 const printsMigration = `package outbox_test
@@ -88,9 +88,9 @@ func testUpgrade(t *testing.T, version, program string) {
 	db.run(`CREATE ROLE app LOGIN; GRANT SELECT ON products TO app; GRANT USAGE ON SCHEMA peercache_outbox TO app;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA peercache_outbox TO app`)
 	app := db.Address + " user=app" // it gets no rights for a later table
-	warnings := "[{products old_migration}]"
-	if version == "v0.9.0" { // it has the present SQL
-		warnings = "[]"
+	warnings := "[]"
+	if version == "v0.7.0" || version == "v0.8.0" { // the later ones have the present SQL
+		warnings = "[{products old_migration}]"
 	}
 
 	db.expectStart(rowsOnly, "<nil>", warnings)
