@@ -39,7 +39,7 @@ endless() {
 }
 
 case $command in
-"make test" | "make test-long" | "make real-time" | "make commands" | "go test ./...") skip "it runs this test too" ;;
+"make test" | "make test-long" | "make commands" | "go test ./...") skip "it runs this test too" ;;
 
 # Long ones
 "make up") long; endless "$command" "Running until" ;;

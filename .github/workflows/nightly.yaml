@@ -29,7 +29,7 @@ jobs:
             /go/pkg/mod
           key: nightly-${{ matrix.job }}-${{ github.sha }}
           restore-keys: nightly-${{ matrix.job }}-
-      - run: make nightly-${{ matrix.job }}
+      - run: .ci/nightly ${{ matrix.job }}
 
   # The README's commands for a machine without make.
   other-systems:

@@ -242,7 +242,7 @@ func placeOf(at int) time.Duration { return now + time.Duration(2*at) }
 // members, or without announced versions.
 func TestFenceIsNeeded(t *testing.T) {
 	if *searchMax == 0 {
-		t.Skip("takes long: make search-short")
+		t.Skip("takes long: .ci/long search")
 	}
 	for what, leave := range map[string]func(*scenario){
 		"the fence": func(sc *scenario) { sc.broken.servesWithoutQuorum = true },
