@@ -94,6 +94,7 @@ func (s *Storage) GetWithContext(ctx context.Context, key string) ([]byte, error
 	key = strings.Clone(key) // Fiber's strings point into a buffer that it uses again
 	item, found, err := s.sessions.Store.Find(ctx, key, nil)
 	if !found {
+		s.noteMiss(ctx, key)
 		return nil, err
 	}
 	s.prefixes.note(key)
@@ -146,9 +147,15 @@ func (s *Storage) SetWithContext(ctx context.Context, key string, value []byte, 
 }
 
 // DeleteWithContext removes a session from all replicas, also if the client does not wait for it.
+// If a request of Fiber v3 has not found the session of its cookie, that is removed too, because replicas that are cut off may have it.
 func (s *Storage) DeleteWithContext(ctx context.Context, key string) error {
 	if !usersessions.Possible(key) {
 		return nil
+	}
+	if missed, ok := ctx.Value(missKey{s, prefixOf(key)}).(string); ok && missed != key {
+		if err := s.sessions.Delete(context.WithoutCancel(ctx), missed); err != nil {
+			return err
+		}
 	}
 	return s.sessions.Delete(context.WithoutCancel(ctx), strings.Clone(key))
 }

@@ -24,6 +24,8 @@ const (
 
 var errPrefixes = fmt.Errorf("the sessions have over %d values of StorageKeyPrefix: give each a Storage with its own Options.Name", maxPrefixes)
 
+func prefixOf(key string) string { return key[:max(strings.LastIndex(key, namespace), 0)] }
+
 // prefixes has those of stored sessions, and one too many at most. The zero value has none.
 type prefixes struct {
 	known atomic.Pointer[[]string] // the slice is replaced, and never changed
@@ -31,7 +33,7 @@ type prefixes struct {
 
 // note notes the prefix of a key that has a session. Other keys may come from any cookie.
 func (p *prefixes) note(key string) {
-	prefix := key[:max(strings.LastIndex(key, namespace), 0)]
+	prefix := prefixOf(key)
 	for {
 		old := p.known.Load()
 		var list []string

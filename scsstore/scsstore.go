@@ -83,6 +83,7 @@ type Store struct {
 	sessions *usersessions.Sliding
 	c        *cluster.Cache[[]byte] // that of sessions
 	o        Options
+	misses   misses
 }
 
 var (
@@ -128,6 +129,9 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 		return nil, false, nil
 	}
 	item, found, err := s.sessions.Find(ctx, token)
+	if !found && err == nil {
+		s.misses.note(ctx, token)
+	}
 	return item.Value, found, err
 }
 
@@ -150,7 +154,13 @@ func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry ti
 }
 
 // DeleteCtx removes a session from all replicas, also if the client does not wait for it.
+//
+// If scs has not found a request's session, its Destroy passes an empty token. DeleteCtx then deletes the token that
+// the request has missed, because replicas that are cut off may have it. That needs the context of a request of net/http.
 func (s *Store) DeleteCtx(ctx context.Context, token string) error {
+	if token == "" || token == hashOfNoToken {
+		token = s.misses.tokenOf(ctx)
+	}
 	if !usersessions.Possible(token) || isDrawn(ctx, token) { // a new session has no token yet
 		return nil
 	}

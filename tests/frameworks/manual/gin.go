@@ -36,7 +36,7 @@ func ginRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *gin.
 	})
 	r.POST("/logout", func(c *gin.Context) {
 		session := sessions.Default(c)
-		session.Clear()
+		session.Options(sessions.Options{Path: "/", MaxAge: -1}) // unlike Clear, this also ends a session that was not found
 		check(c, session.Save())
 	})
 	r.GET("/profiles/:id", func(c *gin.Context) {

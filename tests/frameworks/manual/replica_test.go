@@ -105,6 +105,13 @@ func onGin(node *cluster.Node, profiles *cluster.Cache[string]) (server, error) 
 	gin.SetMode(gin.TestMode)
 	store, err := gorillastore.New(node, "sessions", cookieKey)
 	r := ginRoutes(store, profiles)
+	r.POST("/forget", func(c *gin.Context) {
+		s := sessions.Default(c)
+		s.Clear()
+		if err := s.Save(); err != nil {
+			c.String(http.StatusServiceUnavailable, "%v", err)
+		}
+	})
 	r.POST("/slow", func(c *gin.Context) {
 		s := sessions.Default(c)
 		s.Set("cart", "tea")

@@ -212,6 +212,7 @@ func TestServicesThroughDeployAndHang(t *testing.T) {
 
 	groups := []*visitors{
 		{service: "gin", logout: "/logout"},
+		{service: "gin", logout: "/forget"},
 		{service: "echo", logout: "/logout"},
 		{service: "fiber", logout: "/logout"},
 		{service: "fiber", logout: "/forget"},

@@ -1,0 +1,38 @@
+package fiberstore
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/peercache/peercache/internal/requestctx"
+)
+
+// A session whose copies are all cut off is a miss, and returns after the partition. But Fiber draws a new ID after
+// a miss, and its Destroy deletes only that one. So the request keeps the key that it has missed in its locals.
+
+type missKey struct {
+	storage *Storage
+	prefix  string
+}
+
+// fiberRequest is the context of Fiber v3.
+type fiberRequest interface {
+	requestctx.WithLocals
+	Get(header string, defaultValue ...string) string
+}
+
+// noteMiss ignores a key that is in no cookie of the request, because a handler may look up the sessions of other users.
+func (s *Storage) noteMiss(ctx context.Context, key string) {
+	request, ok := ctx.(fiberRequest)
+	if !ok {
+		return
+	}
+	prefix := prefixOf(key)
+	parsed := http.Request{Header: http.Header{"Cookie": {request.Get("Cookie")}}}
+	for _, cookie := range parsed.Cookies() {
+		if slices.Contains(keysWith(cookie.Value, prefix), key) {
+			request.Locals(missKey{s, prefix}, key)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package fiberstore
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+type withCookies struct {
+	request
+	cookies string
+}
+
+func (r *withCookies) Get(string, ...string) string { return r.cookies }
+
+// After a miss, Fiber deletes a new ID. Only the session of the visitor's own cookie must go with it.
+func TestDestroyAfterMiss(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		s, err := New(harness.StartNodes(t, 1, nil)[0], Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		hashed := KeyFormat{StorageKeyPrefix: "shop:", HashStorageKeys: true}
+		for _, c := range []struct {
+			missed, deleted string
+			ends            bool
+		}{
+			{"ada", "new", true},
+			{"session:ada", "session:new", true},
+			{hashed.keyOf("ada"), hashed.keyOf("new"), true},
+			{"session:bob", "session:new", false},
+			{"admin:session:ada", "session:new", false},
+		} {
+			ctx := &withCookies{request{t.Context()}, "theme=dark; session_id=ada"}
+			_, err := s.GetWithContext(ctx, c.missed)
+			err = errors.Join(err, s.DeleteWithContext(ctx, c.deleted), s.Set(c.missed, []byte("it returns"), time.Hour))
+			if back, _ := s.Get(c.missed); err != nil || (back == nil) != c.ends {
+				t.Errorf("%+v: the session is %q, error %v", c, back, err)
+			}
+		}
+	})
+}
