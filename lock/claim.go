@@ -42,6 +42,7 @@ type entry struct {
 	version    cluster.Version
 	free, mine bool
 	written    time.Time // if it is mine: when the write began. The entry lives for the TTL from then on.
+	lapses     uint64    // of the quorum lease, before the read
 }
 
 // parse returns the entry of a read. Its error is nil for a miss too.
@@ -60,10 +61,12 @@ func (c *claim) parse(item cluster.Item[string], err error) (entry, error) {
 // read reads the lock at its owner, and waits through a failover. A Read would leave a near copy, and
 // each write of the lock would have to wait for this node.
 func (c *claim) read(ctx context.Context) (e entry, err error) {
+	_, lapses := c.quorum.authority.LockLease()
 	for item, why := range c.c.Watch(ctx, c.name) {
 		e, err = c.parse(item, why)
 		break
 	}
+	e.lapses = lapses
 	return e, err
 }
 
@@ -91,7 +94,7 @@ func (c *claim) acquire(ctx context.Context, wait bool) (*Lock, error) {
 	e, err := c.read(ctx)
 	for err == nil {
 		switch {
-		case e.mine && time.Since(e.written) < c.ttl/3:
+		case e.mine && time.Since(e.written) < c.ttl/3 && c.quorum.leftSince(e.lapses) > 0:
 			return c.hold(e), nil
 		case e.mine, e.free: // an own entry that has come late is renewed first
 			if wait && e.free && c.turns.yield(ctx, c.name) {

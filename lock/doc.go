@@ -21,11 +21,25 @@
 //   - The holder's process is paused, or does not heed the context. What it has sent may also arrive late.
 //   - The network is partitioned, and there is no cluster.Config.Fence. Each side gives out the lock.
 //   - More nodes fail at once than there are backups, so the lock is lost with them.
+//   - A partition cuts off all copies of the lock, and the holder is a client or in the majority. See below.
 //   - A partition heals, and the merge drops the lock.
 //   - Somebody clears the cache of the locks, or deletes its keys.
 //
 // So if two holders would do harm, let your database check [Lock.Token]. docs/guide.md says when
 // tokens rise.
+//
+// # With a quorum
+//
+// If a cluster has more members than Fence plus Backups, the majority of a partition may have no copy of a lock, and
+// give it out again. So in such a cluster, a holder's context ends with its node's quorum lease. The price is that a
+// node loses all its locks even in a short outage: a pause or a silent network of 1.5 to 2 s, or a moment of rejected
+// connections. A member that has gone without Leave still counts for a minute.
+//
+// That does not protect everybody. A holder in the majority learns of the loss only as the lock becomes free, so two may
+// hold it for a moment. A client has no lease, and if it is cut off with the copies, it keeps its context for up to Options.TTL.
+//
+// With enough Backups none of this happens, unless nodes join during the partition. Three nodes with a Fence of 2 have
+// enough by default, and five with a Fence of 3 need 2.
 //
 // # Upgrades
 //
@@ -38,3 +52,4 @@ package lock
 //   - claim.go is one such call. It tells its own entry from those of others.
 //   - turns.go lets one caller of a node contend at a time, and gives other nodes a chance.
 //   - lock.go renews a lock, and ends its context in time.
+//   - quorum.go ends that context with the quorum lease.

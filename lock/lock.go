@@ -13,10 +13,11 @@ import (
 
 // Lock is a lock that was taken. Its methods may be called from any goroutine.
 type Lock struct {
-	claim *claim
-	token int64
-	ctx   context.Context
-	end   context.CancelCauseFunc
+	claim  *claim
+	token  int64
+	lapses uint64 // of the quorum lease, before the lock was taken
+	ctx    context.Context
+	end    context.CancelCauseFunc
 
 	mu      sync.Mutex // guards what follows
 	until   time.Time  // the context ends then, a tenth of the TTL before the entry can
@@ -30,15 +31,19 @@ type Lock struct {
 var (
 	errUnlocked = fmt.Errorf("lock: the lock was released: %w", context.Canceled)
 	errGone     = fmt.Errorf("%w: the cluster no longer has it", ErrLost)
+	errNoQuorum = fmt.Errorf("%w: its node has lost the quorum, and the cluster has more members than Fence plus Backups", ErrLost)
 )
 
 // hold begins to hold a lock whose entry was read.
 func (c *claim) hold(e entry) *Lock {
-	k := &Lock{claim: c, token: e.version.Number(), until: c.safeUntil(e.written), released: make(chan struct{})}
+	k := &Lock{claim: c, token: e.version.Number(), lapses: e.lapses, until: c.safeUntil(e.written), released: make(chan struct{})}
 	k.ctx, k.end = context.WithCancelCause(c.background)
 	k.timer = time.AfterFunc(time.Until(k.until), k.endIfLate)
 	c.held.Add(1)
 	go k.run(e) // ends within the TTL after the context
+	if c.quorum.isSet {
+		go k.watchQuorum() // ends with the context
+	}
 	return k
 }
 
@@ -53,8 +58,8 @@ func (c *claim) safeUntil(written time.Time) time.Time { return written.Add(c.tt
 // as far as the nodes' clocks agree. They need 63 bits, so a float64 does not hold them.
 func (k *Lock) Token() int64 { return k.token }
 
-// Context returns a context that ends before anybody else can get the lock: at Unlock, or when the lock could
-// not be renewed in time. Then context.Cause returns an ErrLost. The package's documentation has the exceptions.
+// Context returns a context that ends before anybody else can get the lock: at Unlock, or when the lock is
+// lost, as after a late renewal. Then context.Cause returns an ErrLost. The package's documentation has the exceptions.
 // The context has the values of the one that Lock was given. Those of Fiber or fasthttp are valid only during their request.
 func (k *Lock) Context() context.Context { return holding{k.ctx, k} }
 
@@ -82,8 +87,11 @@ func (h holding) Err() error {
 	return h.Context.Err()
 }
 
-// endIfLate ends the context if the entry may soon expire.
+// endIfLate ends the context if the entry may soon expire, or the quorum lease has ended.
 func (k *Lock) endIfLate() {
+	if k.claim.quorum.leftSince(k.lapses) <= 0 {
+		k.end(errNoQuorum)
+	}
 	k.mu.Lock()
 	late, failure := !time.Now().Before(k.until), k.failure
 	k.mu.Unlock()

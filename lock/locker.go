@@ -46,10 +46,11 @@ const (
 
 // Locker gives out locks by name. Its methods may be called from any goroutine.
 type Locker struct {
-	c     *cluster.Cache[string]
-	ttl   time.Duration
-	log   *slog.Logger
-	turns turns
+	c      *cluster.Cache[string]
+	ttl    time.Duration
+	log    *slog.Logger
+	turns  turns
+	quorum quorum
 
 	held, waiting                          atomic.Int64
 	acquired, failed, lost, renewalsFailed atomic.Uint64
@@ -64,7 +65,7 @@ func New(node *cluster.Node, o Options) (*Locker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
-	return &Locker{c: c, ttl: o.TTL, log: cmp.Or(o.Logger, slog.Default())}, nil
+	return &Locker{c: c, ttl: o.TTL, log: cmp.Or(o.Logger, slog.Default()), quorum: quorumOf(node)}, nil
 }
 
 // Lock waits until it has the lock of that name, also through a failover. ctx only ends the waiting: the lock

@@ -43,6 +43,9 @@ type Authority struct {
 	quorumEnd   time.Duration // like quorumUntil, but it stays when that is reset
 	inTable     bool          // this node is in its own table
 	others      map[protocol.Member]pong
+
+	exposedUntil time.Duration // see locks.go
+	lapses       uint64        // see LockLease
 }
 
 // New returns the authority of a node that has no table yet. failover is its own setting. The clock calls wantVersion when a

@@ -3,7 +3,6 @@ package authority
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -47,7 +46,10 @@ func (a *Authority) HasLackedQuorumFor(d time.Duration) bool {
 // node count. Members that allow less than this node has counted already are not part of
 // it. The caller holds mu.
 func (a *Authority) count() {
-	until := time.Duration(math.MaxInt64)
+	if a.lockLeaseLeft() <= 0 {
+		a.lapses++
+	}
+	until := Forever
 	if needed := a.quorum - 1; needed > 0 {
 		pongs := slices.AppendSeq(make([]pong, 0, len(a.others)), maps.Values(a.others))
 		slices.SortFunc(pongs, func(a, b pong) int { return cmp.Compare(b.upTo, a.upTo) })

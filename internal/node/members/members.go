@@ -24,6 +24,7 @@
 //   - watchdog (wake.go) notices that the process was stopped, and asks the members what it missed.
 //   - Pinger (fence.go) sends and answers the pings of the quorum lease. patience.go reports the members that are awaited.
 //   - BackupLeases (lease.go) asks for and gives the leases under which backups and near copies answer reads.
+//   - exposure (exposure.go) knows whether a quorum may lack all copies of an entry.
 package members
 
 import (
@@ -112,6 +113,7 @@ type Members struct {
 	watchdog     watchdog
 	awaiting     awaiting
 	news         news
+	exposure     exposure
 
 	// mu guards roster, lost, writes to view, and the state of the parts that name it. It is held while the slots switch
 	// tables, and taken before any lock of the slots. It is never held across the network.
@@ -154,6 +156,7 @@ func New(cfg Config) (*Members, Parts) {
 	m.watchdog = watchdog{m: m}
 	m.awaiting = awaiting{m: m}
 	m.news = news{m: m}
+	m.exposure = exposure{m: m}
 	m.roster = roster.New(self, cfg.Seeks)
 	m.roster.Members.SetPatience(cfg.Patience)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))

@@ -191,6 +191,7 @@ func (m *Members) switchTable(t *roster.Table, gaps Gaps) (finish func()) {
 	if t.Digest != old.Table.Digest {
 		m.cfg.Log.Debug("cluster: new table", "members", len(t.Members), "active", len(t.Active), "joining", len(t.Reach)-len(t.Members))
 	}
+	m.cfg.Authority.SetExposed(m.exposure.noteView(old, v))
 	m.cfg.Authority.SetTable(t.Members, m.cfg.ID)
 	m.backupLeases.switchLeases(t, v)
 	finish = m.cfg.Slots.Switch(v.Table, t.Anew, t.Resume, t.Ended)
@@ -228,6 +229,7 @@ func (m *Members) Tick() {
 			m.cfg.OnTick()
 			r.Tick(now, seeks)
 		})
+		m.exposure.warnOnce(m.cfg.Clock.Uptime())
 	}
 	m.tickAge(m.cfg.Clock.Uptime())
 }
