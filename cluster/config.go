@@ -173,6 +173,9 @@ type Config struct {
 	// price: after a crash, the dead node's keys are served again up to FenceFor later than
 	// without. Of two nodes, neither serves without the other. And if a power loss ends the quorum,
 	// the others drop their entries, because they cannot tell that from a partition.
+	//
+	// With shared caches, set Backups to the number of nodes minus Fence, up to MaxBackups. With fewer, a partition
+	// can cut off all copies of an entry, so that a counter restarts or a lock is lost.
 	Fence int
 	// MinMembers is how many members, this one included, the node must know before Ready
 	// returns nil. Start does not wait for them. Keep it below the number of replicas: with 2

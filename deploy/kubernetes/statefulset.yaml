@@ -60,6 +60,7 @@ spec:
             - -secret-file=/etc/peercache/secret
             - -http-token-file=/etc/peercache/token
             - -fence=2 # a node that is cut off from the two others serves nothing
+            - -backups=1 # replicas minus -fence, up to 4, so that every majority has a copy of each entry
             - -memory=600MiB
             - -leave-timeout=25s
           env:

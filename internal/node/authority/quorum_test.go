@@ -2,6 +2,7 @@ package authority
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/hlc"
@@ -63,5 +64,24 @@ func TestClockAnnounces(t *testing.T) {
 	// Every clock is followed.
 	if c.Observe(v + 1<<60); c.Now() != v+1<<60 {
 		t.Error("a clock that is far ahead is not followed")
+	}
+}
+
+// A holder that was paused may look only after the next answer.
+func TestLockLeaseShowsAGap(t *testing.T) {
+	for exposedUntil, want := range map[time.Duration]bool{0: false, Forever: true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := hlc.New(1)
+			a := New(2, 0, c, func() {})
+			a.SetExposed(exposedUntil)
+			a.SetTable([]protocol.Member{1, 2}, 1)
+			a.Answered(2, c.Uptime()+time.Second, c.Announce())
+			_, before := a.LockLease()
+			time.Sleep(time.Second)
+			a.Answered(2, c.Uptime()+time.Second, c.Announce())
+			if left, after := a.LockLease(); left <= 0 || (after != before) != want {
+				t.Errorf("exposed until %v: %v are left, and the lapses go from %d to %d", exposedUntil, left, before, after)
+			}
+		})
 	}
 }
