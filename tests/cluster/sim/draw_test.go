@@ -29,6 +29,10 @@ type draft struct {
 	named     int           // hosts of members so far
 	at        time.Duration // when the present fault begins
 	relocates bool          // Join may come to lead to no member
+
+	// Only usual plans choose their faults by these.
+	backups   int
+	hasQuorum bool
 }
 
 type event struct {
@@ -77,16 +81,31 @@ var faults = []func(*draft){
 	func(d *draft) { d.add(0, "reset", d.pair(), "silently") },
 }
 
-// draw returns the plan of a seed.
+// draw returns the plan of a seed. Three in four are usual ones.
 func draw(seed uint64) plan {
-	r := rand.New(rand.NewPCG(seed, 0))
-	d := &draft{r: r, head: []string{fmt.Sprint("seed ", seed)}}
-	size := cmp.Or(*harness.Nodes, oneOf(r, 1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 6+r.IntN(4)))
+	d := &draft{r: rand.New(rand.NewPCG(seed, 0)), head: []string{fmt.Sprint("seed ", seed)}}
+	if seed%4 == 0 {
+		d.drawWild()
+	} else {
+		d.drawUsual()
+	}
+	return d.plan()
+}
+
+// startNodes adds the first members, and in one of so many plans clients too.
+func (d *draft) startNodes(size, clientsOneIn int) {
 	d.add(0, "start", d.newHosts(size))
-	if harness.OneIn(r, 3) {
-		d.clients = []string{"x1", "x2"}[:1+r.IntN(2)]
+	if harness.OneIn(d.r, clientsOneIn) {
+		d.clients = []string{"x1", "x2"}[:1+d.r.IntN(2)]
 		d.add(0, "client", strings.Join(d.clients, " "))
 	}
+}
+
+// drawWild mixes any settings with overlapping faults. Many checks are excused then, but the cluster must still heal.
+func (d *draft) drawWild() {
+	r := d.r
+	size := cmp.Or(*harness.Nodes, oneOf(r, 1, 2, 2, 2, 3, 3, 3, 3, 4, 4, 5, 5, 6+r.IntN(4)))
+	d.startNodes(size, 3)
 	kinds := r.Perm(len(faults))[:2+r.IntN(5)]
 	for count := 2 + r.IntN(6); count > 0 || d.at < *harness.For; count-- {
 		if harness.OneIn(r, 4) {
@@ -96,8 +115,10 @@ func draw(seed uint64) plan {
 		}
 		faults[oneOf(r, kinds...)](d)
 	}
-	d.drawSettings(size)
+	d.drawWildSettings(size)
+}
 
+func (d *draft) plan() plan {
 	slices.SortStableFunc(d.events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
 	texts, now := d.head, time.Duration(0)
 	for _, e := range d.events {
@@ -109,15 +130,33 @@ func draw(seed uint64) plan {
 	return must(parse(strings.Join(texts, ";")))
 }
 
-func (d *draft) drawSettings(size int) {
-	r := d.r
-	set := func(oneIn int, words ...any) bool {
-		drawn := harness.OneIn(r, oneIn)
-		if drawn {
-			d.head = append(d.head, fmt.Sprintln(words...))
-		}
-		return drawn
+// set adds a setting to one in so many plans, and reports whether this is one.
+func (d *draft) set(oneIn int, words ...any) bool {
+	drawn := harness.OneIn(d.r, oneIn)
+	if drawn {
+		d.head = append(d.head, fmt.Sprintln(words...))
 	}
+	return drawn
+}
+
+// drawFeatures draws the settings that weaken no promise.
+func (d *draft) drawFeatures() {
+	d.set(3, "with simultaneous-start")
+	d.set(4, "with expiry")
+	d.set(3, "with standby")
+	d.set(3, "with keytags")
+	d.set(3, "with fresh")
+	d.set(3, "with aged")
+}
+
+func (d *draft) shuffledWorkloads(except []string) []string {
+	names := slices.DeleteFunc(workloadNames(), func(name string) bool { return slices.Contains(except, name) })
+	d.r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	return names
+}
+
+func (d *draft) drawWildSettings(size int) {
+	r, set := d.r, d.set
 	set(2, "backups", oneOf(r, 0, 2, 2, cluster.MaxBackups))
 	set(2, "near", oneOf(r, "-1s", "100ms", "1s"))
 	set(4, "failover", cluster.MinFailover)
@@ -129,11 +168,7 @@ func (d *draft) drawSettings(size int) {
 	}
 	set(4, "with uneven")
 	set(5, "with skew")
-	set(3, "with simultaneous-start")
-	set(4, "with expiry")
-	set(3, "with standby")
-	set(3, "with keytags")
-	set(3, "with fresh")
+	d.drawFeatures()
 	if d.relocates || len(d.clients) > 0 {
 		set(1, "with discover")
 	}
@@ -141,28 +176,32 @@ func (d *draft) drawSettings(size int) {
 	// These settings exclude each other, and some workloads need more memory or a newer protocol.
 	var unfit []string
 	switch {
-	case len(d.clients) == 0 && set(40, "older a protocol=5.0"):
-		unfit = []string{"change", "local", "messages", "locks"}
-	case set(14, fmt.Sprint("older a protocol=5.", 2+r.IntN(2))):
-		unfit = []string{"change", "local", "messages"}
+	case len(d.clients) == 0 && set(20, olderSetting(0)):
+		unfit = []string{"change", "local", "invalidate", "messages", "locks"}
+	case set(14, olderSetting(2+r.IntN(2))):
+		unfit = []string{"change", "local", "invalidate", "messages"}
+	case set(12, olderSetting(4+r.IntN(3))):
+		unfit = []string{"change", "local", "invalidate"}
+	case set(12, olderSetting(7+r.IntN(2))):
+		unfit = []string{"local", "invalidate"}
 	case set(20, fmt.Sprintf("memory %dKiB", tinyMemory>>10)):
-		unfit = []string{"change", "local", "messages", "locks", "sessions"}
+		unfit = []string{"change", "local", "invalidate", "messages", "locks", "sessions"}
 	case set(12, fmt.Sprintf("memory %dKiB", shortMemory>>10)):
-		unfit = []string{"change", "local", "messages"}
+		unfit = []string{"change", "local", "invalidate", "messages"}
 	default:
 		set(7, oneOf(r, "with full", "with padding"))
 		set(8, "with secret")
 		set(4, "with disk")
 	}
-	fit := slices.DeleteFunc(workloadNames(), func(name string) bool { return slices.Contains(unfit, name) })
-	r.Shuffle(len(fit), func(i, j int) { fit[i], fit[j] = fit[j], fit[i] })
+	fit := d.shuffledWorkloads(unfit)
 	count := 1 + r.IntN(5)
 	if harness.OneIn(r, 20) {
 		count = len(fit)
 	}
 	set(1, "run", strings.Join(fit[:count], " "))
-	set(3, "with aged")
 }
+
+func olderSetting(minor int) string { return fmt.Sprint("older a protocol=5.", minor) }
 
 func (d *draft) add(after time.Duration, words ...any) {
 	d.events = append(d.events, event{d.at + after, fmt.Sprintln(words...)})
@@ -208,11 +247,20 @@ func (d *draft) churn() {
 func (d *draft) replace() {
 	var pairs []string
 	for old := range strings.FieldsSeq(d.some(1 + d.r.IntN(3))) {
-		d.members = slices.DeleteFunc(d.members, func(name string) bool { return name == old })
-		pairs = append(pairs, old, d.newHost())
+		pairs = append(pairs, d.successor(old))
 	}
 	d.relocates = true
 	d.add(0, "replace", strings.Join(pairs, " "))
+}
+
+// successor returns an old host and the new one that replaces it.
+func (d *draft) successor(old string) string {
+	d.retire(old)
+	return old + " " + d.newHost()
+}
+
+func (d *draft) retire(host string) {
+	d.members = slices.DeleteFunc(d.members, func(name string) bool { return name == host })
 }
 
 func (d *draft) newHost() string {

@@ -22,6 +22,7 @@ const (
 	reserved                      // entries within a reserve stay
 	announced                     // the members know the running changes of local caches
 	rightTime                     // ages are right, such as that of a deletion
+	undelayed                     // copies travel quickly, so they expire with their original
 	served                        // calls succeed
 	admitted                      // no queue is full
 	timely                        // calls keep their deadlines
@@ -68,8 +69,8 @@ func (w *world) exceptions() (list []exception) {
 	if w.memory <= tinyMemory {
 		lift(served, ever, "Full nodes: tombstones do not fit")
 	}
-	if w.older {
-		lift(upgraded, ever, "Upgrades")
+	if !w.oldest().HasCacheMarks() {
+		lift(upgraded, ever, "Upgrades: beside v0.6.0")
 	}
 	if w.older && w.minor == 0 {
 		lift(supported|served, ever, "Upgrades: beside v0.1.0")
@@ -79,6 +80,9 @@ func (w *world) exceptions() (list []exception) {
 		beside := func(k kind) bool { return len(w.around(i, k)) > 0 }
 		if i.kind&(networkFault|memberFailed|clientCrash|pause|stopOfAll|noMember|noQuorum) != 0 {
 			lift(served, harness.Span{From: i.From, To: min(i.To+healsWithin, w.healedAt)}, "What each failure does")
+		}
+		if i.kind&(networkFault|pause|stopOfAll|wrongClock) != 0 {
+			lift(undelayed, harness.Span{From: i.From, To: i.To + noticedWithin}, "the protocol: a copy expires later by the time of its way")
 		}
 		switch i.kind {
 		case dead:
@@ -101,7 +105,7 @@ func (w *world) exceptions() (list []exception) {
 				lift(kept|mostKept|announced, i.Span, "all nodes stop")
 			}
 		case droppedInDoubt:
-			if beside(networkFault|pause|powerLoss) && !w.isBriefAbsence(i) {
+			if beside(networkFault|pause|powerLoss) && (!w.isBriefAbsence(i) || w.movesKeysOfAbsent(i)) {
 				lift(kept|mostKept, harness.Span{From: i.From - monitorEvery, To: i.To}, "With a quorum; Lost entries: dropped_in_doubt")
 			}
 		case split:
@@ -110,7 +114,7 @@ func (w *world) exceptions() (list []exception) {
 			}
 			// One side does not know the near copies that the other has lent.
 			in := harness.Span{From: i.From, To: i.To + harness.PlainLease(w.near)}
-			nodesWent := beside(memberFailed | departure)
+			nodesWent := beside(memberFailed) || len(w.departuresAround(i)) > 0 && !w.endsWithinPatience(i)
 			if nodesWent || w.isImpatient() && beside(pause) {
 				lift(kept|mostKept, in, "nodes fail or restart during a partition; Upgrades: beside v0.4.0")
 			}
@@ -124,8 +128,11 @@ func (w *world) exceptions() (list []exception) {
 				}
 				continue
 			}
-			if nodesWent || beside(wrongClock) {
-				lift(current|merged|kept, in, "Stale reads: nodes crashed or restarted meanwhile, or the clocks differed")
+			if nodesWent || len(w.departuresAround(i)) > 0 && !w.isBriefAbsence(i) {
+				lift(current|merged|kept|announced, in, "Stale reads: nodes crashed or restarted meanwhile")
+			}
+			if beside(wrongClock) {
+				lift(current|merged|kept, in, "Stale reads: the clocks differed")
 			}
 			if i.awake && beside(pause) {
 				lift(current|kept, in, "Stale reads: a paused node resumed just as the others declared it dead")
@@ -133,9 +140,10 @@ func (w *world) exceptions() (list []exception) {
 			if w.isBriefAbsence(i) {
 				continue
 			}
-			lift(kept, in, "partition, no quorum set")
 			if beside(networkFault) {
-				lift(current, in, "partition, no quorum set")
+				lift(current|kept, in, "partition, no quorum set")
+			} else if _, ok := w.givesUpOnCopies(i); ok || beside(noMember) {
+				lift(kept, in, "Under overload: a longer silence is a partition")
 			}
 		}
 	}
@@ -152,16 +160,49 @@ func (w *world) around(i *incident, k kind) (list []*incident) {
 	return list
 }
 
-func (w *world) isImpatient() bool { return w.older || w.patience != 0 }
+// departuresAround leaves out clients, which hold nothing.
+func (w *world) departuresAround(i *incident) []*incident {
+	return slices.DeleteFunc(w.around(i, departure), func(d *incident) bool { return d.of.host.client })
+}
+
+func (w *world) isImpatient() bool { return !w.oldest().HasPatience() || w.patience != 0 }
+
+// endsWithinPatience reports whether the faults around i only make nodes silent, and for less than Patience in all.
+func (w *world) endsWithinPatience(i *incident) bool {
+	faults := w.around(i, networkFault|pause|memberFailed|noMember)
+	for _, f := range faults {
+		if f.kind&(partition|pause) == 0 || f.To-faults[0].From >= briefly {
+			return false
+		}
+	}
+	return len(faults) > 0 && !w.isImpatient()
+}
 
 // isBriefAbsence reports whether the only fault around i is that a minority was silent for less than Patience.
 func (w *world) isBriefAbsence(i *incident) bool {
-	faults := w.around(i, networkFault|pause|memberFailed|departure)
-	if len(faults) != 1 || w.isImpatient() {
+	if !w.endsWithinPatience(i) {
 		return false
 	}
-	f := faults[0]
-	return f.kind&(partition|pause) != 0 && f.To-f.From < briefly && 2*len(f.hosts) < f.members
+	faults, away := w.around(i, partition|pause), 0
+	for _, f := range faults {
+		away += len(f.hosts)
+		if 2*away >= f.members || f.From != faults[0].From {
+			return false
+		}
+	}
+	return true
+}
+
+// movesKeysOfAbsent reports whether a node was leaving when an absence around i began, or has left the minority.
+func (w *world) movesKeysOfAbsent(i *incident) bool {
+	for _, f := range w.around(i, partition|pause) {
+		for _, d := range w.departuresAround(f) {
+			if d.To >= f.From && (d.From <= f.From || slices.Contains(f.hosts, d.of.host.Name())) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // givesUpOnCopies returns from when the members may no longer wait, if all copies of some entries are away during i.
@@ -183,7 +224,11 @@ func excuse(exceptions []exception, c *claim) string {
 		if e.passes && c.To > e.To {
 			continue
 		}
-		if e.lifts&c.needs != 0 && e.From <= c.To && c.From <= e.To && (e.only == nil || slices.Contains(c.used, e.only)) {
+		needs := c.needs
+		if c.readAt > 0 && c.readAt <= e.To {
+			needs |= current
+		}
+		if e.lifts&needs != 0 && e.From <= c.To && c.From <= e.To && (e.only == nil || slices.Contains(c.used, e.only)) {
 			return e.why
 		}
 	}

@@ -50,7 +50,7 @@ func (c *loggedCall) end(key string, d harness.CallRecord, err error) {
 	name := fmt.Sprint("a ", d.Kind, " in the cache ", c.cache)
 	c.claimInTime(name, d.Call, c.limit)
 	_, hurried := c.ctx.Deadline()
-	if !hurried && (d.Failed(err) || errors.Is(err, cluster.ErrUnavailable)) && !d.MayFail(err) {
+	if !hurried && (err == nil || d.Failed(err) || errors.Is(err, cluster.ErrUnavailable)) && !d.MayFail(err) {
 		c.failed(name, err)
 	}
 	d.Ret = c.now()
@@ -60,6 +60,9 @@ func (c *loggedCall) end(key string, d harness.CallRecord, err error) {
 			return
 		}
 		d.Pending = true
+	}
+	if isHit := d.Kind == harness.CallGet && d.Value != ""; !d.Pending && (isHit || d.After != nil) {
+		c.since(d.Call).claim(stale, current, true, "") // only counts the check, which checkHistory makes
 	}
 	c.log.Add(c.cache+"/"+key, d)
 }
@@ -71,10 +74,17 @@ func (c *loggedCall) get(in *cluster.Cache[[]byte], key string) {
 	c.end(key, d, err)
 }
 
+// glance reads with a short deadline, because a stale answer comes from memory.
+func (s *story) glance(p *process, in *cluster.Cache[[]byte], key string) {
+	time.Sleep(time.Microsecond) // calls of one instant count as concurrent
+	c := s.logged(p, in.Name(), 0)
+	c.hurry(50 * time.Millisecond)
+	defer c.cancel()
+	c.get(in, key)
+}
+
 // checkHistory runs after the simulation, because it only takes CPU time.
 func (w *world) checkHistory(t *testing.T, periods []harness.Span) {
-	w.checked += w.log.CallsIn(periods)
-	w.excused += w.log.CallsIn(harness.Always) - w.log.CallsIn(periods)
 	for key, in := range w.log.Stale(t, periods) {
 		w.fail(stale, "%s has a stale read %v:\n%s", key, in, w.log.Tail(key, w.firstStale(t, key, in), 25))
 	}

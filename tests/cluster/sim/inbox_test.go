@@ -99,9 +99,7 @@ func (in *inbox) noteMessage(s *story, got pubsub.Message, published []*message)
 	if m.by.host.client { // its messages may change order if its member fails
 		return
 	}
-	if in.isOvertaken(m, stream{m.by, m.channel}) {
-		in.claim(s, inOwnOrder, always, m.Span, m, false)
-	}
+	in.claim(s, inOwnOrder, always, harness.Span{From: m.From, To: s.now()}, m, !in.isOvertaken(m, stream{m.by, m.channel}))
 	confirmed := in.call.To-in.call.From < cluster.DefaultRequestTimeout
 	if in.isOvertaken(m, stream{by: m.by}) && confirmed {
 		in.claim(s, inOwnOrder, served, in.call, m, false)

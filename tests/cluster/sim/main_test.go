@@ -18,11 +18,13 @@
 //	stops_test.go       the steps that stop all nodes, and start them again
 //	written_test.go     plays the plans in testdata
 //	draw_test.go        draws a plan from a seed
+//	draw_usual_test.go  draws what users run, and the faults that the guarantees cover
 //	world_test.go       one run, from its start to its verdict
 //	processes_test.go   starts, pauses and ends the nodes
 //	network_test.go     the faults of links
 //	monitor_test.go     notes when the cluster splits, and when it is whole again
 //	exceptions_test.go  says when docs/guarantees.md does not promise something
+//	binding_test.go     counts the checks that no exception excuses
 //	heal_test.go        checks that the cluster heals
 //	workload_test.go    what a workload is, and the list of all
 //	history_test.go     checks that the calls on a key are linearizable

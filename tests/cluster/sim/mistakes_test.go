@@ -22,9 +22,8 @@ func init() {
 }
 
 const (
-	late   = "calls keep their deadlines"
-	behind = "no read is behind the database"
-	heals  = "the cluster heals"
+	late  = "calls keep their deadlines"
+	heals = "the cluster heals"
 )
 
 // findings has mutations, the claim that each one breaks, and a plan that shows it, or the name of one in testdata.

@@ -267,7 +267,7 @@ func (w *world) areWhole(among func(*process) bool) bool {
 }
 
 func (w *world) sureBackups(members int) int {
-	if w.older {
+	if !w.oldest().HasMoreBackups() {
 		return min(w.backups, members-1, compat.OldMaxBackups)
 	}
 	return min(w.backups, members-1)

@@ -271,12 +271,22 @@ func (w *world) discover(context.Context, string) (addresses []string, _ error) 
 	return addresses, nil
 }
 
+// oldest returns what all nodes know.
+func (w *world) oldest() compat.Peer {
+	if w.older {
+		return compat.ForPeer(wire.Version{Minor: w.minor})
+	}
+	return compat.ForPeer(codec.Protocol)
+}
+
 // poseAsOlder lets host a name an older version. Both ends of each of its connections take the other for that old.
 // It still runs today's code: make upgrade has the real releases.
 func (w *world) poseAsOlder(h *host, c *cluster.Config) {
 	old, env := w.host("a", false), harness.Env(c)
 	if h == old {
 		env.Speaks = wire.Version{Major: codec.Protocol.Major, Minor: w.minor}
+	}
+	if h == old && !w.oldest().HasMoreBackups() {
 		c.Backups = min(c.Backups, compat.OldMaxBackups)
 	}
 	dial := env.Dial
@@ -344,7 +354,7 @@ func (w *world) leaveWithin(p *process, limit time.Duration) {
 	w.tasks.Go(func() {
 		p.stall.Wait()
 		s := w.newStory()
-		going := w.begin(incident{kind: departure})
+		going := w.begin(incident{kind: departure, of: p})
 		defer w.locked(func() { going.untilWhole = true })
 		if !p.host.client {
 			w.countDeparture(0)

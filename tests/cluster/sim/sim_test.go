@@ -45,9 +45,35 @@ func read(t *testing.T, text string) plan {
 	return p
 }
 
+// coveringSeeds is how many seeds from 1 on must give each workload binding checks under each kind of fault. CI plays them.
+const coveringSeeds = 20
+
 func TestSim(t *testing.T) {
+	if *planText == "" && *harness.Seed == 0 && *harness.Seeds == 0 {
+		slow.Test(t)
+	}
+	sum := make(tally)
+	eachSeed(t, func(t *testing.T, p plan) {
+		for s, checks := range expectPromises(t, p) {
+			sum.add(s, checks)
+		}
+	})
+	t.Logf("checks, in all and under faults:\n%v", sum)
+	if gaps := sum.gaps(); len(gaps) > 0 && *planText == "" && *harness.Seed <= 1 && *harness.Seeds >= coveringSeeds {
+		t.Errorf("there is no binding check for %s", strings.Join(gaps, ", "))
+	}
+}
+
+// This is the everyday run of the simulator.
+func TestSimEachWorkload(t *testing.T) {
 	slow.NotShort(t)
-	eachSeed(t, expectPromises)
+	checks := expectPromises(t, read(t, "seed 1; fence 2; with fresh; start a b c; partition c; 3s; heal; 4s; kill a"))
+	for _, name := range workloadNames() {
+		under := checks[subject{name, mainClaims[name]}].under
+		if !slices.ContainsFunc(under[:], func(s share) bool { return s.binding > 0 }) {
+			t.Errorf("the workload %s has no binding check under a fault:\n%v", name, checks)
+		}
+	}
 }
 
 // Without the quorum, a partition leads to stale reads, which only an exception allows.
@@ -72,15 +98,15 @@ func TestSimReplays(t *testing.T) {
 	})
 }
 
-func expectPromises(t *testing.T, p plan) {
+func expectPromises(t *testing.T, p plan) tally {
 	t.Log(p)
 	if hosts := p.unstarted(); len(hosts) > 0 {
 		t.Logf("no step starts %v, so nothing happens there", hosts)
 	}
 	w := play(t, p)
-	t.Logf("%d results checked, %d others excused; healed in %v; traffic %x", w.checked, w.excused, w.healing.Round(time.Millisecond), w.traffic)
+	t.Logf("%v checks are binding; healed in %v; traffic %x", w.tally.total().all, w.healing.Round(time.Millisecond), w.traffic)
 	if len(w.violations) == 0 {
-		return
+		return w.tally
 	}
 	for _, c := range w.violations[:min(len(w.violations), 3)] {
 		t.Error(c)
@@ -91,6 +117,7 @@ func expectPromises(t *testing.T, p plan) {
 	}
 	p = shrink(p, *shrinkRuns, func(p plan) bool { return play(t, p).breaks(w.violations[0].what) })
 	t.Logf("to play it: make sim PLAN='%v'", p)
+	return w.tally
 }
 
 // shrink leaves out steps, and then single arguments, as long as the plan still fails and runs are left.
@@ -156,7 +183,7 @@ func TestSeedsDrawEveryStep(t *testing.T) {
 	}
 	// Only written plans have these.
 	note(read(t, "demand no-stale-read; no-pubsub a; with idle data-trust keep-deleted logs silent-after-leave; start a; replace a b at-once"))
-	for seed := range uint64(200) {
+	for seed := range uint64(800) {
 		note(draw(seed))
 	}
 	wanted := slices.Concat(features, workloadNames(), linkWords, []string{"new-address"})

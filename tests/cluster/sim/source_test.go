@@ -41,14 +41,22 @@ type source struct {
 	lag     time.Duration // of the standby, which loaders read unless ChangedLately holds
 	queries atomic.Int64
 
+	slowOnce sync.Map // by key: how much longer its next query takes after it has read
+
 	mu      sync.Mutex // guards commits
 	commits map[string][]commit
 }
 
-type commit struct{ begun, at time.Duration } // when its change began, and when it took effect
+type commit struct {
+	begun, at     time.Duration // when its change began, and when it took effect
+	isUnannounced bool          // it runs outside of a Change, and an invalidation follows
+	promised      time.Duration // from then on no read may be behind it
+}
+
+func newPrimary(w *world) *source { return &source{w: w, commits: make(map[string][]commit)} }
 
 func newSource(w *world) *source {
-	db := &source{w: w, commits: make(map[string][]commit)}
+	db := newPrimary(w)
 	if w.with("standby") {
 		db.lag = standbyLag
 	}
@@ -57,19 +65,46 @@ func newSource(w *world) *source {
 
 // commit changes rows for the story of a change.
 func (db *source) commit(s *story, keys ...string) {
+	db.add(commit{begun: s.begun, at: s.now(), promised: s.now()}, keys...)
+}
+
+// commitUnannounced changes a row that caches may be behind until noteInvalidated.
+func (db *source) commitUnannounced(s *story, key string) {
+	db.add(commit{begun: s.begun, at: s.now(), isUnannounced: true, promised: harness.ForEver}, key)
+}
+
+func (db *source) add(c commit, keys ...string) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	for _, key := range keys {
-		db.commits[key] = append(db.commits[key], commit{s.begun, s.now()})
+		db.commits[key] = append(db.commits[key], c)
 	}
 }
 
+func (db *source) noteInvalidated(key string) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	list := db.commits[key]
+	list[len(list)-1].promised = db.w.now()
+}
+
+func (db *source) slowDownOnce(key string, by time.Duration) { db.slowOnce.Store(key, by) }
+
 // rowAt returns a row as it was at a time, and the commit that made it so.
 func (db *source) rowAt(key string, at time.Duration) (row int, by commit) {
+	return db.last(key, func(c commit) bool { return c.at <= at })
+}
+
+// promisedAt returns the oldest row that a read may return if it begins after a time.
+func (db *source) promisedAt(key string, at time.Duration) (row int, by commit) {
+	return db.last(key, func(c commit) bool { return c.promised <= at })
+}
+
+func (db *source) last(key string, counts func(commit) bool) (row int, by commit) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	for i, c := range slices.Backward(db.commits[key]) {
-		if c.at <= at {
+		if counts(c) {
 			return i + 2, c
 		}
 	}
@@ -90,6 +125,9 @@ func (db *source) loadMany(ctx context.Context, keys []string) (map[string]int, 
 		}
 	}
 	time.Sleep(rand.N(queryTakes))
+	if more, ok := db.slowOnce.LoadAndDelete(keys[0]); ok {
+		time.Sleep(more.(time.Duration))
+	}
 	return rows, nil
 }
 
@@ -101,17 +139,23 @@ func (db *source) load(ctx context.Context, key string) (int, error) {
 	return 0, cluster.ErrNotFound
 }
 
+const behind = "no read is behind the database"
+
 // claimNotBehind claims that a read has returned nothing older than the row that was there when its story began.
+// The promises in needs must have held since that row's change began. Reads must be current only during the story,
+// because local caches drop their values when a partition ends.
 func (db *source) claimNotBehind(s *story, needs promise, read, key string, got int) {
-	want, by := db.rowAt(key, s.begun-1)
+	want, by := db.promisedAt(key, s.begun-1)
 	right := got >= want
 	if got == absent {
 		newest, _ := db.rowAt(key, s.now())
 		nextAbsence := (want + 3) / 4 * 4
 		right = nextAbsence <= newest
 	}
-	s.since(by.begun, s.used...).claim("no read is behind the database", needs, right,
+	c := s.since(by.begun, s.used...).newClaim(behind, needs, right,
 		"%s was %d since %v, and at %v %s returned %d", key, want, by.at, s.begun, read, got)
+	c.readAt = s.begun
+	s.addClaim(c)
 }
 
 func orAbsent(row int, err error) (int, error) {

@@ -62,7 +62,8 @@ func (a *changeApp) watch(ctx context.Context) {
 }
 
 func (x *changes) callers() []caller {
-	return []caller{{3, 2 * time.Second, x.change}, {6, 150 * time.Millisecond, x.read}}
+	readAny := func(s *story) { x.read(s, s.pick(), oneOf(s.r, rowKeys...)) }
+	return []caller{{3, 2 * time.Second, x.change}, {6, 150 * time.Millisecond, readAny}}
 }
 
 func (x *changes) change(s *story) {
@@ -86,13 +87,14 @@ func (x *changes) change(s *story) {
 		x.rows.commit(s, keys...)
 		x.lists.commit(s, lists...)
 	}, targets...)
+	s.readBack(s.witnesses(), func(s *story, p *process) { x.read(s, p, keys[0]) })
 }
 
 // read uses each way to read a key through a loader. Some store what they have got, which later reads check.
-func (x *changes) read(s *story) {
+func (x *changes) read(s *story, p *process, key string) {
 	ctx, cancel := within(time.Second)
 	defer cancel()
-	a, key := x.on(s.pick()), oneOf(s.r, rowKeys...)
+	a := x.on(p)
 	c, db := a.rows, x.rows
 	if s.oneIn(2) {
 		c, db = a.lists, x.lists

@@ -29,6 +29,8 @@ const (
 	fenceMargin = 5 * time.Second
 )
 
+const refusesLate = "a late Set is refused"
+
 func newDeleted(w *world) workload { return &deleted{w: w} }
 
 func (x *deleted) open(p *process) {
@@ -39,13 +41,26 @@ func (x *deleted) open(p *process) {
 }
 
 func (x *deleted) callers() []caller {
-	return []caller{{2, 100 * time.Millisecond, x.call}, {1, time.Second, x.outlast}}
+	return []caller{{2, 100 * time.Millisecond, x.call}, {1, time.Second, x.outlast}, {2, time.Second, x.setLate}}
 }
 
 func (x *deleted) call(s *story) {
 	c := s.logged(s.pick(), "deleted", cluster.DefaultRequestTimeout)
 	defer c.cancel()
 	s.log.RandomCall(c.ctx, c.p.Name(), x.on(c.p).long, s.key(), s.id, s.r, c.end)
+}
+
+// setLate deletes a key, and sets it while KeepDeleted lasts.
+func (x *deleted) setLate(s *story) {
+	ctx, key := context.Background(), s.log.Next()
+	if s.failed("a Delete", x.on(s.pick()).long.Delete(ctx, key)) {
+		return
+	}
+	s.sleep(100*time.Millisecond, 5*time.Second)
+	err := x.on(s.pick()).long.Set(ctx, key, []byte(key))
+	if s.now() < s.begun+longKeep-clocksDiffer {
+		s.claim(refusesLate, intact|rightTime, err != nil, "that of %s succeeds", key)
+	}
 }
 
 // outlast deletes a key, and sets it when KeepDeleted is over. That time comes from versions, which restarts must not
@@ -80,7 +95,7 @@ func (x *deleted) check(s *story) {
 		for _, read := range records {
 			if in, ok := revivedBefore(read, records); ok {
 				wrong := fmt.Sprintf("%s has %s:\n%s", key, read.Value, s.log.Tail("deleted/"+key, read.Ret, 20))
-				s.addClaim(claim{Span: in, what: "a late Set is refused", needs: intact | rightTime, wrong: wrong})
+				s.addClaim(claim{Span: in, what: refusesLate, needs: intact | rightTime, wrong: wrong})
 			}
 		}
 	}

@@ -31,6 +31,8 @@ type entry struct {
 	begun time.Duration
 }
 
+const listsAll = "Keys lists every key"
+
 // mostEntries fit into the reserve of a full node.
 const mostEntries = 1500
 
@@ -107,7 +109,7 @@ func (x *entries) list(s *story) (omitted []string) {
 		}
 		listed[key] = true
 	}
-	return claimPresent(s, "Keys lists every key", before, func(key string) bool { return listed[key] })
+	return claimPresent(s, listsAll, before, func(key string) bool { return listed[key] })
 }
 
 // claimPresent returns the keys that are missing. The newest of them has seen the fewest faults, so it speaks for all.

@@ -61,9 +61,17 @@ func (x *ledger) open(p *process) {
 func (x *ledger) callers() []caller {
 	ctx := context.Background()
 	return []caller{
-		{8, time.Second, func(s *story) { s.failed("a write", x.write(ctx, s, s.pick(), s.r.IntN(accounts))) }},
+		{8, time.Second, x.writeAndRead},
 		{8, time.Second / 2, func(s *story) { s.failed("a Get", x.read(ctx, s, s.pick(), s.r.IntN(accounts))) }},
 	}
+}
+
+func (x *ledger) writeAndRead(s *story) {
+	ctx, account := context.Background(), s.r.IntN(accounts)
+	if s.failed("a write", x.write(ctx, s, s.pick(), account)) {
+		return
+	}
+	s.readBack(s.witnesses(), func(s *story, p *process) { s.failed("a Get", x.read(ctx, s, p, account)) })
 }
 
 func (x *ledger) write(ctx context.Context, s *story, p *process, account int) error {
@@ -140,6 +148,7 @@ func (x *ledger) read(ctx context.Context, s *story, p *process, account int) er
 	if got == "" {
 		s.since(newer.From, p).claim(lost, intact|reserved, newer.From <= origin.To, wrong, account, got, newer.value, newer.Span)
 	} else {
+		s.since(origin.From, p).claim(lost, intact|reserved, true, "")
 		s.since(origin.From, p).claim(stale, current, newer.From <= origin.To, wrong, account, got, newer.value, newer.Span)
 	}
 	if begun > x.w.healedAt {

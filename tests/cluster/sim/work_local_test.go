@@ -97,6 +97,7 @@ func (x *locals) change(s *story) {
 		targets = append(targets, a.views.ForKeys(keys...), a.shared.ForKeys(keys...))
 	}
 	s.transact(p, func() { x.db.commit(s, keys...) }, targets...)
+	s.readBack(s.witnesses(), func(s *story, p *process) { x.read(s, p, keys[0]) })
 }
 
 // viewedTag is that of the rows that have views. The changes of the others need no shared cache.
@@ -123,7 +124,7 @@ func (x *locals) read(s *story, p *process, key string) {
 	s.claimInTime("a read of the "+c.Name(), s.begun, localReadTakes)
 	switch {
 	case err == nil:
-		x.db.claimNotBehind(s, current|announced|upgraded, "the "+c.Name(), key, got)
+		x.db.claimNotBehind(s, announced, "the "+c.Name(), key, got)
 	case errors.Is(err, cluster.ErrClosed):
 		s.failed("a local read", err)
 	default:

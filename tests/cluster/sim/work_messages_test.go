@@ -57,7 +57,7 @@ func (x *messages) openBus(p *process) {
 	x.put(p, in)
 	begin := func() *story {
 		time.Sleep(time.Microsecond) // so that its start is no excuse
-		return x.w.newStory().since(x.w.now(), p)
+		return x.w.storyOf("messages").since(x.w.now(), p)
 	}
 	x.w.whenStarted(p, func() { x.subscribe(x.w.life, begin(), in) })
 	if x.w.busyUntil.Load() > 0 && !x.w.with("idle") {

@@ -43,7 +43,7 @@ func (x *shared) open(p *process) {
 
 func (x *shared) callers() []caller {
 	const pause = 100 * time.Millisecond
-	return []caller{{3, pause, x.mix}, {2, pause, x.insist}, {3, pause, x.writeSteady}, {1, pause, x.readSteady}}
+	return []caller{{3, pause, x.mix}, {2, pause, x.insist}, {3, pause, x.writeSteady}, {1, pause, x.readSteady}, {1, pause, x.outlive}}
 }
 
 // hasNode also admits a process that joins.
@@ -70,9 +70,34 @@ func (x *shared) insist(s *story) {
 	if s.oneIn(3) {
 		d := c.record(harness.CallSet)
 		c.end(key, d, harness.SetEitherWay(c.ctx, x.on(p).patient, key, d.Value))
+		s.readBack(s.witnesses(), func(s *story, p *process) { s.glance(p, x.on(p).patient, key) })
 		return
 	}
 	s.log.RandomCall(c.ctx, p.Name(), x.on(p).patient, key, s.id, s.r, c.end)
+}
+
+// expiresWithin is how much later than its original the copy of an entry may expire, on healthy links.
+const expiresWithin = 500 * time.Millisecond
+
+// outlive reads a value everywhere during its time to live, and after it.
+func (x *shared) outlive(s *story) {
+	ctx, key := context.Background(), "mortal"+s.log.Next()
+	ttl := harness.Between(s.r, 500*time.Millisecond, 8*time.Second)
+	if s.failed("a Set", x.on(s.pick()).steady.Set(ctx, key, []byte(key), cluster.TTL(ttl))) {
+		return
+	}
+	set, ends := s.begun, s.now()+ttl+expiresWithin
+	for _, at := range []time.Duration{set, set + ttl*2/3, ends} {
+		time.Sleep(at - s.now())
+		s.readBack(s.all(takesCalls), func(s *story, p *process) {
+			_, err := x.on(p).steady.Get(ctx, key)
+			if s.begun > ends {
+				s.since(set, p).claim("no value is served after its end", undelayed, err != nil, "%s had a TTL of %v", key, ttl)
+			} else if s.now() < set+ttl-expiresWithin {
+				s.since(set, p).claim(lost, intact|unevicted, !cluster.IsMiss(err), "%s has a TTL of %v", key, ttl)
+			}
+		})
+	}
 }
 
 func steadyKey(s *story) string {
@@ -82,11 +107,11 @@ func steadyKey(s *story) string {
 	return fmt.Sprint("steady", s.r.IntN(steadyKeys))
 }
 
-// writeSteady writes a key, which another process reads at once.
+// writeSteady writes a key, which other processes read at once.
 func (x *shared) writeSteady(s *story) {
 	key := steadyKey(s)
 	x.write(s, key)
-	x.glance(s, s.pickAmong(hasNode), key)
+	s.readBack(s.witnesses(), func(s *story, p *process) { s.glance(p, x.on(p).steady, key) })
 }
 
 func (x *shared) write(s *story, key string) {
@@ -106,15 +131,6 @@ func (x *shared) write(s *story, key string) {
 	c.end(key, d, x.on(p).steady.Set(c.ctx, key, []byte(value)))
 }
 
-// glance reads with a short deadline, because a stale answer comes from memory.
-func (x *shared) glance(s *story, p *process, key string) {
-	time.Sleep(time.Microsecond) // calls of one instant count as concurrent
-	c := s.logged(p, "steady", 0)
-	c.hurry(50 * time.Millisecond)
-	defer c.cancel()
-	c.get(x.on(p).steady, key)
-}
-
 func (x *shared) readSteady(s *story) {
 	p, keys := s.pickAmong(hasNode), slices.Compact([]string{steadyKey(s), steadyKey(s)})
 	c := s.logged(p, "steady", cluster.DefaultRequestTimeout)
@@ -127,12 +143,12 @@ func (x *shared) readSteady(s *story) {
 	}
 }
 
-func (x *shared) revisit(_ *story, p *process) {
+func (x *shared) revisit(s *story, p *process) {
 	for i := range steadyKeys {
-		s, key := x.w.newStory().since(x.w.now(), p), fmt.Sprint("steady", i)
+		s, key := s.fork().since(x.w.now(), p), fmt.Sprint("steady", i)
 		x.w.tasks.Go(func() {
 			for range 4 {
-				x.glance(s, p, key)
+				s.glance(p, x.on(p).steady, key)
 				s.sleep(time.Millisecond, 300*time.Millisecond)
 				p.stall.Wait()
 			}

@@ -31,6 +31,7 @@ func (x *updates) call(s *story) {
 	key, what := s.key(), s.r.IntN(10)
 	if what < 5 {
 		x.rewrite(s, key)
+		s.readBack(s.witnesses(), func(s *story, p *process) { s.glance(p, x.on(p), key) })
 		return
 	}
 	p := s.pick()
@@ -54,7 +55,7 @@ func (x *updates) race(s *story) {
 	key := s.key()
 	var calls sync.WaitGroup
 	for range 3 {
-		calls.Go(func() { x.rewrite(s.newStory(), key) })
+		calls.Go(func() { x.rewrite(s.fork(), key) })
 	}
 	calls.Wait()
 }

@@ -16,7 +16,10 @@ type waits struct {
 	w *world
 }
 
-const watchedKeys = 6
+const (
+	watchedKeys   = 6
+	returnsChange = "Wait returns the change"
+)
 
 type waitsApp struct {
 	*cluster.Cache[[]byte]
@@ -89,7 +92,7 @@ func (x *waits) wait(s *story) {
 	woke := returnsWithin(noticesWithin)
 	s.claim("Wait wakes", served, woke, "%s was written", key)
 	if woke {
-		s.claim("Wait returns the change", current, string(got.Value) != "old", "it returns the old value of %s", key)
+		s.claim(returnsChange, current, string(got.Value) != "old", "it returns the old value of %s", key)
 	}
 }
 

@@ -32,18 +32,19 @@ type workload interface {
 type revisitor interface{ revisit(*story, *process) }
 
 var workloads = map[string]func(*world) workload{
-	"shared":   newShared,
-	"entries":  newEntries,
-	"ledger":   newLedger,
-	"updates":  newUpdates,
-	"waits":    newWaits,
-	"deleted":  newDeleted,
-	"loaders":  newLoaders,
-	"change":   newChanges,
-	"local":    newLocals,
-	"sessions": newSessions,
-	"locks":    newLocks,
-	"messages": newMessages,
+	"shared":     newShared,
+	"entries":    newEntries,
+	"ledger":     newLedger,
+	"updates":    newUpdates,
+	"waits":      newWaits,
+	"deleted":    newDeleted,
+	"loaders":    newLoaders,
+	"change":     newChanges,
+	"local":      newLocals,
+	"invalidate": newInvalidations,
+	"sessions":   newSessions,
+	"locks":      newLocks,
+	"messages":   newMessages,
 }
 
 func workloadNames() []string { return slices.Sorted(maps.Keys(workloads)) }
@@ -64,10 +65,10 @@ func (w *world) startCallers() (stop func()) {
 	w.stir()
 	ctx, cancel := context.WithCancel(w.life)
 	var running sync.WaitGroup
-	for _, x := range w.work {
+	for i, x := range w.work {
 		for _, c := range x.callers() {
 			for range c.count {
-				first := w.newStory()
+				first := w.storyOf(w.workloads[i])
 				running.Go(func() { c.repeat(ctx, first) })
 			}
 		}
@@ -75,6 +76,7 @@ func (w *world) startCallers() (stop func()) {
 	return func() {
 		cancel()
 		running.Wait()
+		w.readers.Wait()
 	}
 }
 
@@ -91,9 +93,9 @@ func (c caller) repeat(ctx context.Context, s *story) {
 }
 
 func (w *world) revisit(p *process) {
-	for _, x := range w.work {
+	for i, x := range w.work {
 		if x, ok := x.(revisitor); ok {
-			w.tasks.Go(func() { x.revisit(w.newStory().since(w.now(), p), p) })
+			w.tasks.Go(func() { x.revisit(w.storyOf(w.workloads[i]).since(w.now(), p), p) })
 		}
 	}
 }
@@ -101,19 +103,25 @@ func (w *world) revisit(p *process) {
 // A story is a few calls that belong together, such as a login and a logout. One goroutine tells it.
 type story struct {
 	*world
-	r     *rand.Rand
-	id    int // of its caller
-	begun time.Duration
-	used  []*process
+	r        *rand.Rand
+	id       int    // of its caller
+	workload string // "" for a step
+	begun    time.Duration
+	used     []*process
 }
 
-func (w *world) newStory() *story {
-	return &story{world: w, r: w.random(), id: int(w.sources.Add(1)), begun: w.now()}
+func (w *world) newStory() *story { return w.storyOf("") }
+
+func (w *world) storyOf(workload string) *story {
+	return &story{world: w, r: w.random(), id: int(w.sources.Add(1)), workload: workload, begun: w.now()}
 }
+
+// fork returns a story for another goroutine.
+func (s *story) fork() *story { return s.storyOf(s.workload) }
 
 // since returns a story of the same caller, whose claims rest on all that has happened since then.
 func (s *story) since(begun time.Duration, used ...*process) *story {
-	return &story{world: s.world, r: s.r, id: s.id, begun: begun, used: used}
+	return &story{world: s.world, r: s.r, id: s.id, workload: s.workload, begun: begun, used: used}
 }
 
 func takesCalls(p *process) bool { return (p.state == serving || p.state == leaving) && !p.frozen }
@@ -133,6 +141,44 @@ func (s *story) pickAmong(fits func(*process) bool) *process {
 	p := oneOf(s.r, list...)
 	s.used = append(s.used, p)
 	return p
+}
+
+// witnesses returns the processes that are most likely to have missed a write, and one other.
+func (s *story) witnesses() []*process {
+	list := s.all(func(p *process) bool { return hasNode(p) && s.isTroubled(p) })
+	others := s.all(func(p *process) bool { return hasNode(p) && !s.isTroubled(p) })
+	if len(others) > 0 {
+		list = append(list, oneOf(s.r, others...))
+	}
+	return list
+}
+
+// isTroubled reports whether a process joins or leaves, or a fault has lately named it. The caller holds mu.
+func (w *world) isTroubled(p *process) bool {
+	return p.state != serving || slices.ContainsFunc(w.incidents, func(i *incident) bool {
+		return w.now() <= i.To+time.Second && slices.Contains(i.hosts, p.host.Name())
+	})
+}
+
+// readBack reads on several processes at once, right after a write. It waits only briefly for those that are cut off.
+func (s *story) readBack(on []*process, read func(*story, *process)) {
+	time.Sleep(time.Microsecond) // calls of one instant count as concurrent
+	done := make(chan struct{}, len(on))
+	for _, p := range on {
+		reader := s.fork().since(s.now(), p)
+		s.readers.Go(func() {
+			read(reader, p)
+			done <- struct{}{}
+		})
+	}
+	timeout := time.After(2*queryTakes + 2*s.roundTrip())
+	for range on {
+		select {
+		case <-done:
+		case <-timeout:
+			return
+		}
+	}
 }
 
 // key returns a hot, a warm or a cold key. They change with time, so that their histories stay short.
@@ -155,10 +201,12 @@ func oneOf[T any](r *rand.Rand, list ...T) T { return list[r.IntN(len(list))] }
 // A claim says that the results of a story were right or wrong.
 type claim struct {
 	harness.Span
-	what  string
-	needs promise
-	used  []*process
-	wrong string // "" if they were right
+	workload string
+	what     string
+	needs    promise
+	readAt   time.Duration // unless it is 0, the claim also needs the promise current, but only from then on
+	used     []*process
+	wrong    string // "" if they were right
 }
 
 func (c claim) String() string {
@@ -170,17 +218,27 @@ func (c claim) String() string {
 
 // claim notes whether the story's results until now are right. The format describes them if they are not.
 func (s *story) claim(what string, needs promise, right bool, format string, args ...any) {
+	s.addClaim(s.newClaim(what, needs, right, format, args...))
+}
+
+func (s *story) newClaim(what string, needs promise, right bool, format string, args ...any) claim {
 	c := claim{Span: harness.Span{From: s.begun, To: s.now()}, what: what, needs: needs, used: slices.Clip(s.used)}
 	if !right {
 		c.wrong = fmt.Sprintf(format, args...)
 	}
-	s.addClaim(c)
+	return c
+}
+
+func (s *story) addClaim(c claim) {
+	c.workload = s.workload
+	s.world.addClaim(c)
 }
 
 // failed reports whether a call has failed, and claims that it should not have.
 func (s *story) failed(call string, err error) bool {
 	switch {
 	case err == nil:
+		s.claim("calls succeed", served, true, "")
 		return false
 	case errors.Is(err, errors.ErrUnsupported):
 		s.claim("calls are supported", supported, false, "%s: %v", call, err)
@@ -195,9 +253,8 @@ func (s *story) failed(call string, err error) bool {
 }
 
 func (s *story) claimInTime(call string, begun, limit time.Duration) {
-	if took := s.now() - begun; took > limit+harness.Slack {
-		s.claim("calls keep their deadlines", timely, false, "%s took %v, want %v at most", call, took, limit)
-	}
+	took := s.now() - begun
+	s.claim("calls keep their deadlines", timely, took <= limit+harness.Slack, "%s took %v, want %v at most", call, took, limit)
 }
 
 // apps has what a workload has opened on each process.

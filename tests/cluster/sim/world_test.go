@@ -26,6 +26,7 @@ type world struct {
 	life context.Context // ends before the last nodes are closed
 
 	deploys sync.WaitGroup
+	readers sync.WaitGroup // see readBack
 	tasks   sync.WaitGroup // all other goroutines, which end with their node or with life
 
 	sources   atomic.Uint64 // of random numbers, so far
@@ -51,10 +52,10 @@ type world struct {
 
 // outcome is what a run has shown.
 type outcome struct {
-	violations       []claim
-	checked, excused int // claims
-	healing          time.Duration
-	traffic          uint64 // a hash of all that was sent, and when
+	violations []claim
+	tally      tally
+	healing    time.Duration
+	traffic    uint64 // a hash of all that was sent, and when
 }
 
 // breaks reports whether a claim of that name was promised and wrong.
@@ -78,13 +79,11 @@ func play(t *testing.T, p plan) *world {
 		return exceptions
 	}
 	w.checkHistory(t, promised(applying(stale), current))
+	w.tally = make(tally)
 	for _, c := range w.claims {
-		if excuse(applying(c.what), &c) != "" {
-			w.excused++
-			continue
-		}
-		w.checked++
-		if c.wrong != "" {
+		binding := excuse(applying(c.what), &c) == ""
+		w.tally.count(&c, binding, w.incidents)
+		if binding && c.wrong != "" {
 			w.violations = append(w.violations, c)
 		}
 	}
@@ -145,8 +144,8 @@ func (w *world) run(p plan) {
 	if !w.awaitHealing(over) {
 		return
 	}
-	for _, x := range w.work {
-		x.check(w.newStory())
+	for i, x := range w.work {
+		x.check(w.storyOf(w.workloads[i]))
 	}
 	stopCallers = w.startCallers() // now no call may fail
 	time.Sleep(time.Second)

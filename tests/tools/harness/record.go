@@ -212,24 +212,6 @@ func (c *CallLog) Stale(t testing.TB, periods []Span) map[string]Span {
 	return wrong
 }
 
-// CallsIn counts the calls in the periods.
-func (c *CallLog) CallsIn(periods []Span) int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	n := 0
-	for _, records := range c.ByKey {
-		for i := range records {
-			d := &records[i]
-			for _, in := range periods {
-				if !d.Pending && d.Call >= in.From && d.Ret < in.To {
-					n++
-				}
-			}
-		}
-	}
-	return n
-}
-
 // Invented returns the keys with a read that found a value that nobody had set by then. No
 // fault may lead to that.
 func (c *CallLog) Invented() map[string]CallRecord {

@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// A usual plan has the settings that the manual advises, and the faults under which the guarantees hold. So few of its
+// checks are excused.
+
+// episodes draw some trouble and its end each, and leave as many members as there were.
+var episodes = []func(*draft){
+	(*draft).crash,
+	func(d *draft) { d.absence("pause", "resume") },
+	func(d *draft) { d.absence("partition", "heal") },
+	(*draft).deploy,
+}
+
+func (d *draft) drawUsual() {
+	size := cmp.Or(*harness.Nodes, oneOf(d.r, 3, 3, 3, 3, 4, 5, 5))
+	d.startNodes(size, 5)
+	d.backups = 1
+	d.hasQuorum = size > 2 && !harness.OneIn(d.r, 3)
+	if d.hasQuorum {
+		fence := size/2 + 1
+		d.set(1, "fence", fence)
+		if !harness.OneIn(d.r, 4) {
+			d.backups = min(size-fence, cluster.MaxBackups)
+		}
+	} else if harness.OneIn(d.r, 4) {
+		d.backups = 2
+	}
+	d.set(1, "backups", d.backups)
+
+	d.at = d.between(500*time.Millisecond, 3*time.Second)
+	order := d.r.Perm(len(episodes))
+	for i, count := 0, 2+d.r.IntN(3); i < count || d.at < *harness.For; i++ {
+		episodes[order[i%len(order)]](d)
+		d.at = d.end() + d.between(time.Second, 4*time.Second)
+		if !d.hasQuorum || harness.OneIn(d.r, 2) { // the next fault comes alone
+			d.at += noticedWithin
+		}
+	}
+	d.drawUsualSettings()
+}
+
+func (d *draft) drawUsualSettings() {
+	d.set(1, "with discover")
+	d.set(6, "near", oneOf(d.r, "-1s", "1s"))
+	d.set(6, "zones", 3)
+	d.set(3, "with uneven")
+	d.drawFeatures()
+	if !d.set(6, olderSetting(compat.Minor-oneOf(d.r, 0, 1, 1))) {
+		d.set(10, "with full")
+		d.set(10, "with secret")
+		d.set(8, "with disk")
+	}
+	chosen := []string{oneOf(d.r, "invalidate", "invalidate", "local"), oneOf(d.r, "sessions", "shared", "ledger")}
+	others := d.shuffledWorkloads(chosen)
+	d.set(1, "run", strings.Join(slices.Concat(chosen, others[:2]), " "))
+}
+
+// crash ends no more processes than there are backups.
+func (d *draft) crash() {
+	hosts := d.victim()
+	if d.backups > 1 && len(d.members) > 4 && harness.OneIn(d.r, 2) {
+		hosts = d.some(2)
+	}
+	d.add(0, oneOf(d.r, "kill", "poweroff"), hosts)
+	d.add(d.between(500*time.Millisecond, 8*time.Second), oneOf(d.r, "start", "start new-address"), hosts)
+}
+
+// absence takes a minority away. Only with a quorum may a partition outlast Patience, or reject connections.
+func (d *draft) absence(verb, end string) {
+	hosts := d.victim()
+	if len(d.members) > 4 && harness.OneIn(d.r, 2) {
+		hosts = d.some(2)
+	}
+	how := ""
+	if verb == "partition" && d.hasQuorum {
+		how = oneOf(d.r, "", "", "", "rejecting", "rejecting", "incoming", "outgoing")
+	}
+	lasts := d.between(1500*time.Millisecond, briefly-time.Second)
+	if (verb == "pause" || d.hasQuorum) && harness.OneIn(d.r, 6) {
+		lasts = d.between(briefly, 25*time.Second)
+	}
+	d.add(0, verb, hosts, how)
+	d.add(lasts, end, hosts)
+	if other := d.some(1); harness.OneIn(d.r, 3) && !slices.Contains(strings.Fields(hosts), other) {
+		d.add(d.between(lasts/8, lasts), "replace", d.successor(other))
+	}
+}
+
+func (d *draft) deploy() {
+	switch d.r.IntN(3) {
+	case 0:
+		d.add(0, "roll", d.some(1+d.r.IntN(3)))
+	case 1:
+		d.replace()
+	default: // an autoscaler adds a node, and removes any
+		d.add(0, "start", d.newHost())
+		gone := d.some(1)
+		d.retire(gone)
+		d.add(d.between(2*time.Second, 10*time.Second), "leave", gone)
+	}
+}
+
+// end returns the time of the last step so far.
+func (d *draft) end() (last time.Duration) {
+	for _, e := range d.events {
+		last = max(last, e.at)
+	}
+	return last
+}
