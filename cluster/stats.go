@@ -150,6 +150,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		s.Local, s.Drops = true, c.Local.Drops.Load()
 		s.Differed, s.Verified = c.Local.Differed.Load(), c.Local.Verified.Load()
 		s.Usage = cache.Usage{Entries: int(c.Local.Entries.Load()), Bytes: c.Local.Bytes.Load(), Evictions: c.Local.Evictions.Load()}
+		s.Expirations = c.Local.Expirations.Load()
 	}
 	if o := c.Local.Options.Load(); o != nil {
 		s.Size, s.HasVerify = o.Size, o.HasVerify

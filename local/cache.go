@@ -17,6 +17,8 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
+var errNoLoader = errors.New("local: Get and GetMany need Options.Load or LoadMany: set one, or call GetOrLoad")
+
 // Cache is one replica's cache of a source. Its methods may be called from any goroutine.
 type Cache[K comparable, V any] struct {
 	name    string
@@ -32,6 +34,7 @@ type Cache[K comparable, V any] struct {
 	followsHits bool               // it has Fresh, TTLOf or Verify
 	refreshes   *loading.Refreshes // nil without Fresh
 	verifier    verifier
+	pause       atomic.Pointer[pause] // the latest one; changed under mu
 
 	places       callback.Limit // for the queries that callers wait for
 	running      callback.Limit // also for the loaders that hang beyond the limit of abandoned ones
@@ -70,7 +73,7 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 		running: callback.Limit{Size: 2 * callback.MaxLoaders},
 		flights: make(map[K]*flight[K, V]),
 	}
-	c.records = newRecords[K](o.Size, &holding{isWeighed: o.Weigher != nil, usage: &counts.Local}, c.isAlive)
+	c.records = newRecords[K](o.Size, &holding{isWeighed: o.Weigher != nil, usage: &counts.Local}, parts.Clock.Uptime, c.isAlive)
 	c.followsHits = o.Fresh > 0 || o.TTLOf != nil || o.Verify != nil
 	c.verifier.comparing = make(chan struct{}, maxComparisons)
 	if o.Fresh > 0 {
@@ -96,11 +99,15 @@ func (c *Cache[K, V]) Stats() cluster.CacheStats {
 // Get returns the value of a key, and queries it if this replica has no current one. It returns cluster.ErrNotFound
 // if the source has none. The callers of one replica share a query, and those that have not started it get its error
 // in a *cluster.LoadError. While the node cannot tell what has changed, each read is served by a query.
-func (c *Cache[K, V]) Get(ctx context.Context, key K) (V, error) {
+// Without Load or LoadMany, Get and GetMany always fail.
+func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, err error) {
+	if !c.hasLoader() {
+		return v, c.failRead(errNoLoader)
+	}
 	view := c.parts.Journal.Sync(ctx)
 	r := c.current(key, view)
 	if r == nil {
-		return c.loadOne(ctx, key, view)
+		return c.loadOne(ctx, key, view, nil)
 	}
 	c.countHit(r)
 	if c.followsHits {
@@ -108,6 +115,8 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (V, error) {
 	}
 	return c.valueOf(r)
 }
+
+func (c *Cache[K, V]) hasLoader() bool { return c.o.Load != nil || c.o.LoadMany != nil }
 
 // hit is a record that a call has got, with its key.
 type hit[K comparable, V any] struct {
@@ -118,13 +127,15 @@ type hit[K comparable, V any] struct {
 // followUp starts the background queries that are due for the hits of a call.
 func (c *Cache[K, V]) followUp(ctx context.Context, hits []hit[K, V], now time.Duration) {
 	c.refresh(ctx, hits, now)
-	if c.o.Verify != nil && len(hits) > 0 {
-		c.verifyOne(ctx, hits, now)
+	for _, h := range hits {
+		if c.isToVerify(h.record, now) {
+			c.verifyInBackground(ctx, h)
+		}
 	}
 }
 
-func (c *Cache[K, V]) loadOne(ctx context.Context, key K, view journal.View) (v V, err error) {
-	read := c.load(ctx, []K{key}, view)[0]
+func (c *Cache[K, V]) loadOne(ctx context.Context, key K, view journal.View, load func(context.Context) (V, error)) (v V, err error) {
+	read := c.load(ctx, []K{key}, view, load)[0]
 	if read.err != nil {
 		return v, read.err
 	}
@@ -134,6 +145,9 @@ func (c *Cache[K, V]) loadOne(ctx context.Context, key K, view journal.View) (v 
 // GetMany returns the values of those keys that the source has. It queries all that this replica lacks with LoadMany, if
 // there is one. If some keys fail, it returns the other values and a *cluster.KeysError, which has the keys as text.
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
+	if !c.hasLoader() {
+		return nil, c.failRead(errNoLoader)
+	}
 	view := c.parts.Journal.Sync(ctx)
 	values := make(map[K]V, len(keys))
 	var got []hit[K, V]
@@ -161,7 +175,7 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 	for len(lacking) > 0 {
 		batch := lacking[:min(len(lacking), c.batchSize())]
 		lacking = lacking[len(batch):]
-		for _, read := range c.load(ctx, batch, view) {
+		for _, read := range c.load(ctx, batch, view, nil) {
 			if read.err == nil {
 				add(read.key, read.record)
 				continue

@@ -523,7 +523,6 @@ func TestBadInput(t *testing.T) {
 		_, errShared := cluster.NewCache(n, "products", cluster.Options[[]byte]{})
 		for want, err := range map[string]error{
 			"needs a node":                newLocal(nil, "a", options{Load: db.load}),
-			"Load or LoadMany":            newLocal(n, "a", options{}),
 			"name of a cache is empty":    newLocal(n, "", options{Load: db.load}),
 			"Size is -1":                  newLocal(n, "a", options{Load: db.load, Size: -1}),
 			"TTL is -1s":                  newLocal(n, "a", options{Load: db.load, TTL: -time.Second}),
@@ -585,21 +584,42 @@ func TestHitAllocatesNothing(t *testing.T) {
 			if allocations := testing.AllocsPerRun(1000, func() { _, _ = c.Get(ctx, key{"acme", 7}) }); allocations != 0 {
 				t.Errorf("a hit makes %v allocations", allocations)
 			}
+			allocations := testing.AllocsPerRun(1000, func() {
+				name := "tea"
+				_, _ = c.GetOrLoad(ctx, key{"acme", 7}, func(context.Context) (string, error) {
+					name += "pot"
+					return name, ctx.Err()
+				})
+			})
+			if allocations != 0 {
+				t.Errorf("a hit of GetOrLoad makes %v allocations", allocations)
+			}
 		}
 	})
 }
 
 func BenchmarkHit(b *testing.B) {
-	c, err := local.New(clustertest.Start(b, 1)[0], "products", options{Load: new(table).load})
-	if err != nil {
-		b.Fatal(err)
-	}
-	ctx := b.Context()
-	b.RunParallel(func(pb *testing.PB) {
-		for i := 0; pb.Next(); i++ {
-			_, _ = c.Get(ctx, i&1023)
+	n, ctx, db := clustertest.Start(b, 1)[0], b.Context(), new(table)
+	for name, o := range map[string]options{"plain": {Load: db.load}, "verified": {Load: db.load, Fresh: time.Minute, Verify: isSame}} {
+		c, err := local.New(n, name, o)
+		if err != nil {
+			b.Fatal(err)
 		}
-	})
+		b.Run(name+"/Get", func(b *testing.B) {
+			b.RunParallel(func(pb *testing.PB) {
+				for i := 0; pb.Next(); i++ {
+					_, _ = c.Get(ctx, i&1023)
+				}
+			})
+		})
+		b.Run(name+"/GetOrLoad", func(b *testing.B) {
+			b.RunParallel(func(pb *testing.PB) {
+				for i := 0; pb.Next(); i++ {
+					_, _ = c.GetOrLoad(ctx, i&1023, func(ctx context.Context) (int, error) { return db.load(ctx, i&1023) })
+				}
+			})
+		})
+	}
 }
 
 func TestDeleteByTextReportsImpossibleKeys(t *testing.T) {

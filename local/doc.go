@@ -9,6 +9,8 @@
 //	p, err := products.Get(ctx, 7)
 //	err = node.Change(ctx, tx.Commit, products.ForKeys(7))
 //
+// Code that queries at the place of the call needs no loader, and uses [Cache.GetOrLoad].
+//
 // # Keys
 //
 // A key is a string, an integer, a bool, an encoding.TextMarshaler such as a UUID, or a struct of these. A key's text names it

@@ -130,3 +130,42 @@ func ExampleCache_ForTags() {
 	// <nil>
 	// [Assam Sencha] <nil>
 }
+
+// The query stays at the place of the call, so the cache needs no loader.
+func ExampleCache_GetOrLoad() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
+
+	names, err := local.New(node, "names", local.Options[int64, string]{})
+	if err != nil {
+		log.Panic(err)
+	}
+	db := map[int64]string{42: "Ada"}
+	nameOf := func(id int64) (string, error) {
+		return names.GetOrLoad(ctx, id, func(context.Context) (string, error) {
+			fmt.Println("query")
+			return db[id], nil
+		})
+	}
+	fmt.Println(nameOf(42))
+	fmt.Println(nameOf(42))
+
+	db[42] = "Grace"
+	fmt.Println(names.Delete(ctx, 42))
+	fmt.Println(nameOf(42))
+	// Output:
+	// query
+	// Ada <nil>
+	// Ada <nil>
+	// <nil>
+	// query
+	// Grace <nil>
+}

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/registry"
 )
@@ -47,7 +48,7 @@ func TestIndexIsReadWhileItChanges(t *testing.T) {
 func TestKeyHasARecordWhileThatIsReplaced(t *testing.T) {
 	var all records[int, int]
 	var meanwhile *record[int]
-	all = newRecords[int](2, &holding{isWeighed: true, usage: new(registry.LocalUsage)}, func(*record[int]) bool {
+	all = newRecords[int](2, &holding{isWeighed: true, usage: new(registry.LocalUsage)}, func() time.Duration { return 0 }, func(*record[int]) bool {
 		meanwhile = all.get(1)
 		return true
 	})

@@ -23,6 +23,8 @@ import (
 
 var errNoPlace = fmt.Errorf("%w: %d queries run already, and no place was free within LoadTimeout", cluster.ErrOverloaded, callback.MaxLoaders)
 
+var errAllGaveUp = fmt.Errorf("local: for twice LoadTimeout, each GetOrLoad that queried the key has given up: %w", context.DeadlineExceeded)
+
 // maxBatch is how many keys LoadMany gets at most.
 const maxBatch = 1000
 
@@ -48,6 +50,7 @@ type flight[K comparable, V any] struct {
 	names atomic.Pointer[[]journal.Name] // of the key; set before the loader runs
 
 	replaces *record[V] // in a refresh; any result ends it, also one that is not stored
+	heir     bid        // the best one of the calls of GetOrLoad that have joined; guarded like the result
 
 	done   chan struct{} // closed when one of the next two is set, which Cache.mu guards until then
 	record *record[V]
@@ -56,9 +59,20 @@ type flight[K comparable, V any] struct {
 
 func (f *flight[K, V]) hasEnded() bool { return f.record != nil || f.err != nil }
 
+// wait returns the error of a flight when that has ended. f may be nil.
+func (f *flight[K, V]) wait() error {
+	if f == nil {
+		return nil
+	}
+	<-f.done
+	return f.err
+}
+
 // read is a caller's wait for one key. It is over when it has a record or an error.
 type read[K comparable, V any] struct {
 	key     K
+	caller  *caller[V]    // nil unless the call is a GetOrLoad
+	begun   time.Duration // on the node's clock
 	flight  *flight[K, V]
 	isOwn   bool // the call has started the flight
 	isEarly bool // the flight's query had not begun when the read joined it
@@ -68,33 +82,47 @@ type read[K comparable, V any] struct {
 
 func (r *read[K, V]) isOver() bool { return r.record != nil || r.err != nil }
 
-// load gets the results of keys that have no current record.
-func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View) []read[K, V] {
+// load gets the results of keys that have no current record. A GetOrLoad passes its function, and one key.
+func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View, load func(context.Context) (V, error)) []read[K, V] {
 	ctx, end := c.parts.Callbacks.Observe(ctx, callback.StepCall, "get", c.name)
+	failure := errNoReturn
+	defer func() { end.With(failure) }()
+	var by *caller[V]
+	if load != nil {
+		by = newCaller[V](ctx)
+		defer by.bid.withdraw()
+	}
+	begun := c.parts.Clock.Uptime()
 	reads := make([]read[K, V], len(keys))
 	for i, key := range keys {
-		reads[i].key = key
+		reads[i] = read[K, V]{key: key, caller: by, begun: begun}
 	}
-	c.loadRound(ctx, reads, view, false)
-	c.loadRound(ctx, reads, view, true)
-	var failure error
+	isOver := c.loadRound(ctx, reads, view, load, false)
+	for !isOver { // more than once only if callers give up
+		isOver = c.loadRound(ctx, reads, view, load, true)
+	}
+	failure = nil
 	for _, r := range reads {
 		if r.err == nil {
 			c.counts.Misses.Add(1)
-			continue
-		}
-		failure = r.err
-		if !errors.Is(r.err, context.Canceled) {
-			calls.CountFailedRead(c.parts.Namespace, r.err)
+		} else {
+			failure = c.failRead(r.err)
 		}
 	}
-	end.With(failure)
 	return reads
 }
 
-// loadRound lets each read that is not over wait for one query. afterCall says that every running query of their keys began
-// after the call.
-func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view journal.View, afterCall bool) {
+// failRead counts the error of a read, and returns it.
+func (c *Cache[K, V]) failRead(err error) error {
+	if !errors.Is(err, context.Canceled) {
+		calls.CountFailedRead(c.parts.Namespace, err)
+	}
+	return err
+}
+
+// loadRound lets each read that is not over wait for one query, and reports whether all are over then.
+// afterCall says that every running query of their keys began after the call.
+func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view journal.View, load func(context.Context) (V, error), afterCall bool) bool {
 	var free, busy []*read[K, V] // a busy key's next query has to wait, so it must not hold up other keys
 	for i := range reads {
 		r := &reads[i]
@@ -109,11 +137,17 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	}
 	c.startQueries(ctx, free, view)
 	c.startQueries(ctx, busy, view)
+	if r := &reads[0]; r.isOwn && load != nil {
+		r.caller.serve(ctx, r.flight.done, load)
+	}
+	allOver := true
 	for i := range reads {
 		if r := &reads[i]; !r.isOver() {
 			c.await(ctx, r, view, afterCall || r.isEarly)
+			allOver = allOver && r.isOver()
 		}
 	}
+	return allOver
 }
 
 // startQueries gives each read a flight, a record or an error.
@@ -168,7 +202,7 @@ func (c *Cache[K, V]) freePlace(depth int) { <-c.places.At(depth) }
 func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View, nesting callback.Nesting) *query[K, V] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	q := &query[K, V]{cache: c, mayStore: view.Tick != 0}
+	q := &query[K, V]{cache: c, caller: reads[0].caller, mayStore: view.Tick != 0}
 	for _, r := range reads {
 		r.record = c.current(r.key, view) // a flight may just have ended
 		if r.record != nil {
@@ -185,6 +219,12 @@ func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View, nestin
 			c.flights[r.flight.key] = r.flight
 		}
 		r.isOwn, r.isEarly = r.flight.query == q, !r.flight.query.hasBegun
+		if r.caller != nil {
+			r.caller.bid.withdraw()
+			if joins {
+				r.caller.bid.offer(&r.flight.heir)
+			}
+		}
 	}
 	return q
 }
@@ -221,7 +261,16 @@ func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.Vie
 		r.err = c.parts.Gate.Ended(ctx)
 		return
 	}
+	cause, isGivenUp := f.err.(givenUp)
 	switch {
+	case isGivenUp && r.isOwn:
+		r.err = fmt.Errorf("%w: %w", cluster.ErrUnavailable, cause.error)
+	case isGivenUp && (c.parts.Clock.Uptime()-r.begun)/2 >= c.o.LoadTimeout:
+		r.err = errAllGaveUp
+	case isGivenUp:
+		if r.caller != nil { // a Get need not yield, because its query is never given up
+			r.caller.bid.yield(ctx, &f.heir, f.query.caller.bid.begun)
+		}
 	case r.isOwn:
 		r.record, r.err = f.record, f.err
 	case f.err != nil:

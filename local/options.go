@@ -3,7 +3,6 @@ package local
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -25,7 +24,7 @@ const (
 // maxChangeTimeout bounds how long a crash keeps a key out of the cache.
 const maxChangeTimeout = 10 * time.Minute
 
-// Options are the settings of a cache. It needs Load or LoadMany, and all else has a default.
+// Options are the settings of a cache. Get and GetMany need Load or LoadMany, and all else has a default.
 // The functions are called from many goroutines at the same time.
 type Options[K comparable, V any] struct {
 	// Load queries one value. If the source has none, it returns cluster.ErrNotFound or sql.ErrNoRows.
@@ -59,10 +58,10 @@ type Options[K comparable, V any] struct {
 	// Fresh is the age at which a hit reloads a value in the background, less up to a tenth. It must be shorter than TTL.
 	// Until that is done, and if it fails, the old value is served, but never after its time to live or a change that names it.
 	// A failure is logged, and counted in RefreshFailures. The next attempt may follow after a second, and that pause
-	// doubles up to Fresh. By default values are loaded only when there is none.
+	// doubles up to Fresh. By default values are loaded only when there is none. GetOrLoad reloads within its call.
 	Fresh time.Duration
 	// NegativeTTL is how long a missing row is remembered. Default DefaultNegativeTTL, or TTL or Fresh if that is shorter;
-	// negative: not at all.
+	// negative: not at all. If it is longer than Fresh, a missing row is refreshed like a value, and so outlasts an outage.
 	NegativeTTL time.Duration
 	// Clone copies a value for each caller. Without it, callers share the value, and must not change it.
 	Clone func(V) V
@@ -72,6 +71,7 @@ type Options[K comparable, V any] struct {
 	// and shows in the log, the statistics and the cluster's health. None of these has the key, so log it here.
 	//
 	// Verify must not change its arguments. It reads the value that callers share, so set Clone if they change theirs.
+	// GetOrLoad queries within its call, and only the comparison is in the background.
 	Verify func(key K, cached, loaded V) (same bool)
 
 	// ChangeTimeout is the time within which the commit of a Change must take effect. Default DefaultChangeTimeout, at most 10 minutes.
@@ -84,8 +84,6 @@ type Options[K comparable, V any] struct {
 // withDefaults checks the options, and fills in the defaults.
 func (o Options[K, V]) withDefaults() (Options[K, V], error) {
 	switch {
-	case o.Load == nil && o.LoadMany == nil:
-		return o, errors.New("local: a cache needs Options.Load or LoadMany")
 	case o.Size < 0:
 		return o, fmt.Errorf("local: Size is %d: want 0 for the default, or more", o.Size)
 	case o.ChangeTimeout > maxChangeTimeout:

@@ -17,12 +17,14 @@ import (
 
 var errHung = fmt.Errorf("local: the loader has not returned within LoadTimeout: %w", context.DeadlineExceeded)
 
-// query is one run of the loader, for the keys of its flights. It goes on if its caller gives up, because others may wait.
+// query is one run of the loader, for the keys of its flights. Unless it is that of a GetOrLoad, it goes on if its caller
+// gives up, because others may wait.
 type query[K comparable, V any] struct {
 	cache    *Cache[K, V]
 	flights  []*flight[K, V]
-	mayStore bool // the caller has read the journal
-	isProbe  bool // it is for Options.Verify, so no read joins it, and it stores nothing
+	caller   *caller[V] // nil unless it runs the function of a GetOrLoad
+	mayStore bool       // the caller has read the journal
+	isProbe  bool       // it is for Options.Verify, so no read joins it, and it stores nothing
 
 	// begin sets these under Cache.mu, before the loader runs.
 	hasBegun bool
@@ -119,7 +121,7 @@ func (q *query[K, V]) watch(values, ending context.Context, r *callback.Run) {
 func (q *query[K, V]) run(ctx context.Context) {
 	c := q.cache
 	name, load := "Load", q.loadOne
-	if c.o.Load == nil || len(q.flights) > 1 {
+	if q.caller == nil && c.o.Load == nil || len(q.flights) > 1 {
 		name, load = "LoadMany", q.loadMany
 	}
 	if err := c.parts.Callbacks.Call(name+", or a function of its options", func() error { return load(ctx) }); err != nil {
@@ -130,13 +132,20 @@ func (q *query[K, V]) run(ctx context.Context) {
 func (q *query[K, V]) loadOne(ctx context.Context) error {
 	f := q.flights[0]
 	names := q.cache.namesOf(f)
-	v, err := q.cache.o.Load(q.withLag(ctx, names), f.key)
+	v, err := q.callLoader(q.withLag(ctx, names), f.key)
 	missing := cluster.IsMiss(err) || errors.Is(err, sql.ErrNoRows)
 	if err != nil && !missing {
 		return err
 	}
 	q.succeed(f, q.newRecord(f.key, names, v, missing))
 	return nil
+}
+
+func (q *query[K, V]) callLoader(ctx context.Context, key K) (V, error) {
+	if q.caller != nil {
+		return q.caller.relay(ctx)
+	}
+	return q.cache.o.Load(ctx, key)
 }
 
 func (q *query[K, V]) loadMany(ctx context.Context) error {
@@ -221,7 +230,7 @@ func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) 
 		r.value = v
 		r.expires = q.expiryOf(key, v)
 	}
-	if !missing && o.Fresh > 0 {
+	if o.Fresh > 0 && (!missing || o.NegativeTTL > o.Fresh) {
 		r.due = q.cache.parts.Clock.Uptime() + spread(o.Fresh)
 	}
 	if !missing && o.Weigher != nil {
@@ -285,7 +294,9 @@ func (q *query[K, V]) failAll(err error) {
 	for _, f := range q.flights {
 		q.end(f, func() {
 			f.err = err
-			q.cache.counts.LoadFailures.Add(1)
+			if !isCanceled(err) {
+				q.cache.counts.LoadFailures.Add(1)
+			}
 		})
 	}
 }

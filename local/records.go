@@ -53,6 +53,7 @@ type records[K comparable, V any] struct {
 	size        int64
 	held        *holding
 	isAlive     func(*record[V]) bool
+	now         func() time.Duration
 }
 
 // holding is one cache's part of the usage of its name. It outlives the cache, so that this part can be taken back.
@@ -71,9 +72,9 @@ func (h *holding) add(entries, weight int64) {
 	}
 }
 
-func newRecords[K comparable, V any](size int, held *holding, isAlive func(*record[V]) bool) records[K, V] {
+func newRecords[K comparable, V any](size int, held *holding, now func() time.Duration, isAlive func(*record[V]) bool) records[K, V] {
 	ghosts, _ := simplelru.NewLRU[uint64, struct{}](1, nil) // fails only for a size below 1
-	return records[K, V]{index: newIndex[K, V](), ghosts: ghosts, size: int64(size), held: held, isAlive: isAlive}
+	return records[K, V]{index: newIndex[K, V](), ghosts: ghosts, size: int64(size), held: held, isAlive: isAlive, now: now}
 }
 
 // get returns the record of a key, or nil. It does not write to a record that is used all the time.
@@ -94,8 +95,7 @@ func (all *records[K, V]) add(key K, keyBytes int, r *record[V]) bool {
 	}
 	old := all.index.get(key)
 	if old != nil { // it stays in the index for hits
-		all.dequeue(old)
-		all.held.add(-1, -old.weight)
+		all.release(old)
 	}
 	hadGhost := all.ghosts.Remove(all.index.hash(key))
 	r.isNew = !hadGhost && old == nil
@@ -111,8 +111,11 @@ func (all *records[K, V]) weigh(keyBytes int, r *record[V]) int64 {
 	if !all.held.isWeighed {
 		return 1
 	}
-	if all.size < minBytes { // missing rows and empty values must not fill the memory
-		return max(r.weight, all.size>>14, 1)
+	if all.size < minBytes {
+		if r.weight > 0 {
+			return r.weight
+		}
+		return max(all.size>>14, 1) // missing rows and empty values must not fill the memory
 	}
 	var key K // the index and the queue each have a copy
 	own := int64(recordBytes + 2*int(unsafe.Sizeof(key)) + keyBytes + 8*len(r.names))
@@ -164,9 +167,17 @@ func (all *records[K, V]) discard(key K, r *record[V]) {
 
 func (all *records[K, V]) remove(key K) {
 	if r := all.index.remove(key); r != nil {
-		all.dequeue(r)
-		all.held.add(-1, -r.weight)
+		all.release(r)
 		all.ghosts.Resize(all.index.count)
+	}
+}
+
+// release accounts for a record that is removed or replaced.
+func (all *records[K, V]) release(r *record[V]) {
+	all.dequeue(r)
+	all.held.add(-1, -r.weight)
+	if all.now() >= r.expires {
+		all.held.usage.Expirations.Add(1)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/ring"
 )
 
@@ -23,7 +24,7 @@ func (c *Cache[K, V]) refresh(ctx context.Context, hits []hit[K, V], now time.Du
 	}
 	var claimed []hit[K, V]
 	for _, h := range hits {
-		if h.record.isDue(now+c.o.Fresh/10) && c.refreshes.Claim(c.records.index.hash(h.key)) {
+		if h.record.isDue(now+c.o.Fresh/10) && c.claim(h, now) {
 			claimed = append(claimed, hit[K, V]{c.keys.clone(h.key), h.record})
 		}
 	}
@@ -34,41 +35,57 @@ func (c *Cache[K, V]) refresh(ctx context.Context, hits []hit[K, V], now time.Du
 	for len(claimed) > 0 {
 		batch := claimed[:min(len(claimed), c.keysPerQuery())]
 		claimed = claimed[len(batch):]
-		c.refreshes.Go(func() { c.runRefresh(from, batch) })
-	}
-}
-
-// runRefresh runs one query, and gives back the claims of its keys.
-func (c *Cache[K, V]) runRefresh(from origin, batch []hit[K, V]) {
-	flights := c.queryAgain(from, batch, true)
-	for i, h := range batch {
-		var err error
-		if flights[i] != nil && !c.parts.Gate.IsShut() {
-			err = flights[i].err
+		hashes := make([]uint64, len(batch))
+		for i, h := range batch {
+			hashes[i] = c.records.index.hash(h.key)
 		}
-		version := ring.Mix(uint64(h.record.due))
-		c.refreshes.Finish(c.parts.Namespace, c.records.index.hash(h.key), version, err)
+		c.refreshes.Go(c.name, hashes, func() { c.runRefresh(from, batch) })
 	}
 }
 
-// queryAgain queries the keys of some hits, which must be copies, and returns their ended flights. A flight is nil if
-// its value has ended or is being loaded, or if no place is free. Only with replace do other reads get the results.
-func (c *Cache[K, V]) queryAgain(from origin, hits []hit[K, V], replace bool) []*flight[K, V] {
-	flights := make([]*flight[K, V], len(hits))
+// version tells a record from the others of its key.
+func (r *record[V]) version() uint64 { return ring.Mix(uint64(r.due)) }
+
+func (c *Cache[K, V]) claim(h hit[K, V], now time.Duration) bool {
+	age := now - h.record.due + c.o.Fresh
+	return c.refreshes.Claim(c.records.index.hash(h.key), h.record.version(), age)
+}
+
+func (c *Cache[K, V]) runRefresh(from origin, batch []hit[K, V]) {
+	q := &query[K, V]{cache: c}
 	view := c.parts.Journal.Sync(c.parts.Tasks.Context())
+	for i, f := range q.startAgain(from, view, batch...) {
+		c.finishRefresh(batch[i], f)
+	}
+}
+
+// finishRefresh waits for a flight of startAgain, and gives back the claim of its key.
+func (c *Cache[K, V]) finishRefresh(h hit[K, V], f *flight[K, V]) {
+	err := f.wait()
+	if c.parts.Gate.IsShut() || isCanceled(err) {
+		err = nil
+	}
+	c.refreshes.Finish(c.parts.Namespace, c.records.index.hash(h.key), h.record.version(), err)
+}
+
+// startAgain starts a new query for the keys of some hits, which must be copies, and returns their flights.
+// A flight is nil if its value has ended or is being loaded, or if no place is free.
+func (q *query[K, V]) startAgain(from origin, view journal.View, hits ...hit[K, V]) []*flight[K, V] {
+	c := q.cache
+	flights := make([]*flight[K, V], len(hits))
 	select {
 	case c.places.At(from.nesting.Depth) <- struct{}{}:
 	default:
 		return flights
 	}
-	q := &query[K, V]{cache: c, mayStore: true, isProbe: !replace}
+	q.mayStore = true
 	c.mu.Lock()
 	for i, h := range hits {
 		if c.current(h.key, view) != h.record || c.flights[h.key] != nil || c.ofKey.IsUsed(h.key) {
 			continue
 		}
 		flights[i] = q.addFlight(h.key)
-		if replace {
+		if !q.isProbe {
 			flights[i].replaces = h.record
 			c.flights[h.key] = flights[i]
 		}
@@ -79,8 +96,5 @@ func (c *Cache[K, V]) queryAgain(from origin, hits []hit[K, V], replace bool) []
 		return flights
 	}
 	q.start(from)
-	for _, f := range q.flights {
-		<-f.done
-	}
 	return flights
 }

@@ -236,3 +236,16 @@ func TestQueryThatOutlastsTheTTLRunsOnce(t *testing.T) {
 		db.wantQueries(t, 8)
 	})
 }
+
+func TestMissingRowOutlastsAnOutage(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		c := open(t, n, options{Load: db.load, Fresh: 10 * time.Second, NegativeTTL: time.Minute})
+		for second := range 90 {
+			db.isDown.Store(second >= 50)
+			if _, err := c.Get(t.Context(), -1); !cluster.IsMiss(err) {
+				t.Fatalf("the missing row is forgotten after %d s: %v", second, err)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}

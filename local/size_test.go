@@ -77,3 +77,39 @@ func TestSizeCountsKeysAndRecords(t *testing.T) {
 	t.Run("rows of a large type", func(t *testing.T) { wantWithinSize[[1000]byte](t, 0, nil, 1000) })
 	t.Run("small rows", func(t *testing.T) { wantWithinSize[int](t, 0, nil, 8) })
 }
+
+func TestWeigherMayCountRows(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		const size = 1 << 15
+		for weight, want := range []int{1 << 14, size} {
+			rows := make(map[int]int)
+			for key := range size + 1 {
+				rows[key] = key
+			}
+			c, _ := local.New(n, fmt.Sprint("weight", weight), options{
+				LoadMany: func(context.Context, []int) (map[int]int, error) { return rows, nil },
+				Weigher:  func(int) int64 { return int64(weight) },
+				Size:     size,
+			})
+			_, _ = c.GetMany(t.Context(), numbers(len(rows)))
+			if got := c.Stats().Entries; got != want {
+				t.Errorf("%d values of weight %d stay, want %d", got, weight, want)
+			}
+		}
+	})
+}
+
+func TestExpirationsAreCounted(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		c := open(t, n, options{Load: db.load, TTL: time.Second, Size: 2})
+		db.reloaded(t, c, 1, 2)
+		time.Sleep(time.Second)
+		db.reloaded(t, c, 1, 3) // one is replaced, and one makes room
+		_ = c.Delete(t.Context(), 3)
+		db.reloaded(t, c, 3)
+		time.Sleep(3 * time.Minute) // two are swept
+		if s := c.Stats(); s.Expirations != 4 || s.Evictions != 0 {
+			t.Errorf("%d expirations and %d evictions", s.Expirations, s.Evictions)
+		}
+	})
+}

@@ -2,7 +2,6 @@ package local
 
 import (
 	"context"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -10,45 +9,41 @@ import (
 	"github.com/peercache/peercache/internal/node/tasks"
 )
 
-const (
-	verifyEvery = time.Second
-	// maxComparisons is how many calls of Options.Verify run at a time.
-	maxComparisons = 16
-)
+// maxComparisons is how many calls of Options.Verify run at a time.
+const maxComparisons = 16
 
 // verifier has the limits of Options.Verify. They are its own, so that a function that hangs takes no place of a loader.
 type verifier struct {
-	next      atomic.Int64 // when a hit may start the next verification, on the node's clock
+	sampler   sampler
 	comparing chan struct{}
 	abandoned atomic.Int64
 }
 
-// verifyOne starts the verification of one of the hits, if it is time for that.
-func (c *Cache[K, V]) verifyOne(ctx context.Context, hits []hit[K, V], now time.Duration) {
-	next := c.verifier.next.Load()
-	if int64(now) < next {
-		return
+// isToVerify reports whether a hit is chosen for a verification.
+func (c *Cache[K, V]) isToVerify(r *record[V], now time.Duration) bool {
+	if c.o.Verify == nil || r.isDue(now+c.o.Fresh/10) { // it may get a refresh, and a hit must not cost two queries
+		return false
 	}
-	h := hits[rand.N(len(hits))]
-	if h.record.isDue(now + c.o.Fresh/10) { // it may get a refresh, and a hit must not cost two queries
-		return
-	}
-	if h.record.isVerifying.Load() || !c.verifier.next.CompareAndSwap(next, int64(now+verifyEvery)) {
-		return
-	}
-	h.record.isVerifying.Store(true)
+	return c.verifier.sampler.chooses(now) && !r.isVerifying.Load()
+}
+
+func (c *Cache[K, V]) verifyInBackground(ctx context.Context, h hit[K, V]) {
 	chosen := hit[K, V]{c.keys.clone(h.key), h.record}
 	from := c.originOf(ctx, callback.Nesting{})
 	c.parts.Tasks.Go(func(ending context.Context) { // ends after a query and ChangeTimeout
-		defer chosen.record.isVerifying.Store(false)
-		c.verify(ending, from, chosen)
+		q := &query[K, V]{cache: c, isProbe: true}
+		flights := q.startAgain(from, c.parts.Journal.Sync(ending), chosen)
+		c.verify(ending, chosen, flights[0])
 	})
 }
 
-// verify queries a key again. The source may just have changed, so it compares only if no change follows.
-func (c *Cache[K, V]) verify(ending context.Context, from origin, cached hit[K, V]) {
-	f := c.queryAgain(from, []hit[K, V]{cached}, false)[0]
-	if f == nil || f.err != nil { // LoadFailures has counted it
+// verify waits for a flight of startAgain. The source may just have changed, so it compares only if no change follows.
+func (c *Cache[K, V]) verify(ending context.Context, cached hit[K, V], f *flight[K, V]) {
+	if f == nil || cached.record.isVerifying.Swap(true) {
+		return
+	}
+	defer cached.record.isVerifying.Store(false)
+	if f.wait() != nil { // LoadFailures has counted it
 		return
 	}
 	tasks.Sleep(ending, c.o.ChangeTimeout)

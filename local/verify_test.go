@@ -86,7 +86,9 @@ func TestVerifyQueriesOnceASecond(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		time.Sleep(10 * time.Second)
-		db.wantQueries(t, 20+10)
+		if verified := db.queries.Load() - 20; verified < 2 || verified > 10 {
+			t.Errorf("%d queries in 10 s", verified)
+		}
 	})
 }
 
@@ -141,4 +143,17 @@ func TestFaultyVerifyDropsNothing(t *testing.T) {
 			time.Sleep(time.Minute)
 		})
 	}
+}
+
+func TestVerifyFindsTheLastRowsOfAPage(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		c := open(t, n, options{Load: db.load, Verify: func(key, _, _ int) bool { return key < 10 }})
+		for range 100 {
+			db.reloaded(t, c, numbers(20)...)
+			time.Sleep(time.Second)
+		}
+		if s := c.Stats(); s.Differed == 0 {
+			t.Errorf("none of %d values has differed", s.Verified)
+		}
+	})
 }

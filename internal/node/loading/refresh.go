@@ -43,7 +43,7 @@ func spread(d time.Duration, version uint64) time.Duration {
 
 // ClaimRefresh appends the refresh of a value, unless this node has one or pauses after the last.
 func (p *Refreshes) ClaimRefresh(list []*Load, ns *registry.Namespace, hash uint64, key string, version uint64) []*Load {
-	if !p.Claim(hash) {
+	if !p.Claim(hash, version, p.loads.cfg.Clock.Age(version)) {
 		return list
 	}
 	o := calls.Reading(ns, hash, strings.Clone(key), codec.Want{Load: true, Over: version, Due: true})
@@ -65,9 +65,16 @@ func (p *Refreshes) RefreshInBackground(ctx context.Context, l *Loader, list []*
 	values = callback.WithNesting(values, callback.Nesting{}) // no loader waits for a refresh
 	by := &caller{Loader: l, loads: p.loads, values: values, refusal: refusal}
 	for batch := range slices.Chunk(list, l.BatchSize) {
-		p.Go(func() { p.runRefreshes(values, by, batch) })
+		p.Go(batch[0].Namespace.Name, hashesOf(batch), func() { p.runRefreshes(values, by, batch) })
 	}
 	return true
+}
+
+func hashesOf(list []*Load) (hashes []uint64) {
+	for _, r := range list {
+		hashes = append(hashes, r.Hash)
+	}
+	return hashes
 }
 
 // RefreshInCall carries out refreshes. It skips those that would have to wait for the refreshes of other calls.
@@ -76,18 +83,22 @@ func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) 
 	begun := p.loads.cfg.Clock.Uptime()
 	values, _, refusal := p.loads.valuesFor(ctx, l)
 	var g errgroup.Group // its goroutines end with ctx, or with their loaders
-	g.SetLimit(cap(p.running))
+	g.SetLimit(p.places)
 	for batch := range slices.Chunk(list, l.BatchSize) {
 		g.Go(func() error {
 			late := p.loads.cfg.Clock.Uptime()-begun >= l.Timeout
-			if late || ctx.Err() != nil || !p.tryRun() {
+			if late || ctx.Err() != nil {
 				p.Release(batch)
+				return nil
+			}
+			free, ok := p.TryRun(hashesOf(batch)...)
+			if !ok {
 				return nil
 			}
 			by := &caller{Loader: l, loads: p.loads, refusal: refusal}
 			by.bind(values)
 			defer by.leave()
-			defer func() { <-p.running }()
+			defer free()
 			p.runRefreshes(ctx, by, batch)
 			return nil
 		})

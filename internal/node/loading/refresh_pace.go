@@ -20,22 +20,31 @@ import (
 
 const (
 	defaultMaxRefreshes = 16
-	// MaxClaimed is how many values of a cache may wait for their refresh, or be in it.
+	// MaxClaimed is how many values of a cache fill a queue of refreshes.
 	MaxClaimed = 4096
+	// maxFailing is how many values of a cache are remembered as failing.
+	maxFailing = 16 * MaxClaimed
 	// firstFailurePause follows a failed refresh. It doubles with each further failure, up to Options.Fresh.
 	firstFailurePause = time.Second
 )
 
 // Refreshes decides when a node may refresh the values of a cache, which is shared or local.
 type Refreshes struct {
-	fresh   time.Duration
-	loads   *Loads
-	log     *slog.Logger
-	running chan struct{} // limits the loaders that run at once
+	fresh  time.Duration
+	loads  *Loads
+	log    *slog.Logger
+	places int // for the loaders that run at once
 
-	mu      sync.Mutex // guards the maps, which are by the hash of a key
-	claimed map[uint64]bool
-	pauses  *lru.Cache[uint64, refreshPause]
+	mu               sync.Mutex // guards what follows; the maps are by the hash of a key
+	claimed          map[uint64]refreshClaim
+	pauses           *lru.Cache[uint64, refreshPause]
+	failures         *lru.Cache[uint64, refreshPause] // the pauses with a backoff, which the others must not push out
+	healthy, failing refreshQueue
+}
+
+type refreshClaim struct {
+	queue *refreshQueue
+	since time.Duration // when the value was loaded, or the end of its last pause, so that failing values take turns
 }
 
 // refreshPause follows each attempt to refresh a value.
@@ -47,46 +56,47 @@ type refreshPause struct {
 
 // NewRefreshes returns those of a cache with Options.Fresh and Options.MaxRefreshes.
 func (ls *Loads) NewRefreshes(fresh time.Duration, atOnce int) *Refreshes {
+	failures, _ := lru.New[uint64, refreshPause](maxFailing) // fails only for a size below 1
 	return &Refreshes{
 		loads: ls, fresh: fresh, log: quietlog.New(ls.cfg.Log, 1, quietlog.Message),
-		running: make(chan struct{}, cmp.Or(atOnce, defaultMaxRefreshes)), claimed: make(map[uint64]bool), pauses: newRecent[uint64, refreshPause](),
+		places: cmp.Or(atOnce, defaultMaxRefreshes), claimed: make(map[uint64]refreshClaim),
+		pauses: newRecent[uint64, refreshPause](), failures: failures,
 	}
 }
 
-// Claim reports whether a value may be refreshed now. If so, Finish or Release must follow.
-func (p *Refreshes) Claim(hash uint64) bool {
+// Claim reports whether a value may be refreshed now. If so, Go, TryRun or Release must follow, and Finish after a run.
+func (p *Refreshes) Claim(hash, version uint64, age time.Duration) bool {
 	now := p.loads.cfg.Clock.Uptime()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	pause, _ := p.pauses.Peek(hash)
-	if p.claimed[hash] || len(p.claimed) == MaxClaimed || now < pause.until {
+	pause := p.lastPause(hash)
+	if _, taken := p.claimed[hash]; taken || now < pause.until {
 		return false
 	}
-	p.claimed[hash] = true
+	q, since := &p.healthy, now-age
+	if protocol.SameAge(pause.version, version) {
+		since = pause.until
+		if pause.backoff > 0 {
+			q = &p.failing
+		}
+	}
+	if q.values >= MaxClaimed && since >= q.youngest().since {
+		return false
+	}
+	p.claimed[hash] = refreshClaim{q, since}
 	return true
 }
 
-// Go runs a refresh in the background, once it has a place in running.
-func (p *Refreshes) Go(refresh func()) {
-	p.loads.cfg.Tasks.Go(func(ending context.Context) { // ends with the loader, or with the node
-		select {
-		case p.running <- struct{}{}:
-			refresh()
-			<-p.running
-		case <-ending.Done():
-		}
-	})
+func (p *Refreshes) lastPause(hash uint64) refreshPause {
+	pause, ok := p.failures.Peek(hash)
+	if !ok {
+		pause, _ = p.pauses.Peek(hash)
+	}
+	return pause
 }
 
-// tryRun takes a place in running, if one is free.
-func (p *Refreshes) tryRun() bool {
-	select {
-	case p.running <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
+// HasFailed reports whether a refresh of a key has failed lately.
+func (p *Refreshes) HasFailed(hash uint64) bool { return p.failures.Contains(hash) }
 
 // Release gives back claims without an attempt.
 func (p *Refreshes) Release(list []*Load) {
@@ -107,7 +117,7 @@ func (p *Refreshes) Finish(ns *registry.Namespace, hash, version uint64, err err
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.claimed, hash)
-	pause, _ := p.pauses.Peek(hash)
+	pause := p.lastPause(hash)
 	if !protocol.SameAge(pause.version, version) {
 		pause = refreshPause{version: version}
 	}
@@ -117,6 +127,11 @@ func (p *Refreshes) Finish(ns *registry.Namespace, hash, version uint64, err err
 		length = max(length, pause.backoff)
 	}
 	pause.until = p.loads.cfg.Clock.Uptime() + length
+	if pause.backoff > 0 {
+		p.failures.Add(hash, pause)
+		return
+	}
+	p.failures.Remove(hash)
 	p.pauses.Add(hash, pause)
 }
 

@@ -45,6 +45,7 @@ type counters struct {
 type LocalUsage struct {
 	Entries, Bytes atomic.Int64
 	Evictions      atomic.Uint64
+	Expirations    atomic.Uint64
 	Drops          atomic.Uint64 // of all its values, which the application has not asked for
 	Verified       atomic.Uint64 // values that were compared with the source
 	Differed       atomic.Uint64 // of those

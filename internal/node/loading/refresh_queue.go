@@ -1,0 +1,124 @@
+package loading
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sort"
+	"time"
+)
+
+// Refreshes wait for a place in two queues. Values whose last refresh has failed have their own, and get half of the
+// places at most, because their queries may hang. The oldest value goes first, and a full queue drops its youngest.
+
+// lastingBacklog is how long a queue may have refreshes without a break before that is logged.
+const lastingBacklog = time.Minute
+
+// refreshQueue is guarded by Refreshes.mu.
+type refreshQueue struct {
+	jobs      []*refreshJob // the oldest first
+	values    int           // of all jobs
+	busySince time.Duration // when it was last empty
+	running   int
+}
+
+// refreshJob is one run of a loader.
+type refreshJob struct {
+	since  time.Duration // of its oldest claim
+	cache  string
+	hashes []uint64
+	run    func()
+}
+
+func (q *refreshQueue) youngest() *refreshJob { return q.jobs[len(q.jobs)-1] }
+
+func (q *refreshQueue) remove(i int) *refreshJob {
+	job := q.jobs[i]
+	q.jobs = slices.Delete(q.jobs, i, i+1)
+	q.values -= len(job.hashes)
+	return job
+}
+
+// Go runs the refresh of some claimed values in the background. If older ones push it out, it gives back their claims instead.
+func (p *Refreshes) Go(cache string, hashes []uint64, refresh func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	q, since := p.queueFor(hashes)
+	if len(q.jobs) == 0 {
+		q.busySince = p.loads.cfg.Clock.Uptime()
+	}
+	at := sort.Search(len(q.jobs), func(i int) bool { return q.jobs[i].since > since })
+	q.jobs = slices.Insert(q.jobs, at, &refreshJob{since: since, cache: cache, hashes: hashes, run: refresh})
+	q.values += len(hashes)
+	for q.values-len(q.youngest().hashes) >= MaxClaimed {
+		for _, hash := range q.remove(len(q.jobs) - 1).hashes {
+			delete(p.claimed, hash)
+		}
+	}
+	p.startNext()
+}
+
+// TryRun takes a place for the refresh of some claimed values. If none is free, it gives back their claims.
+func (p *Refreshes) TryRun(hashes ...uint64) (free func(), ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	q, _ := p.queueFor(hashes)
+	if !p.hasPlace(q) {
+		for _, hash := range hashes {
+			delete(p.claimed, hash)
+		}
+		return nil, false
+	}
+	q.running++
+	return func() { p.freePlace(q) }, true
+}
+
+func (p *Refreshes) freePlace(q *refreshQueue) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	q.running--
+	p.startNext()
+}
+
+// queueFor returns where the refresh of some claimed values belongs. It and the next two methods need mu.
+func (p *Refreshes) queueFor(hashes []uint64) (q *refreshQueue, since time.Duration) {
+	q, since = &p.healthy, math.MaxInt64
+	for _, hash := range hashes {
+		claim := p.claimed[hash]
+		since = min(since, claim.since)
+		if claim.queue == &p.failing {
+			q = claim.queue
+		}
+	}
+	return q, since
+}
+
+func (p *Refreshes) hasPlace(q *refreshQueue) bool {
+	if q == &p.failing && q.running >= max(p.places/2, 1) {
+		return false
+	}
+	return p.healthy.running+p.failing.running < p.places
+}
+
+// startNext starts the oldest job that has a place.
+func (p *Refreshes) startNext() {
+	var next *refreshQueue
+	for _, q := range []*refreshQueue{&p.healthy, &p.failing} {
+		if len(q.jobs) > 0 && p.hasPlace(q) && (next == nil || q.jobs[0].since < next.jobs[0].since) {
+			next = q
+		}
+	}
+	if next == nil {
+		return
+	}
+	waiting, busyFor := next.values, p.loads.cfg.Clock.Uptime()-next.busySince
+	job := next.remove(0)
+	next.running++
+	p.loads.cfg.Tasks.Go(func(context.Context) { // ends with the loader
+		defer p.freePlace(next)
+		if busyFor >= lastingBacklog {
+			p.log.Warn("cluster: refreshes cannot keep up, so values get older than Fresh", "cache", job.cache, "waiting", waiting, "for", busyFor)
+		}
+		job.run()
+	})
+}

@@ -1,0 +1,122 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/journal"
+)
+
+var errNoFunction = errors.New("local: GetOrLoad needs a function, and has got nil")
+
+// GetOrLoad is Get with load in the place of Options.Load. All callers of a key share the result, so the key must have all
+// that the result depends on. Never query in a transaction, whose rows may be old, or may be rolled back.
+//
+// load runs at most once, on the caller's goroutine, so it may use the request's variables. Its context ends with ctx, or
+// after LoadTimeout, and has only the values of LoadContext. Pass that context to nested reads. A panic reaches this caller,
+// and those that wait get an error. Once ctx has ended, the result is dropped, and one of them queries instead.
+// So use Options.Load for a query that may outlast its requests.
+//
+// With Fresh or Verify, a hit may call load too. If that fails, it returns the cached value, unless that has expired or
+// was invalidated. After a timeout, no hit calls its function for as long again, and for at least a second.
+func (c *Cache[K, V]) GetOrLoad(ctx context.Context, key K, load func(ctx context.Context) (V, error)) (v V, err error) {
+	if load == nil {
+		return v, c.failRead(errNoFunction)
+	}
+	view := c.parts.Journal.Sync(ctx)
+	r := c.current(key, view)
+	if r == nil {
+		return c.loadOne(ctx, key, view, load)
+	}
+	if c.followsHits && (r.isDue(view.Now) || c.isToVerify(r, view.Now)) {
+		r, err = c.queryInCall(ctx, hit[K, V]{key, r}, view, load)
+		if err != nil {
+			return v, c.failRead(err)
+		}
+	}
+	c.countHit(r)
+	return c.valueOf(r)
+}
+
+// queryInCall refreshes a hit that is due, and verifies any other, unless it would have to wait. It returns the call's result.
+func (c *Cache[K, V]) queryInCall(ctx context.Context, h hit[K, V], view journal.View, load func(context.Context) (V, error)) (*record[V], error) {
+	if ctx.Err() != nil || c.isPaused(h, view.Now) {
+		return h.record, nil
+	}
+	var free func() // of a refresh's place
+	if h.record.isDue(view.Now) {
+		if !c.claim(h, view.Now) {
+			return h.record, nil
+		}
+		var ok bool
+		free, ok = c.refreshes.TryRun(c.records.index.hash(h.key))
+		if !ok {
+			return h.record, nil
+		}
+	}
+	by := newCaller[V](ctx)
+	f := c.startInCall(ctx, h, view, by, free)
+	if f == nil {
+		return h.record, nil
+	}
+	own := read[K, V]{flight: f, isOwn: true}
+	by.serve(ctx, f.done, load)
+	c.await(ctx, &own, view, true)
+	c.pauseAfter(own.err, view.Now)
+	if f.query.isProbe {
+		c.verifier.sampler.prolong(c.parts.Clock.Uptime())
+	}
+	if r := c.current(h.key, c.parts.Journal.Sync(ctx)); r != nil {
+		return r, nil
+	}
+	return own.record, own.err
+}
+
+// startInCall starts a refresh if it gets the function that frees its place, and otherwise a verification.
+// The background concludes both, because the caller's function may never return.
+func (c *Cache[K, V]) startInCall(ctx context.Context, h hit[K, V], view journal.View, by *caller[V], free func()) *flight[K, V] {
+	kept := hit[K, V]{c.keys.clone(h.key), h.record}
+	q := &query[K, V]{cache: c, caller: by, isProbe: free == nil}
+	f := q.startAgain(c.originOf(ctx, callback.NestingOf(ctx)), view, kept)[0]
+	c.parts.Tasks.Go(func(ending context.Context) { // ends after the query and ChangeTimeout
+		c.pauseAfter(f.wait(), view.Now)
+		if q.isProbe {
+			c.verify(ending, kept, f)
+			return
+		}
+		c.finishRefresh(kept, f)
+		free()
+	})
+	return f
+}
+
+// pause keeps hits from querying within their calls, or a request would wait for a source that hangs at each of its hits.
+type pause struct{ until, length time.Duration }
+
+// pauseAfter begins a pause as long as a failed query has taken, because not every driver's timeout can be recognized.
+func (c *Cache[K, V]) pauseAfter(err error, begun time.Duration) {
+	if err == nil {
+		return
+	}
+	now := c.parts.Clock.Uptime()
+	length := min(now-begun, c.o.LoadTimeout)
+	if errors.Is(err, context.DeadlineExceeded) {
+		length = max(length, time.Second)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p := c.pause.Load(); p == nil || p.until < now+length {
+		c.pause.Store(&pause{now + length, length})
+	}
+}
+
+// isPaused lets failing keys pause twice as long, or one of them could begin each next pause before the others' turn.
+func (c *Cache[K, V]) isPaused(h hit[K, V], now time.Duration) bool {
+	p := c.pause.Load()
+	if p == nil || now >= p.until+p.length {
+		return false
+	}
+	return now < p.until || h.record.isDue(now) && c.refreshes.HasFailed(c.records.index.hash(h.key))
+}
