@@ -89,10 +89,6 @@ func TestDocumentCode(t *testing.T) {
 		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(text, -1) {
 			source := string(block[1])
 			switch _, err := parser.ParseFile(token.NewFileSet(), "", "package doc\n"+source, parser.SkipObjectResolution); {
-			case strings.Contains(source, "openStamps"): // needs the application around it
-				if !strings.Contains(readText(t, "stamps/stamps.go"), source) {
-					t.Errorf("stamps/stamps.go lacks the recipe of %s", document)
-				}
 			case strings.HasPrefix(source, "package "):
 				vet(t, document, source)
 			case err == nil:

@@ -1,4 +1,4 @@
-// Package stamps has the README's recipe for an application that keeps its own map.
+// Package stamps has the manual's recipe for an application that keeps its own map.
 package stamps
 
 import (
