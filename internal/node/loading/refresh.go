@@ -84,6 +84,9 @@ func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) 
 	values, _, refusal := p.loads.valuesFor(ctx, l)
 	var g errgroup.Group // its goroutines end with ctx, or with their loaders
 	g.SetLimit(p.places)
+	if slices.ContainsFunc(hashesOf(list), p.HasFailed) { // or it would skip values because of its own refreshes
+		g.SetLimit(p.failingPlaces())
+	}
 	for batch := range slices.Chunk(list, l.BatchSize) {
 		g.Go(func() error {
 			late := p.loads.cfg.Clock.Uptime()-begun >= l.Timeout
