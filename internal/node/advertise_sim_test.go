@@ -79,6 +79,7 @@ func TestSimUnreachableFirstNode(t *testing.T) {
 
 // The cluster stays ready, and the error of Start names the setting.
 func TestSimUnreachableJoiner(t *testing.T) {
+	slow.Test(t)
 	for name, addr := range map[string]string{"silent": "127.9.9.9:7946,7947", "wrong peer port": "127.1.0.5:7946,7947"} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
@@ -129,6 +130,7 @@ func TestSimSameAddress(t *testing.T) {
 }
 
 func TestSimUnreachableGossipPort(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Cluster(2)
 		var log harness.NodeLog
@@ -218,6 +220,7 @@ func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
 // A cluster has addresses that work only on its own host. A node on another host reaches its gossip.
 // The cluster stays ready while that node only tries to join, but not when that one serves apart.
 func TestSimReachedOnlyBySome(t *testing.T) {
+	slow.Test(t)
 	for name, servesApart := range map[string]bool{"joining": false, "serving": true} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {

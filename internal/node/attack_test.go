@@ -194,6 +194,7 @@ func TestInventedMembers(t *testing.T) {
 // Nodes tell each other all that they know of members in one frame. If somebody could make
 // that too long, nobody could join any more.
 func TestLongRecords(t *testing.T) {
+	slow.Test(t)
 	n := harness.StartNodes(t, 1, harness.WithSecret(harness.TestSecret))[0]
 	a := newAttacker(t, n)
 	a.rec.State = roster.Joining

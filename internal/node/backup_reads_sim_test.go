@@ -232,6 +232,7 @@ func TestSimOwnerKeepsWhatTheBackupReads(t *testing.T) {
 }
 
 func TestSimTwoBackupsAnswerNoReadsBesideAnOlderMember(t *testing.T) {
+	slow.Test(t)
 	change := func(c *cluster.Config) {
 		olderBackup(c)
 		c.Backups = 2
@@ -247,6 +248,7 @@ func TestSimTwoBackupsAnswerNoReadsBesideAnOlderMember(t *testing.T) {
 
 // An older member would not wait for a backup lease when it takes a slot.
 func TestSimOlderMemberEndsBackupReads(t *testing.T) {
+	slow.Test(t)
 	simulateHang(t, nil, func(h *hang) {
 		key := h.heldBy(1, 2, 1)[0]
 		h.set(key, "v")

@@ -11,9 +11,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimClaimsWinOrLoseWhileAReplicaHangs(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), claimsWinOrLose)
 }
 

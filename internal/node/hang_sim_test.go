@@ -279,6 +279,7 @@ func TestSimWriteTimeoutHasLimits(t *testing.T) {
 
 // Writes that wait for a failover do not take the room of reads.
 func TestSimWaitingWritesLeaveRoomForReads(t *testing.T) {
+	slow.Test(t)
 	simulateHang(t, nil, func(h *hang) {
 		c, healthy := h.caches[1], h.OwnedBy(h.nodes[2], "sessions", 1)[0]
 		h.store(h.caches[2], healthy, "old")
@@ -302,6 +303,7 @@ func TestSimWaitingWritesLeaveRoomForReads(t *testing.T) {
 
 // A container that is throttled is paused for a part of every second.
 func TestSimThrottledReplica(t *testing.T) {
+	slow.Test(t)
 	simulateHang(t, nil, func(h *hang) {
 		before := node.Of(h.nodes[1]).Inside().Members.View().Table
 		for second := range 30 {

@@ -15,6 +15,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func littleMemory(c *cluster.Config) { c.Memory, c.MaxValue = 512<<10, 4<<10 }
@@ -120,6 +121,7 @@ func (h *hang) evictInSteps() []string {
 
 // A member of protocol 5.2 would stall at the first slot that it does not own.
 func TestSimKeysBesideAnOlderMember(t *testing.T) {
+	slow.Test(t)
 	simulateHang(t, func(c *cluster.Config) {
 		if c.Name == "n3" {
 			harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 2}

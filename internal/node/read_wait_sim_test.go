@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // waitForFailover opens the caches again, with Options.WaitForFailover.
@@ -20,6 +21,7 @@ func (h *hang) waitForFailover(writeTimeout time.Duration) {
 }
 
 func TestSimWaitingReadsLeaveRoomForWrites(t *testing.T) {
+	slow.Test(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the limits count processors
 	simulateHang(t, nil, func(h *hang) {
 		h.waitForFailover(0)

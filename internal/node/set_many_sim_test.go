@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // writesOf returns writes whose values are their keys.
@@ -125,6 +126,7 @@ func TestSimWriteThatWaitsHasItsOwnValue(t *testing.T) {
 
 // An owner refuses writes once those that wait for its backup take a part of Memory. One call must not get there by itself.
 func TestSimSetManyDoesNotOverloadASmallNode(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Backups, c.Memory = 1, 5<<20 }
 		nodes := s.Cluster(2)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // beginAndHangUp begins a request on b, whose visitor leaves while the handler runs.
@@ -17,6 +19,7 @@ func (s *site) beginAndHangUp(token string) *request {
 }
 
 func TestSimSaveOutlastsItsVisitor(t *testing.T) {
+	slow.Test(t)
 	eachKind(t, nil, func(s *site) {
 		s.want("ada", "", s.save(s.beginAndHangUp(""), "ada", ""))
 

@@ -39,7 +39,7 @@ func TestSimParallelChangesOfOneSession(t *testing.T) {
 
 // The session's owner hangs while the saves are on their way. Its successor cannot tell which have taken effect.
 func TestSimParallelChangesDuringAHang(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	except := []string{"session"} // it never repeats a save over a later one
 	eachKind(t, except, func(s *site) {
 		token := s.loginAt("ada")

@@ -184,6 +184,7 @@ func TestSimClientOutlivesItsMembers(t *testing.T) {
 
 // Calls of a client wait for a failover as those of a member do. Its clear outlasts the member that it has asked.
 func TestSimClientInFailover(t *testing.T) {
+	slow.Test(t)
 	for _, how := range []string{"killed", "silent"} {
 		t.Run(how, func(t *testing.T) {
 			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {

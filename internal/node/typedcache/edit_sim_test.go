@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // increments is what callers have achieved who add one to a number with Edit.
@@ -111,6 +112,7 @@ func TestSimEditsAtAnOldOwner(t *testing.T) {
 }
 
 func TestSimEditsWhileTheOwnerGoes(t *testing.T) {
+	slow.Test(t)
 	for seed := range uint64(3) {
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			nodes, caches, key := s.Numbers()

@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // appends is what calls of Update have reported that add a word of their own to one text.
@@ -52,6 +53,7 @@ func (a *appends) add(c *cluster.Cache[string], key, word string, r *rand.Rand) 
 
 // The text only grows. So each text that a call has reported is the beginning of the last one.
 func TestSimUpdateWhileTheOwnerGoes(t *testing.T) {
+	slow.Test(t)
 	for seed := range uint64(6) {
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			nodes := s.Cluster(3)

@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // fillCounted stores 200 keys without an end, and 100 for an hour. All nodes get near copies.
@@ -71,6 +72,7 @@ func TestSimCountKeys(t *testing.T) {
 }
 
 func TestSimCountKeysWhileMembersChange(t *testing.T) {
+	slow.Test(t)
 	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			nodes, done := s.Cluster(3), make(chan struct{})
@@ -102,6 +104,7 @@ func TestSimCountKeysWhileMembersChange(t *testing.T) {
 }
 
 func TestSimCountKeysBesideAnOlderMember(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		nodes = append(nodes, s.JoinWith(s.Host(), "old", func(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 2} }))

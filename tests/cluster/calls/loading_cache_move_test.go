@@ -102,7 +102,7 @@ func (s *movingShop) write(r movingReplica, key string) {
 }
 
 func TestRecipeForMovingToALoadingCache(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	var (
 		old      = moveStep{}
 		prepared = moveStep{changeTimeout: 5 * time.Second, deletesInserts: true}

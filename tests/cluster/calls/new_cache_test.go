@@ -108,7 +108,7 @@ func staleReads(t *testing.T, releases ...plan) (stale int) {
 }
 
 func TestRecipeForANewTypeOrCache(t *testing.T) {
-	slow.NotShort(t)
+	slow.Test(t)
 	var (
 		old       = plan{reads: "a", changes: []string{"a"}}
 		sameName  = plan{reads: "a", changes: []string{"a"}, newType: true}

@@ -249,6 +249,7 @@ func TestOnlyCachesWithLoadersGoOnRemoving(t *testing.T) {
 
 // The outbox's follower is stopped by a function of OnLeave, which cancels its calls.
 func TestSimLeaveFinishesRemovalsThatOnLeaveHasCancelled(t *testing.T) {
+	slow.Test(t)
 	for _, size := range []int{1, 3} {
 		for name, remove := range removers() {
 			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {

@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Pages of three times the memory leave idle sessions alone, also on members that have not opened
@@ -57,6 +58,7 @@ func TestReserveIsAPart(t *testing.T) {
 
 // Pages fill every node. All members are then replaced or lost, one at a time.
 func TestSimReserveWhileMembersChange(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		const count = 300
 		join := func(name string) (*harness.SimNode, *cluster.Cache[[]byte]) {

@@ -55,6 +55,7 @@ func slotsOf(n *harness.SimNode) int {
 }
 
 func TestSimBrokenReleaseLosesNothing(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), brokenRelease)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func takesSentBy(nodes []*harness.SimNode) (sum int) {
@@ -17,6 +18,7 @@ func takesSentBy(nodes []*harness.SimNode) (sum int) {
 }
 
 func TestSimReturnsOfACrowdShareOneHandoff(t *testing.T) {
+	slow.Test(t)
 	const members, paused, entries = 12, 3, 100
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(members)

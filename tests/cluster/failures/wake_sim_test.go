@@ -17,6 +17,7 @@ import (
 // it was frozen before the other does, and drops its copies. It must not get the other's old ones instead:
 // they are the only ones left when two more nodes are killed.
 func TestSimFrozenNoticesLate(t *testing.T) {
+	slow.Test(t)
 	const count = 100
 	harness.Simulate(t, 48, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()

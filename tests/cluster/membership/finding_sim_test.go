@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // slowNames answers late. Go's resolver loses 5 s for each name of its search list if the first DNS server is silent.
@@ -86,6 +87,7 @@ func discovering(list []string) discoverFunc {
 }
 
 func TestSimJoinAmongDeadAddresses(t *testing.T) {
+	slow.Test(t)
 	for dead, limit := range map[int]time.Duration{24: 3 * time.Second, 120: 3 * time.Second, 255: 3 * time.Second, 1023: 15 * time.Second} {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			t.Logf("%d dead addresses", dead)
@@ -98,6 +100,7 @@ func TestSimJoinAmongDeadAddresses(t *testing.T) {
 }
 
 func TestSimNoStartAloneWithTooManyAddresses(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		n, err := startDiscovering(s, false, discovering(deadAddresses(s, 1025)))
 		if err == nil {

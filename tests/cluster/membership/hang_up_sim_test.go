@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // hangUpWait is how long nodes wait for a seed that hangs up. docs/reference.md states it.
@@ -33,6 +34,7 @@ func hangUp(c net.Conn) { _ = c.Close() }
 
 // A service mesh's proxy accepts connections for a pod that has not started, and closes them.
 func TestSimSeedHangsUp(t *testing.T) {
+	slow.Test(t)
 	for name, serve := range map[string]func(net.Conn){
 		"at once":       hangUp,
 		"after reading": func(c net.Conn) { _, _ = c.Read(make([]byte, 1024)); hangUp(c) },

@@ -16,6 +16,7 @@ import (
 
 // Each thing that happens to the members is one line on every node.
 func TestSimLog(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = func(c *cluster.Config) {
@@ -97,6 +98,7 @@ level=INFO msg="cluster: left" name=n1
 
 // A node that leaves as soon as it has started logs its start first.
 func TestSimLogShortLife(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		for range 20 {
 			var log harness.NodeLog

@@ -7,10 +7,12 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The cluster keeps 2 backups while an older member is there, and 4 before and after. Then four nodes may crash at once.
 func TestSimFourBackupsWithoutAnOlderMember(t *testing.T) {
+	slow.Test(t)
 	const entries = 200
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(4)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimUnfinishedDeleteSparesLaterWrite(t *testing.T) { eachSeed(t, five, ownerPausesInDeletes) }
@@ -16,6 +17,7 @@ func ownerPausesInDeletes(tr *trial) {
 }
 
 func TestSimUnfinishedDeleteBelowTheFence(t *testing.T) {
+	slow.Test(t)
 	eachSeed(t, shape{nodes: 5, backups: 1, fence: 3}, func(tr *trial) {
 		ownerFailsInDeletes(tr, func() { tr.Isolate(tr.nodes[0]) }, 25*time.Second)
 	})

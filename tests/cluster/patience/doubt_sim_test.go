@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 var five = shape{nodes: 5, backups: 1}
@@ -95,6 +96,7 @@ func doubtIsNoMiss(tr *trial) {
 }
 
 func TestSimCounterOutlastsSilentHolders(t *testing.T) {
+	slow.Test(t)
 	eachSeed(t, five, func(tr *trial) {
 		ctx, key := context.Background(), tr.keysOfFirstTwo("counters", 1)[0]
 		counter, err := cluster.NewCache(tr.nodes[2].Node, "counters", cluster.Options[int64]{WriteTimeout: 8 * time.Second})
@@ -130,7 +132,10 @@ func sessionsWait(tr *trial) {
 	}
 }
 
-func TestSimDoubtPassesToAJoinerAndEnds(t *testing.T) { eachSeed(t, five, doubtPassesToAJoiner) }
+func TestSimDoubtPassesToAJoinerAndEnds(t *testing.T) {
+	slow.Test(t)
+	eachSeed(t, five, doubtPassesToAJoiner)
+}
 
 func doubtPassesToAJoiner(tr *trial) {
 	keys := tr.keysOfFirstTwo("keep", 40)
@@ -152,7 +157,10 @@ func doubtPassesToAJoiner(tr *trial) {
 	}
 }
 
-func TestSimListingsAreCompleteOrFail(t *testing.T) { eachSeed(t, five, listingsWait) }
+func TestSimListingsAreCompleteOrFail(t *testing.T) {
+	slow.Test(t)
+	eachSeed(t, five, listingsWait)
+}
 
 func listingsWait(tr *trial) {
 	ctx, n := context.Background(), tr.nodes[2]
@@ -173,6 +181,7 @@ func listingsWait(tr *trial) {
 }
 
 func TestSimLockGetsNoSecondHolder(t *testing.T) {
+	slow.Test(t)
 	eachSeed(t, five, func(tr *trial) {
 		ctx, name := context.Background(), tr.keysOfFirstTwo("jobs", 1)[0]
 		options := lock.Options{Name: "jobs", TTL: time.Minute}

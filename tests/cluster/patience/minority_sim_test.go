@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // untilAlone returns how long it takes until a node is the only member.
@@ -60,6 +61,7 @@ func TestSimMinorityWaits(t *testing.T) {
 }
 
 func TestSimLengthOfThePatience(t *testing.T) {
+	slow.Test(t)
 	for setting, want := range map[time.Duration]time.Duration{
 		0: cluster.DefaultPatience, 30 * time.Second: 30 * time.Second, time.Second: cluster.DefaultFailover, -1: 2250 * ms,
 	} {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // joinBeside starts a node that is told of only one member.
@@ -14,7 +15,10 @@ func (tr *trial) joinBeside(name string, member *harness.SimNode) *harness.SimNo
 }
 
 // Two nodes that have never met resume. Each has heard that the other was lost, and waits for its writes.
-func TestSimStrangersAwaitEachOther(t *testing.T) { eachSeed(t, fivePatient, strangersResume) }
+func TestSimStrangersAwaitEachOther(t *testing.T) {
+	slow.Test(t)
+	eachSeed(t, fivePatient, strangersResume)
+}
 
 var fivePatient = shape{nodes: 5, backups: 1, patience: time.Minute}
 
