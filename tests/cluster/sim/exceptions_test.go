@@ -221,7 +221,7 @@ func (w *world) givesUpOnCopies(i *incident) (from time.Duration, ok bool) {
 // excuse returns why a claim was not promised, or "".
 func excuse(exceptions []exception, c *claim) string {
 	for _, e := range exceptions {
-		if e.passes && c.To > e.To {
+		if e.passes && (c.To > e.To || c.despiteMisses) {
 			continue
 		}
 		needs := c.needs

@@ -91,6 +91,9 @@ var grammar = []form{
 	// Other calls.
 	{"background listings for=<time>", "keeps listing the ledger in pages, which must have each key once", (*world).beginListings},
 	{"background logouts", "races logouts against slow requests, in the workload sessions", (*world).beginLogouts},
+	{"login [<host>...]", "logs 200 users in, in the workload sessions", (*world).logInUsers},
+	{"logout [<host>...]", "logs them out, even if their sessions are not found", (*world).logOutUsers},
+	{"lock [<host>...]", "tries 200 locks and claims with IfAbsent, and keeps those that it gets, in the workload locks", (*world).tryLongLocks},
 	{"subscribe <host>...", "opens the bus of a node that no-pubsub names", onEach(openBusLate)},
 	{"publish <host>... [expect-receivers=<n>]", "publishes one message on each node, in the workload messages", (*world).publishOnce},
 
@@ -112,6 +115,7 @@ var grammar = []form{
 	{"expect loss-report <host> [within=<time>]", "the subscriber is told of lost messages, by default within a minute", expectLoss(true)},
 	{"expect no-loss-report <host> [for=<time>]", "it is told of none, by default for a minute", expectLoss(false)},
 	{"expect lock-acquired [<host>...] ttl=<time>", "the nodes contend for one lock from now on, and each gets it once more", (*world).awaitTurns},
+	{"expect locks-held [<host>...]", "these nodes hold exactly 200 locks of the step lock", (*world).countHolders},
 	{"expect no-lock-lost <host>...", "some requests got no answer, but no contender lost the lock or saw an error", onEach(hasKeptItsLocks)},
 
 	// Checks of what the operator sees. All but the first need the feature logs.

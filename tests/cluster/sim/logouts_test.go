@@ -27,7 +27,7 @@ func sessionsOn(p *process) *cluster.Cache[[]byte] {
 func (w *world) beginLogouts(step) error {
 	l := &workOf[*sessions](w).logouts
 	for user := range l.tokens {
-		s := w.newStory()
+		s := w.storyOf("sessions")
 		l.users.Go(func() {
 			for !l.over.Load() && w.life.Err() == nil {
 				token := w.log.Next()

@@ -51,6 +51,9 @@ var findings = []struct{ mistakes, breaks, plan string }{
 	{"stories/wait-returns-at-once", "Wait waits", "run waits; start a b"},
 	{"stories/lock-is-taken-over", "a lock has one holder", "run locks; start a b"},
 	{"stories/session-comes-back", "a user stays logged out", "run sessions; start a b"},
+	{"stories/logout-forgets-miss", loggedOut, "all-copies-cut-off/logouts"},
+	{"stories/lock-outlasts-lease stories/lost-members-do-not-count", oneHolder, "all-copies-cut-off/holders-in-the-minority"},
+	{"stories/every-lock-ends-with-lease", expected, "all-copies-cut-off/enough-backups"},
 	{"members/headroom-from-versions", "KeepDeleted ends", "run deleted; fence 2; start a b c; roll a; 3s; roll b; 3s; roll c; 3s; roll a; 3s; roll b"},
 
 	{

@@ -20,6 +20,9 @@ type locks struct {
 	w    *world
 	last sync.Map // the last holding of each lock
 
+	long      apps[longLocks]
+	claimedAt sync.Map // when the last claim of each key began
+
 	// Only awaitTurns begins a contest, for one more lock.
 	contest    context.Context
 	endContest context.CancelFunc
@@ -29,6 +32,7 @@ type locks struct {
 
 type holding struct {
 	*lock.Lock
+	on    *process
 	begun time.Duration
 }
 
@@ -47,10 +51,13 @@ func newLocks(w *world) workload {
 }
 
 func (x *locks) open(p *process) {
+	x.long.put(p, openLongLocks(p))
 	x.put(p, must(lock.New(p.Node, lock.Options{TTL: lockTTL, Reserve: 1.0 / 8, Logger: slog.New(slog.DiscardHandler)})))
 }
 
-func (x *locks) callers() []caller { return []caller{{3, 300 * time.Millisecond, x.hold}} }
+func (x *locks) callers() []caller {
+	return []caller{{3, 300 * time.Millisecond, x.hold}, {2, 300 * time.Millisecond, x.tryAny}}
+}
 
 func (x *locks) hold(s *story) {
 	ctx, cancel := within(lockTTL)
@@ -65,6 +72,7 @@ func (x *locks) hold(s *story) {
 		return
 	}
 	x.claimTurn(s, p, name, held)
+	s.readBack(s.witnesses(), func(s *story, p *process) { x.tryHeld(s, p, name) })
 	select {
 	case <-held.Context().Done():
 	case <-time.After(harness.Between(s.r, time.Millisecond, 2*lockTTL)):
@@ -72,11 +80,32 @@ func (x *locks) hold(s *story) {
 	s.failed("an Unlock", held.Unlock(context.Background()))
 }
 
+// tryHeld asks for a lock that was just taken.
+func (x *locks) tryHeld(s *story, p *process, name string) {
+	ctx, cancel := within(100 * time.Millisecond)
+	defer cancel()
+	held, err := x.on(p).TryLock(ctx, name)
+	if errors.Is(err, lock.ErrHeld) {
+		s.claim(oneHolder, intact, true, "")
+	}
+	if err != nil {
+		return
+	}
+	if s.stateOf(p) != killed {
+		x.claimTurn(s, p, name, held)
+	}
+	s.failed("an Unlock", held.Unlock(context.Background()))
+}
+
 func (x *locks) claimTurn(s *story, p *process, name string, held *lock.Lock) {
-	if last, ok := x.last.Swap(name, holding{held, s.begun}); ok {
+	if last, ok := x.last.Swap(name, holding{held, p, s.begun}); ok {
 		last := last.(holding)
 		s = s.since(min(s.begun, last.begun), p)
-		s.claim(oneHolder, intact, last.Context().Err() != nil, "two hold %s", name)
+		needs := intact
+		if !s.endsWithLease(last, p) {
+			needs |= continued
+		}
+		s.claimDespiteMisses(oneHolder, needs, last.Context().Err() != nil, "%v holds %s too", last.on, name)
 		s.claim(tokensRise, intact, held.Token() > last.Token(), "%s has the token %d after %d", name, held.Token(), last.Token())
 	}
 }
@@ -116,7 +145,7 @@ func (w *world) awaitTurns(s step) error {
 			l := must(lock.New(p.Node, lock.Options{Name: "contest", TTL: s.time, Logger: slog.New(slog.DiscardHandler)}))
 			x.contenders[p] = l
 			for range 10 {
-				w.tasks.Go(func() { x.contend(w.newStory(), p, l) })
+				w.tasks.Go(func() { x.contend(w.storyOf("locks"), p, l) })
 			}
 		}
 		before[p] = x.contenders[p].Stats().Acquired

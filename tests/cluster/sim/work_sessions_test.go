@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/alexedwards/scs/v2"
@@ -20,6 +23,7 @@ import (
 type sessions struct {
 	apps[[]*sessionStore]
 	w       *world
+	long    longSessions
 	logouts logouts // only beginLogouts begins them
 }
 
@@ -27,18 +31,28 @@ type sessions struct {
 type sessionStore struct {
 	login func(user string) (token string, err error)
 	// load begins a request. The result is nil if there is no session.
-	load   func(token string) (*request, error)
+	load func(token string) (*request, error)
+	// logout is a whole request, which goes on after a miss.
+	logout func(token string) error
 	endAll func(ctx context.Context, user string) error
 }
 
 // request has loaded a session.
-type request struct{ save, logout func() error }
+type request struct{ save func() error }
 
-func newSessions(w *world) workload { return &sessions{w: w} }
+const loggedIn = "a user stays logged in"
+
+func newSessions(w *world) workload {
+	x := &sessions{w: w}
+	x.long.stores = &x.apps
+	return x
+}
 
 func (x *sessions) open(p *process) { x.put(p, must(openStores(p.Node))) }
 
-func (x *sessions) callers() []caller { return []caller{{3, 500 * time.Millisecond, x.visit}} }
+func (x *sessions) callers() []caller {
+	return []caller{{3, 500 * time.Millisecond, x.visit}, {3, 300 * time.Millisecond, x.long.browse}}
+}
 
 // visit logs a user in, and out while a slow request has the session. Each request goes to any process.
 func (x *sessions) visit(s *story) {
@@ -48,31 +62,39 @@ func (x *sessions) visit(s *story) {
 	if s.failed("a login", err) {
 		return
 	}
-	var requests [2]*request
-	for i := range requests {
-		requests[i], err = store().load(token)
-		if s.failed("a request", err) {
-			return
-		}
-		s.claim("a user stays logged in", intact|unevicted, requests[i] != nil, "store %d has lost the session of %s", kind, user)
-		if requests[i] == nil {
-			return
-		}
+	var loggingOut atomic.Bool
+	readBack := func(what string, needs promise, want bool) {
+		used := slices.Clip(s.used)
+		s.readBack(s.witnesses(), func(reader *story, p *process) {
+			found, err := x.on(p)[kind].load(token)
+			if reader.failed("a request", err) || want && loggingOut.Load() {
+				return
+			}
+			reader.since(s.begun, append(used, p)...).claim(what, needs, (found != nil) == want, "in store %d, for %s", kind, user)
+		})
 	}
+	readBack(loggedIn, intact|unevicted, true)
+	slow, err := store().load(token)
+	if s.failed("a request", err) {
+		return
+	}
+	s.claim(loggedIn, intact|unevicted, slow != nil, "store %d has lost the session of %s", kind, user)
+	if slow == nil {
+		return
+	}
+	loggingOut.Store(true)
 	if s.oneIn(4) {
 		err = store().endAll(context.Background(), user)
 	} else {
-		err = requests[1].logout()
+		err = store().logout(token)
 	}
 	if s.failed("a logout", err) {
 		return
 	}
+	readBack(loggedOut, intact|rightTime, false)
 	s.sleep(time.Millisecond, time.Second)
-	_ = requests[0].save() // it may report its refusal
-	back, err := store().load(token)
-	if !s.failed("a request", err) {
-		s.claim(loggedOut, intact|rightTime, back == nil, "store %d serves the session of %s", kind, user)
-	}
+	_ = slow.save() // it may report its refusal
+	readBack(loggedOut, intact|rightTime, false)
 }
 
 func (x *sessions) probe(p *process) error {
@@ -83,7 +105,10 @@ func (x *sessions) probe(p *process) error {
 	})
 }
 
-func (x *sessions) check(s *story) { x.logouts.check(s) }
+func (x *sessions) check(s *story) {
+	x.logouts.check(s)
+	x.long.check(s)
+}
 
 // openStores opens the three session stores.
 func openStores(n *cluster.Node) ([]*sessionStore, error) {
@@ -117,8 +142,9 @@ func shopStore(store *session.Cluster) *sessionStore {
 				return nil, nil
 			}
 			s.CacheExpiry++
-			return &request{func() error { return store.Store(ctx, s) }, func() error { return store.Delete(ctx, token) }}, err
+			return &request{func() error { return store.Store(ctx, s) }}, err
 		},
+		logout: func(token string) error { return store.Delete(ctx, token) },
 	}
 }
 
@@ -143,10 +169,15 @@ func scsStore(store *scsstore.Store) *sessionStore {
 			if err != nil || !manager.Exists(ctx, "user") {
 				return nil, err
 			}
-			return &request{
-				save:   func() error { _, err := save(ctx, "cart", "tea"); return err },
-				logout: func() error { return manager.Destroy(ctx) },
-			}, nil
+			return &request{func() error { _, err := save(ctx, "cart", "tea"); return err }}, nil
+		},
+		logout: func(token string) error {
+			ctx := context.WithValue(context.Background(), http.LocalAddrContextKey, new(net.TCPAddr)) // as a server does
+			ctx, err := manager.Load(ctx, token)
+			if err != nil {
+				return err
+			}
+			return manager.Destroy(ctx)
 		},
 	}
 }
@@ -154,6 +185,9 @@ func scsStore(store *scsstore.Store) *sessionStore {
 // gorillaStore has a cookie for its token.
 func gorillaStore(store *gorillastore.Store) *sessionStore {
 	const name = "login"
+	requestWith := func(token string) *http.Request {
+		return &http.Request{Header: http.Header{"Cookie": {name + "=" + token}}}
+	}
 	return &sessionStore{
 		endAll: store.EndSessions,
 		login: func(user string) (string, error) {
@@ -166,17 +200,19 @@ func gorillaStore(store *gorillastore.Store) *sessionStore {
 			return w.Result().Cookies()[0].Value, nil
 		},
 		load: func(token string) (*request, error) {
-			r := httptest.NewRequest("GET", "/", nil)
-			r.AddCookie(&http.Cookie{Name: name, Value: token})
+			r := requestWith(token)
 			s, err := store.New(r, name)
 			if err != nil || s.IsNew {
 				return nil, err
 			}
-			save := func() error { return store.Save(r, httptest.NewRecorder(), s) }
-			return &request{
-				save:   func() error { s.Values["cart"] = "tea"; return save() },
-				logout: func() error { s.Options.MaxAge = -1; return save() },
-			}, nil
+			s.Values["cart"] = "tea"
+			return &request{func() error { return store.Save(r, httptest.NewRecorder(), s) }}, nil
+		},
+		logout: func(token string) error {
+			r := requestWith(token)
+			s, _ := store.New(r, name) // a logout works after an error too
+			s.Options.MaxAge = -1
+			return store.Save(r, httptest.NewRecorder(), s)
 		},
 	}
 }

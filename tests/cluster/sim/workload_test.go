@@ -207,6 +207,8 @@ type claim struct {
 	readAt   time.Duration // unless it is 0, the claim also needs the promise current, but only from then on
 	used     []*process
 	wrong    string // "" if they were right
+	// despiteMisses says that it must hold even while all copies of its entry are cut off.
+	despiteMisses bool
 }
 
 func (c claim) String() string {
