@@ -18,6 +18,7 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/typed"
 )
@@ -204,7 +205,7 @@ type Config struct {
 	// OnDataWait is called when Start begins to wait because of DataDir, when the reason changes, and with the zero
 	// value when the wait is over. An application can show that on its status page. It must return quickly.
 	OnDataWait func(DataWaiting)
-	// Logger gets the node's log. Default: nothing is logged.
+	// Logger gets the node's log. If it is slog's built-in logger, the node follows slog.SetDefault. Default: nothing is logged.
 	Logger *slog.Logger
 	// Observer is told of the steps of calls, to trace them. Default: none.
 	Observer Observer
@@ -303,7 +304,7 @@ func (c Config) sizes() (Config, error) {
 	c.MinMembers = cmp.Or(c.MinMembers, 1)
 	c.MaxValue = cmp.Or(c.MaxValue, DefaultMaxValue)
 	c.NearTTL = max(cmp.Or(c.NearTTL, DefaultNearTTL), 0)
-	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	c.Logger = quietlog.FollowDefault(cmp.Or(c.Logger, slog.New(slog.DiscardHandler)))
 	return c, nil
 }
 

@@ -38,6 +38,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
@@ -61,7 +62,7 @@ type Options struct {
 // New returns the dashboard of a node. It works under any path that ends with a slash. All that it
 // starts ends when the node is closed.
 func New(n *cluster.Node, o Options) http.Handler {
-	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Logger = quietlog.FollowDefault(cmp.Or(o.Logger, slog.New(slog.DiscardHandler)))
 	probes, err := cluster.NewCache(n, probeCache, cluster.Options[int]{TTL: probeTTL})
 	if err != nil { // only if there is no node
 		panic(err)

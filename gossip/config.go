@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/quietlog"
 )
 
 // The defaults and limits of Config and Broadcast.
@@ -128,7 +129,7 @@ func (c Config) check() (settings, error) {
 	}
 	s.Bind, s.Advertise = cmp.Or(strings.TrimSpace(s.Bind), DefaultBind), strings.TrimSpace(s.Advertise)
 	s.Join = address.Split(s.Join)
-	s.Logger = cmp.Or(s.Logger, slog.New(slog.DiscardHandler))
+	s.Logger = quietlog.FollowDefault(cmp.Or(s.Logger, slog.New(slog.DiscardHandler)))
 	s.Resolver = cmp.Or[Resolver](s.Resolver, net.DefaultResolver)
 	if s.Foreign == nil {
 		s.Foreign = func(label string) string { return fmt.Sprintf("has the label %q", label) }

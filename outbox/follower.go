@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/requestctx"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -133,7 +134,7 @@ func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, 
 		caches: slices.Sorted(maps.Keys(byName)), byName: byName, running: make(chan struct{}, maxHanging),
 		costlyAt: time.Now(), // there may be a backlog
 	}
-	return start(ctx, node, database, id, caches, cmp.Or(config.Logger, slog.Default()))
+	return start(ctx, node, database, id, caches, quietlog.FollowDefault(cmp.Or(config.Logger, slog.Default())))
 }
 
 func isNil(cache Cache) bool {

@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+
+	"github.com/peercache/peercache/internal/quietlog"
 )
 
 // Options configure a Server. The zero value serves loopback and Unix sockets without a password.
@@ -68,6 +70,6 @@ func (o Options) withDefaults() Options {
 	o.MaxCommand = cmp.Or(o.MaxCommand, 64<<20)
 	o.MaxBuffers = cmp.Or(o.MaxBuffers, 8*int64(o.MaxCommand))
 	o.ClientTimeout = cmp.Or(o.ClientTimeout, 30*time.Second)
-	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Logger = quietlog.FollowDefault(cmp.Or(o.Logger, slog.New(slog.DiscardHandler)))
 	return o
 }
