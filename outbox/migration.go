@@ -88,6 +88,20 @@ CREATE UNLOGGED TABLE IF NOT EXISTS {schema}.uptime (
 GRANT SELECT, INSERT (one) ON {schema}.uptime TO PUBLIC;
 `
 
+// noTruncationSQL keeps autovacuum from shrinking the logged tables, because a standby replays that exclusive lock and cancels
+// a pg_dump for it. The ALTER blocks no writer. Another role than the tables' owner may still migrate its own rules.
+const noTruncationSQL = `FOR target IN SELECT oid FROM pg_class
+  WHERE relnamespace = to_regnamespace({schema text}) AND relname IN ('records', 'followers', 'rules')
+  AND array_position(reloptions, 'vacuum_truncate=off') IS NULL
+LOOP
+  BEGIN
+    EXECUTE format('ALTER TABLE %s SET (vacuum_truncate = off, toast.vacuum_truncate = off)', target);
+  EXCEPTION WHEN insufficient_privilege THEN
+    RAISE WARNING 'outbox: only the owner of % can set vacuum_truncate = off', target;
+  END;
+END LOOP;
+`
+
 // randomID is the last 8 bytes of a UUID, which have 62 random bits. A writer would notice the use of a sequence
 // in lastval(), and that of random() after setseed(). The number is far below zero, so it cannot overflow when a statement
 // counts up from it, or meet the IDs that followers and older triggers take from the column's identity.
@@ -183,7 +197,7 @@ statements := statements || format('DROP FUNCTION IF EXISTS %s() CASCADE', {func
 //
 // It is one statement, which yields to other transactions and tries again, for a minute at most.
 func (c Config) SQL() (string, error) {
-	return c.script("SHARE ROW EXCLUSIVE", tablesSQL, ruleSQL)
+	return c.script("SHARE ROW EXCLUSIVE", tablesSQL+noTruncationSQL, ruleSQL)
 }
 
 // DropSQL returns the migration that removes the triggers of the rules. Run it when no replica has these rules any more.
@@ -200,7 +214,7 @@ func (c Config) script(lock, once, forEachRule string) (string, error) {
 	for strings.Contains(fmt.Sprint(c.Schema, c.Rules), quote) {
 		quote += "_"
 	}
-	steps := fill(once, "{schema}", c.quotedSchema())
+	steps := fill(once, "{schema}", c.quotedSchema(), "{schema text}", quoteText(c.quotedSchema()))
 	for _, rule := range c.Rules {
 		function := c.quotedSchema() + "." + c.functionName(rule)
 		columns := rule.columns()

@@ -73,6 +73,50 @@ func testUnchangedMigration(db *database) {
 	}
 }
 
+// A standby replays the exclusive lock of a truncation, which cancels a pg_dump there.
+func testNoTruncation(db *database) {
+	expectProtected := func(want string) {
+		db.t.Helper()
+		got := db.text(`SELECT string_agg(relname, ' ' ORDER BY relname) FROM pg_class
+			WHERE relnamespace = 'peercache_outbox'::regnamespace AND 'vacuum_truncate=off' = ANY (reloptions)`)
+		if got != want {
+			db.t.Errorf("truncation is off for %q, want %q", got, want)
+		}
+	}
+	db.migrate(rowsOnly)
+	expectProtected("followers records rules")
+
+	db.t.Log("a follower neither sets nor demands it")
+	db.run(`ALTER TABLE peercache_outbox.records RESET (vacuum_truncate)`)
+	db.expectStart(rowsOnly, "<nil>", "[]")
+	expectProtected("followers rules")
+
+	db.t.Log("a role that does not own the outbox can still migrate its own table")
+	db.run(`CREATE ROLE guest; GRANT CREATE ON DATABASE postgres TO guest; GRANT ALL ON SCHEMA public, peercache_outbox TO guest;
+		GRANT ALL ON ALL TABLES IN SCHEMA peercache_outbox TO guest; ALTER TABLE categories OWNER TO guest`)
+	ofGuest, _ := scripts(db.t, outbox.Config{Rules: twoTables.Rules[1:]})
+	db.run(`SET LOCAL ROLE guest;` + ofGuest)
+
+	db.t.Log("the migration waits for no writer, and no writer for it")
+	up, _ := scripts(db.t, rowsOnly)
+	writer := db.begin(raisePrices)
+	migration := db.begin(up)
+	must(db.t, writer.Commit())
+	db.run(`SET LOCAL lock_timeout = '1s';` + raisePrices)
+	must(db.t, migration.Commit())
+
+	db.run(`DELETE FROM peercache_outbox.records`)
+	db.run(`VACUUM peercache_outbox.records`)
+	if db.text(`SELECT pg_relation_size('peercache_outbox.records')`) == "0" {
+		db.t.Error("VACUUM has truncated the table")
+	}
+
+	db.t.Log("a later migration does not wait for a vacuum")
+	vacuum := db.begin(`LOCK peercache_outbox.records IN SHARE UPDATE EXCLUSIVE MODE`)
+	defer vacuum.Rollback()
+	db.migrate(rowsOnly)
+}
+
 func TestMigrationYields(t *testing.T) {
 	db := startDatabase(t)
 	db.run(fillShop)

@@ -42,6 +42,7 @@ func testStatements(t *testing.T, db *database) {
 		"serializable": testSerializable, "held records": testHeldRecords, "long backlog": testLongBacklog, "swapped records": testSwappedRecords,
 		"local caches": testLocalCaches, "kinds of keys": testKindsOfKeys, "odd texts": testOddTexts, "wide removal": testWideRemoval,
 		"slow reads": testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration, "temporary files": testTemporaryFiles,
+		"no truncation": testNoTruncation,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.t = t

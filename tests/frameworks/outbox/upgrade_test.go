@@ -89,7 +89,7 @@ func testUpgrade(t *testing.T, version, program string) {
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA peercache_outbox TO app`)
 	app := db.Address + " user=app" // it gets no rights for a later table
 	warnings := "[]"
-	if version == "v0.7.0" || version == "v0.8.0" { // the later ones have the present SQL
+	if version == "v0.7.0" || version == "v0.8.0" { // the later ones have the present triggers
 		warnings = "[{products old_migration}]"
 	}
 
