@@ -88,6 +88,9 @@ func TestThrottledMemberIsNamed(t *testing.T) {
 		cure()
 		s.pass(scrapeEvery)
 		s.expect(health.Green)
+		status = httptest.NewRecorder()
+		page.ServeHTTP(status, httptest.NewRequest(http.MethodGet, "http://localhost/status", nil))
+		s.matches(status.Body.String(), `(?s)Earlier.*Changes of local caches wait for c\b`)
 	})
 }
 
@@ -103,6 +106,7 @@ func TestShortDelayIsNoTroubleHoweverOftenOneAsks(t *testing.T) {
 		}
 		s.delay("c", time.Millisecond, 0)
 		s.expect(health.Green)
+		s.matches(fmt.Sprint(health.Watch(s.nodes["b"].Node).Verdict(s.T.Context()).Earlier), `wait for c\b`)
 	})
 }
 
@@ -125,6 +129,10 @@ func TestSlowWriterBlamesNobody(t *testing.T) {
 				s.pass(2 * scrapeEvery)
 				s.expect(health.Green, "changes_slow")
 				s.matches(health.Watch(s.nodes["b"].Node).Verdict(s.T.Context()).Conditions[0].Title, `slow on a$`)
+				s.delay("a", time.Millisecond, 0)
+				s.pass(2 * scrapeEvery)
+				s.expect(health.Green)
+				s.matches(fmt.Sprint(namesOf(health.Watch(s.nodes["b"].Node).Verdict(s.T.Context()).Earlier)), `^\[changes_slow\]$`)
 			})
 		})
 	}

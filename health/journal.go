@@ -173,7 +173,8 @@ func (j *journal) commit() {
 // end keeps a state as history if it has hurt users. To wait for the others at the start is no incident.
 func (j *journal) end(s *state) {
 	delete(j.states, s.key())
-	if s.Name.rule().level == Red && s.since > 0 && slices.Contains(j.Findings, s.finding) {
+	hasHurt := s.Name.rule().level == Red || s.Name.rule().delays
+	if hasHurt && s.since > 0 && slices.Contains(j.Findings, s.finding) {
 		j.note(s.finding)
 	}
 }

@@ -13,6 +13,9 @@ const (
 	// A member keeps answering late if over 1 % of its answers were late in so many readings of a window, which has about 15.
 	// A higher share would miss a throttled member, because queued writers wait only once for each of its pauses.
 	lateReadings = 8
+	// A shorter delay raises no alarm. With so many readings and late answers, it is listed as an earlier incident when it ends.
+	briefReadings = 3
+	briefAnswers  = 10
 
 	// Changes keep failing if they have failed in failingReadings and for failingFor. A failover is shorter.
 	failingReadings = 3
@@ -51,15 +54,18 @@ func (o *observer) observeChanges(r *reading) {
 		o.sample, o.sampleAt = r.Stats, o.uptime
 	}
 	for member, times := range o.lateAt {
-		if len(times) < lateReadings {
-			continue
-		}
-		if o.standsOut(r, member) {
-			o.hold(finding{Name: memberDelaysChanges, Subject: member, Detail: o.Node + " waits for " + member + "."})
-		} else {
-			o.hold(finding{Name: changesSlow})
+		if len(times) >= lateReadings {
+			o.hold(o.delayBy(r, member))
 		}
 	}
+}
+
+// delayBy returns the finding for a member's late answers.
+func (o *observer) delayBy(r *reading, member string) finding {
+	if o.standsOut(r, member) {
+		return finding{Name: memberDelaysChanges, Subject: member, Detail: o.Node + " waits for " + member + "."}
+	}
+	return finding{Name: changesSlow}
 }
 
 func (o *observer) noteLateAnswers(r *reading) {
@@ -68,6 +74,10 @@ func (o *observer) noteLateAnswers(r *reading) {
 		times := slices.DeleteFunc(o.lateAt[member], func(at time.Duration) bool { return o.uptime-at >= window })
 		if late, all := r.answersSince(&o.sample, member); 100*late > all {
 			times = append(times, o.uptime)
+		}
+		hasJustEnded := len(times) >= briefReadings && times[len(times)-1] == o.sampleAt
+		if late, _ := r.answersSince(&o.lastWindow, member); hasJustEnded && late >= briefAnswers {
+			o.note(o.delayBy(r, member))
 		}
 		lateAt[member] = times
 	}

@@ -116,7 +116,8 @@ func TestStateCountsOnlyIfItLasts(t *testing.T) {
 		if got := summary(d.read(time.Minute, r).Conditions); got != want {
 			t.Errorf("it says %q, want %q", got, want)
 		}
-		if v := d.read(time.Second, reading{}); v.Level != Green || (summary(v.Earlier) == want) != strings.HasPrefix(want, "red") {
+		hasHurt := !strings.Contains(want, "lack a backup")
+		if v := d.read(time.Second, reading{}); v.Level != Green || (summary(v.Earlier) == want) != hasHurt {
 			t.Errorf("after %q it says %+v", want, v)
 		}
 	}

@@ -23,6 +23,7 @@ type rule struct {
 	after    time.Duration // how long a state must last before it counts
 	lasts    time.Duration // how long an event holds
 	pastOnly bool          // it is over when it is noticed
+	delays   bool          // it is a state that makes calls wait
 
 	hiddenBy   name // a worse condition that says the same
 	needsNodes bool // missing nodes may be the cause, so the step begins with starting them
@@ -253,19 +254,19 @@ var table = []rule{
 		next:  "Find it with redis-cli --bigkeys, and keep it smaller.",
 	},
 	{
-		name: writesWait, level: Amber, after: 3 * time.Second,
+		name: writesWait, level: Amber, delays: true, after: 3 * time.Second,
 		title: "Many writes wait on {nodes}",
 		means: "Waiting writes take a tenth of the memory.",
 		next:  "Look for a slow member.",
 	},
 	{
-		name: memberDelaysChanges, level: Amber, about: aMember,
+		name: memberDelaysChanges, level: Amber, delays: true, about: aMember,
 		title: "Changes of local caches wait for {subjects}",
 		means: "A member keeps taking over 25 ms to confirm changes of local caches, ten times as often as others.",
 		next:  "Check its CPU and its network, or stop it.",
 	},
 	{
-		name: peerSlow, level: Amber, about: aMember, after: 5 * time.Minute,
+		name: peerSlow, level: Amber, delays: true, about: aMember, after: 5 * time.Minute,
 		title: "Slow answers from {subjects}",
 		means: "Over 1 % of the reads from a member take over 250 ms.",
 		next:  "Check its CPU and its network.",
@@ -403,7 +404,7 @@ var table = []rule{
 		next:  "Finish the upgrade, also of the clients, and watch the database's load until then.",
 	},
 	{
-		name: changesSlow, level: Green, hiddenBy: memberDelaysChanges, // replicas may just be far apart
+		name: changesSlow, level: Green, delays: true, hiddenBy: memberDelaysChanges, // replicas may just be far apart
 		title: "Changes of local caches are slow on {nodes}",
 		means: "A replica's changes keep taking over 25 ms, and no member stands out.",
 		next:  "Check the CPU and the network of that replica, and then of the others.",
