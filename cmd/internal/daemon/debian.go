@@ -29,7 +29,7 @@ var debian = installation{usual: defaultHTTP, settings: "/etc/default/peercache"
 // variables returns the environment for status or health. It leads to the package's node if the package is
 // installed, the user has named no address, and no node is at the usual one.
 func (in installation) variables(ctx context.Context, args []string, env func(string) string) func(string) string {
-	if typed.Trim(env(httpVariable)) != "" || slices.ContainsFunc(args, isHTTPFlag) {
+	if typed.Trim(env(httpVariable)) != "" || slices.ContainsFunc(withHTTPFlag(args), isHTTPFlag) {
 		return env
 	}
 	text, err := settings.ReadSmall(in.settings)

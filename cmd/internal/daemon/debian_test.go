@@ -29,6 +29,7 @@ func TestCommandsFindThePackagesNode(t *testing.T) {
 		"beside another node":    {usual: node.http, settings: settings},
 		"without the package":    {usual: nobody, settings: missing},
 		"with the flag":          {usual: nobody, settings: settings, args: []string{"-watch", "--http=other:1"}},
+		"with a URL":             {usual: nobody, settings: settings, args: []string{"http://other:1"}},
 		"with the variable":      {usual: nobody, settings: settings, env: []string{httpVariable, "other:1"}, at: "other:1"},
 		"with a token of theirs": {usual: nobody, settings: settings, env: []string{tokenVariable, "own"}, at: "changed:1", token: "own"},
 	} {

@@ -56,6 +56,7 @@ func TestCommandsForANodeUseItsVariables(t *testing.T) {
 		runs(t, exitOK, "ready", env, "health")
 	}
 	runs(t, exitOK, "ready", variables("PEERCACHE_HTTP", "off"), "health", "-http", port)
+	runs(t, exitOK, "ready", variables("PEERCACHE_HTTP", "off"), "health", port)
 }
 
 // A node of an older version sends names as they are.

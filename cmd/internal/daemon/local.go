@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -48,9 +49,9 @@ func (fs *nodeFlagSet) parse(args []string, env func(string) string, stderr io.W
 			_ = f.Value.Set(value) // these flags take any text
 		}
 	}
-	switch err := fs.Parse(args); {
+	switch err := fs.Parse(withHTTPFlag(args)); {
 	case errors.Is(err, flag.ErrHelp):
-		fmt.Fprintf(fs.help, "%s [flags]\n\n%s\n\n", fs.Name(), fs.about)
+		fmt.Fprintf(fs.help, "%s [flags] [URL]\n\n%s\n\n", fs.Name(), fs.about)
 		fs.SetOutput(fs.help)
 		fs.PrintDefaults()
 		return exitOK, false
@@ -70,6 +71,20 @@ func (fs *nodeFlagSet) parse(args []string, env func(string) string, stderr io.W
 		fs.at = reachable(fs.at)
 	}
 	return exitOK, true
+}
+
+// withHTTPFlag turns an argument that is a URL, an address or a port into -http, unless that flag is given.
+// A plain word is more likely a flag without its dash.
+func withHTTPFlag(args []string) []string {
+	for i, arg := range args {
+		belongsToFlag := strings.HasPrefix(arg, "-") || i > 0 && strings.TrimLeft(args[i-1], "-") == tokenFlag
+		_, notPort := strconv.ParseUint(arg, 10, 16)
+		isAddress := notPort == nil || strings.ContainsAny(arg, ":./")
+		if isAddress && !belongsToFlag && !slices.ContainsFunc(args, isHTTPFlag) {
+			return slices.Concat(args[:i], []string{"-http"}, args[i:])
+		}
+	}
+	return args
 }
 
 // checkValues returns an error if a value has run on into other lines, which later errors would show.

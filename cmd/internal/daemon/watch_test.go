@@ -39,6 +39,11 @@ func TestStatus(t *testing.T) {
 		{[]string{"-http", at}, "", exitFailed, "401 Unauthorized"},
 		{[]string{"-http", "127.0.0.1:1"}, token, exitFailed, "refused"},
 		{[]string{"-http", at}, "short", exitFailed, "the token"},
+		{[]string{s.srv.URL}, token, exitOK, "peercache, as n1 sees it"},
+		{[]string{at, "-json"}, token, exitOK, `"level":`},
+		{[]string{"-" + tokenFlag, writeFile(t, token), "-json", at}, "", exitOK, `"level":`},
+		{[]string{at, at}, token, exitUsage, "is not a flag"},
+		{[]string{"-http", at, at}, token, exitUsage, "is not a flag"},
 		{[]string{"-x"}, "", exitUsage, "-x"},
 		{[]string{"n1"}, "", exitUsage, "is not a flag"},
 	} {
