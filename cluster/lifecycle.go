@@ -64,11 +64,16 @@ func start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 		}
 		complete.Logger.Warn("cluster: " + preforkAdvice)
 	}
+	if address.IsErrno(err, syscall.EADDRINUSE) {
+		return nil, fmt.Errorf("%w; %s", err, clientAdvice)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return &Node{node.HandleOf(n)}, nil
 }
+
+const clientAdvice = "a command or job beside a running node needs no port if it joins as a client: set Config.Client (PEERCACHE_CLIENT=on)"
 
 const preforkAdvice = "this process is a child of Fiber's prefork: set Config.Client in the children, and let them join the parent's node (docs/frameworks.md#fiber)"
 
@@ -99,6 +104,9 @@ func (n *Node) PeerAddr() string {
 // Config.Fence. It may also have found fewer members than Config.MinMembers, or be alone because the
 // others refuse it. Or other nodes cannot reach it at the addresses that it advertises, see
 // Config.Advertise. It takes some seconds to find that out. A client is ready while a member serves it.
+//
+// A lone node is not ready if every seed has characters that no host name has, as in "${PEERS}", or if it listens
+// on loopback and a seed is on another host. A name that merely does not resolve leaves it ready.
 //
 // A node without the fence stays ready while it waits for silent members, so that a rush does not take all replicas out of
 // the load balancer. With the fence or without Config.Patience, it is not ready for a moment after a pause.

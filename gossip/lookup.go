@@ -69,7 +69,11 @@ func (s *seed) lookUpName(ctx context.Context, r Resolver) (list []Seed) {
 func failedLookup(name string, err error) Seed {
 	var dns *net.DNSError
 	missing := err == nil || errors.As(err, &dns) && dns.IsNotFound
-	return Seed{Tried: true, MayRun: !missing, Err: cmp.Or(err, fmt.Errorf("lookup %s: the name has no address", name))}
+	err = cmp.Or(err, fmt.Errorf("lookup %s: the name has no address", name))
+	if !address.MayBeHostName(name) {
+		err = fmt.Errorf("%w: %w", err, address.ErrNoHostName)
+	}
+	return Seed{Tried: true, MayRun: !missing, Err: err}
 }
 
 // lookUpSRV ignores the records' priorities and weights, because every member is to be found.

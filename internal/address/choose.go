@@ -191,3 +191,11 @@ func IsOwn(a netip.Addr) bool {
 func Split(list []string) []string {
 	return strings.FieldsFunc(strings.Join(list, ","), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
+
+// ErrNoHostName is the cause of a failed lookup that can never succeed.
+var ErrNoHostName = errors.New("it has characters that no host name has (is it an unexpanded variable?)")
+
+// MayBeHostName judges only ASCII, because some resolvers take international names.
+func MayBeHostName(name string) bool {
+	return !strings.ContainsAny(name, "!$&()*+<=>^`{|}~") // an entry of Join with other punctuation is refused
+}

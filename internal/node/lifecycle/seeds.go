@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/address"
 	"github.com/peercache/peercache/internal/node/peers"
 )
 
@@ -177,9 +179,24 @@ func (j *Joiner) Shortage() error {
 			return fmt.Errorf("cluster: %s refused this node: %s", s.Entry, strings.TrimPrefix(s.Err.Error(), "it has "))
 		}
 	}
+	if members == 1 && cannotMeet(j.cfg.Discovery.Seeds()) {
+		return errors.New("cluster: this node cannot find the others: " + joinReasons(j.seedResults(false)))
+	}
 	if members >= j.cfg.MinMembers {
 		return nil
 	}
 	lack := fmt.Sprintf("cluster: %d of %d members (MinMembers)", members, j.cfg.MinMembers)
 	return errors.New(joinReasons(append([]string{lack}, j.seedResults(false)...)))
+}
+
+// cannotMeet reports whether the seeds prove a wrong setting. A name without an address proves nothing,
+// because its records may come only when a replica is ready.
+func cannotMeet(seeds []gossip.Seed) bool {
+	isOutOfReach := func(s gossip.Seed) bool {
+		at, _ := netip.ParseAddrPort(s.Addr) // a seed with ErrLoopback has one
+		return errors.Is(s.Err, gossip.ErrLoopback) && !address.IsOwn(at.Addr())
+	}
+	mayBeHost := func(s gossip.Seed) bool { return !errors.Is(s.Err, address.ErrNoHostName) }
+	namesNoHost := len(seeds) > 0 && !slices.ContainsFunc(seeds, mayBeHost)
+	return namesNoHost || slices.ContainsFunc(seeds, isOutOfReach)
 }

@@ -31,8 +31,9 @@ func TestMemberInAPreforkChildGetsAdvice(t *testing.T) {
 				} else {
 					told = err.Error()
 				}
-				wantsAdvice := c.member && variable != "NO_PREFORK_CHILD"
-				if (err != nil) != c.fails || strings.Contains(told, "Config.Client") != wantsAdvice {
+				isChild := c.member && variable != "NO_PREFORK_CHILD"
+				wantsAdvice := isChild || c.fails
+				if (err != nil) != c.fails || strings.Contains(told, "Config.Client") != wantsAdvice || strings.Contains(told, "prefork") != isChild {
 					t.Errorf("%s: the error is %v, and the log has %q", name, err, log.String())
 				}
 			}
