@@ -1,10 +1,10 @@
 # Two images. Run in the root of the repository:
 #
-#	docker build -f deploy/Dockerfile --target peercache -t peercache .
-#	docker build -f deploy/Dockerfile -t demo-node .
+#	docker build --pull -f deploy/Dockerfile --target peercache -t peercache .
+#	docker build --pull -f deploy/Dockerfile -t demo-node .
 
 # "make dist" replaces this stage by a folder with the program that it has built.
-FROM golang:1.25 AS build
+FROM golang:1 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -11,7 +11,7 @@ import (
 const packetSize = 1400
 
 // tune returns memberlist's settings for a LAN, changed so that the others notice a dead
-// process within two to three seconds, among 3 or 100 nodes.
+// process within two to three seconds among up to 10 nodes. Among 50 it takes about 4 s, and among 100 about 5 s.
 //
 // That time has three parts: up to one ProbeInterval until a member probes the dead one,
 // another until the probe has failed, and then the suspicion. The suspicion lasts

@@ -20,6 +20,8 @@ spec:
       annotations: # a mesh's proxy would hide crashes
         traffic.sidecar.istio.io/excludeInboundPorts: "7946,7947"
         traffic.sidecar.istio.io/excludeOutboundPorts: "7946,7947"
+        config.linkerd.io/skip-inbound-ports: "7946,7947"
+        config.linkerd.io/skip-outbound-ports: "7946,7947"
     spec:
       # 5 s for preStop, 45 s for -leave-timeout, and the rest for saving the entries.
       terminationGracePeriodSeconds: 120

@@ -22,6 +22,8 @@ spec:
       annotations: # a mesh's proxy would hide crashes
         traffic.sidecar.istio.io/excludeInboundPorts: "7946,7947"
         traffic.sidecar.istio.io/excludeOutboundPorts: "7946,7947"
+        config.linkerd.io/skip-inbound-ports: "7946,7947"
+        config.linkerd.io/skip-outbound-ports: "7946,7947"
     spec:
       # 5 s for preStop and 25 s for the application to end. Only then does the node get its signal:
       # 25 s for -leave-timeout, and 2 s for the last commands.

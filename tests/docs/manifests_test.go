@@ -54,7 +54,10 @@ func TestManifestsStayOutOfAMesh(t *testing.T) {
 	files, _ := filepath.Glob("../../deploy/kubernetes/*.yaml") // the pattern is valid
 	needs := map[string][]string{
 		"clusterIP: None": {"port: 7946 }", "port: 7947 }"},
-		"\n  template:":   {`excludeInboundPorts: "7946,7947"`, `excludeOutboundPorts: "7946,7947"`},
+		"\n  template:": {
+			`excludeInboundPorts: "7946,7947"`, `excludeOutboundPorts: "7946,7947"`,
+			`config.linkerd.io/skip-inbound-ports: "7946,7947"`, `config.linkerd.io/skip-outbound-ports: "7946,7947"`,
+		},
 	}
 	for _, file := range append(files, "../../docs/operations.md") {
 		for object := range strings.SplitSeq(readText(t, file), "\n---\n") {
@@ -66,5 +69,12 @@ func TestManifestsStayOutOfAMesh(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// A fixed version of Go gets no security fixes after a year.
+func TestImageIsBuiltWithTheCurrentGo(t *testing.T) {
+	if want := "FROM golang:1 AS build"; !strings.Contains(readText(t, "../../deploy/Dockerfile"), want) {
+		t.Errorf("the Dockerfile lacks %q", want)
 	}
 }
