@@ -14,6 +14,7 @@ import (
 // Prefer it for short transactions on contended rows. Until the change ends, its targets are not cached, and an Update
 // of them waits. Start a deadline for the whole transaction before the call, and keep it a little below ChangeTimeout.
 // Otherwise each writer in a long queue for a row marks again while it holds the lock, and the queue may never drain.
+// To outlast a replica that hangs, the deadline must exceed Config.Failover: with its defaults, take 8 s and a ChangeTimeout of 10 s.
 func (n *Node) BeginChange(ctx context.Context, targets ...Target) (*PendingChange, error) {
 	pending, err := typedcache.BeginChange(ctx, node.Of(n).Typed, innerTargets(targets)...)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 //
 // Run your statements in a transaction first, and let commit only commit it. A statement can wait for a lock, and the
 // database may carry it out long after its context or its process has ended. Reads would then stay behind.
+// It must be the outermost transaction, because a nested one only releases a savepoint. Always defer its rollback.
 //
 // Your transaction holds its locks while Change waits for the slowest replica. [Node.BeginChange] avoids that.
 //

@@ -19,7 +19,7 @@
 //		}
 //	}()
 //
-//	users, err := cluster.NewCache(node, "users", cluster.Options[User]{TTL: time.Hour})
+//	users, err := cluster.NewCache(node, "users", cluster.Options[User]{TTL: time.Hour, WaitForFailover: true})
 //	if err != nil {
 //		return err
 //	}

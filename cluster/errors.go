@@ -46,8 +46,8 @@ var (
 	// version. The key may well be new. Nothing was stored. To store a key that is new for certain,
 	// use Update.
 	ErrMaybeDeleted error = failure.ErrMaybeDeleted
-	// ErrCommitNotRun says that Change has not called its function. The error also matches its cause, such as
-	// ErrUnavailable.
+	// ErrCommitNotRun says that Change has not called its function. Your transaction is still open and holds its
+	// locks, so roll it back. The error also matches its cause, such as ErrUnavailable.
 	ErrCommitNotRun = failure.ErrCommitNotRun
 	// ErrName says that another living node has this node's name.
 	ErrName = lifecycle.ErrName
@@ -70,10 +70,11 @@ func IsMiss(err error) bool { return miss.Is(err) }
 // repeat the call until it returns nil.
 type PartialError struct {
 	Members []string // names of those that have not confirmed
+	advice  string
 }
 
 func (e *PartialError) Error() string {
-	return fmt.Sprintf("cluster: not yet confirmed by %s", strings.Join(e.Members, ", "))
+	return fmt.Sprintf("cluster: not yet confirmed by %s%s", strings.Join(e.Members, ", "), e.advice)
 }
 
 // KeysError says that a GetMany, or a Delete of several keys, failed for some of them. For an
@@ -116,7 +117,7 @@ func (e *LoadError) Error() string { return "cluster: loading failed: " + e.text
 
 // errorTypes lets a node make and recognize the types above.
 var errorTypes = failure.ErrorTypes{
-	NewPartial: func(members []string) error { return &PartialError{members} },
+	NewPartial: func(members []string) error { return &PartialError{Members: members} },
 	AsPartial:  asPartial,
 	NewLoad:    func(text string) error { return &LoadError{text: text} },
 	WrapLoad:   func(cause error) error { return &LoadError{text: fmt.Sprint(cause), cause: &cause} },

@@ -97,13 +97,14 @@ func ExampleNode_BeginChange() {
 	var price atomic.Int64 // the database
 	price.Store(10)
 	prices, err := cluster.NewLoadingCache(node, "prices", cluster.Options[int64]{
-		Load: func(context.Context, string) (int64, error) { return price.Load(), nil },
+		Load:          func(context.Context, string) (int64, error) { return price.Load(), nil },
+		ChangeTimeout: 10 * time.Second,
 	})
 	if err != nil {
 		log.Panic(err)
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Second) // shorter than ChangeTimeout
+	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Second) // longer than a failover, and shorter than ChangeTimeout
 	defer cancel()
 	change, err := node.BeginChange(ctx, prices.ForKeys("tea"))
 	if err != nil {

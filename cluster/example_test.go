@@ -35,11 +35,11 @@ func Example() {
 	}()
 
 	type user struct{ Name string }
-	onA, err := cluster.NewCache(a, "users", cluster.Options[user]{TTL: time.Hour})
+	onA, err := cluster.NewCache(a, "users", cluster.Options[user]{TTL: time.Hour, WaitForFailover: true})
 	if err != nil {
 		log.Panic(err)
 	}
-	onB, err := cluster.NewCache(b, "users", cluster.Options[user]{TTL: time.Hour})
+	onB, err := cluster.NewCache(b, "users", cluster.Options[user]{TTL: time.Hour, WaitForFailover: true})
 	if err != nil {
 		log.Panic(err)
 	}

@@ -18,7 +18,11 @@ import (
 //
 // If the key is too long for the cache, a loader still answers. Its result is not stored.
 func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
-	return c.cache.Get(ctx, key)
+	v, err := c.cache.Get(ctx, key)
+	if err != nil { // saves a hit one call
+		err = c.adviseRead(ctx, err)
+	}
+	return v, err
 }
 
 // GetOrLoad is like Get. If there is no value, it calls load and stores what that returns. The
@@ -42,7 +46,8 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 // loads the others if there is a loader. A key without a value is no error. If some keys fail,
 // GetMany returns the values of the others, and a *KeysError. Below Config.Fence all keys fail.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
-	return c.cache.GetMany(ctx, keys)
+	values, err := c.cache.GetMany(ctx, keys)
+	return values, c.adviseRead(ctx, err)
 }
 
 // Read is like Get, and also returns the version of the key, when the value expires, and where
@@ -50,7 +55,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 // To get that Version, it may run the loader twice if the first result is not kept. So may Update and Edit.
 func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 	item, err := c.cache.Read(ctx, key)
-	return itemOf(&item), err
+	return itemOf(&item), c.adviseRead(ctx, err)
 }
 
 // Wait blocks until a key no longer has the version that the caller has read. Then it returns what the

@@ -23,7 +23,8 @@ import (
 // After an ErrUnavailable the value may be stored or not, as with Set. Update does not try
 // again then.
 func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found bool) (V, error), opts ...SetOption) (v V, err error) {
-	return c.cache.Update(ctx, key, f, optionsForNode(opts)...)
+	v, err = c.cache.Update(ctx, key, f, optionsForNode(opts)...)
+	return v, c.adviseRead(ctx, err)
 }
 
 // Entry is a key as the function of an Edit sees it, and as it leaves it.
@@ -53,7 +54,7 @@ type Entry[V any] struct {
 // f may assign to e.Value. It must not change what e.Value points to, unless Options.Clone is set.
 // After an ErrUnavailable the key may be changed or not.
 func (c *Cache[V]) Edit(ctx context.Context, key string, f func(e *Entry[V]) (write bool, err error)) error {
-	return c.cache.Edit(ctx, key, editor[V](f))
+	return c.adviseRead(ctx, c.cache.Edit(ctx, key, editor[V](f)))
 }
 
 // EditIf is like Edit, but only if nothing has changed since a read. Otherwise it writes nothing and
@@ -62,7 +63,7 @@ func (c *Cache[V]) Edit(ctx context.Context, key string, f func(e *Entry[V]) (wr
 //
 // If the read has found no value and f writes nothing, EditIf only checks that there is still none.
 func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f func(e *Entry[V]) (write bool, err error)) error {
-	return c.cache.EditIf(ctx, key, read.forNode(), editor[V](f))
+	return c.adviseRead(ctx, c.cache.EditIf(ctx, key, read.forNode(), editor[V](f)))
 }
 
 // editor is the function of an Edit as a typedcache.Editor. Unlike a closure, it needs no allocation.
@@ -80,5 +81,6 @@ func (f editor[V]) Edit(e *typedcache.Entry[V]) (bool, error) { return f((*Entry
 // The cache must have no Codec of its own. After an ErrUnavailable the number may have changed
 // or not.
 func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V, opts ...SetOption) (V, error) {
-	return typedcache.Add(ctx, c.cache, key, delta, optionsForNode(opts)...)
+	sum, err := typedcache.Add(ctx, c.cache, key, delta, optionsForNode(opts)...)
+	return sum, c.advise(ctx, err)
 }

@@ -13,7 +13,7 @@ func TestDatabasePageHasTheTestedCode(t *testing.T) {
 	var tested string
 	for _, file := range []string{
 		"../frameworks/catalog/main.go", "../frameworks/catalog/recipes_test.go", "../cluster/coherence/delete_soon_sim_test.go",
-		"stamps/stamps.go", "stamps/stamps_test.go",
+		"stamps/stamps.go", "stamps/stamps_test.go", "recipes/aside_test.go",
 	} {
 		tested += readText(t, file)
 	}

@@ -48,13 +48,15 @@ func newCatalog(node *cluster.Node, address string) (*catalog, error) {
 }
 
 func (c *catalog) openCaches() error {
+	const changeTimeout = 10 * time.Second // see setPrice
 	var productsErr, listsErr, mediansErr error
-	c.products, productsErr = local.New(c.node, "products", local.Options[int64, Product]{LoadMany: c.loadProducts})
+	c.products, productsErr = local.New(c.node, "products", local.Options[int64, Product]{LoadMany: c.loadProducts, ChangeTimeout: changeTimeout})
 	c.lists, listsErr = local.New(c.node, "lists", local.Options[listKey, []int64]{
-		Load:    c.loadList,
-		KeyTags: func(key listKey) []string { return []string{"category:" + key.Category} },
+		Load:          c.loadList,
+		ChangeTimeout: changeTimeout,
+		KeyTags:       func(key listKey) []string { return []string{"category:" + key.Category} },
 	})
-	c.medians, mediansErr = cluster.NewLoadingCache(c.node, "medians", cluster.Options[float64]{Load: c.loadMedian})
+	c.medians, mediansErr = cluster.NewLoadingCache(c.node, "medians", cluster.Options[float64]{Load: c.loadMedian, ChangeTimeout: changeTimeout})
 	return errors.Join(productsErr, listsErr, mediansErr)
 }
 
@@ -124,7 +126,7 @@ func (c *catalog) list(ctx context.Context, key listKey) ([]Product, error) {
 }
 
 func (c *catalog) setPrice(ctx context.Context, id int64, price string) error {
-	ctx, cancel := context.WithTimeout(ctx, 4*time.Second) // shorter than ChangeTimeout
+	ctx, cancel := context.WithTimeout(ctx, 8*time.Second) // longer than a failover, and shorter than ChangeTimeout
 	defer cancel()
 	var category string
 	err := c.db.QueryRowContext(ctx, "SELECT category FROM products WHERE id = $1", id).Scan(&category)

@@ -173,3 +173,26 @@ func TestDatabaseRefusesNobody(t *testing.T) {
 	check(t, err)
 	expectAnswer(t, replicas[0], "POST", "/products/7?price=9", `"saved"`)
 }
+
+func TestGORMRecipeUnlocksTheRow(t *testing.T) {
+	_, replicas := startService(t)
+	writer := replicas[0]
+	orm, err := gorm.Open(gormpostgres.New(gormpostgres.Config{Conn: writer.db}))
+	check(t, err)
+	var afterUpdate func()
+	check(t, orm.Callback().Update().After("gorm:update").Register("fault", func(*gorm.DB) { afterUpdate() }))
+	expectUnlocked := func(ctx context.Context) {
+		t.Helper()
+		if err := writer.rename(ctx, orm, 7, "Ceylon"); !errors.Is(err, cluster.ErrCommitNotRun) {
+			t.Fatalf("got %v, want ErrCommitNotRun", err)
+		}
+		harness.Eventually(t, "the row is unchanged and free", func() bool {
+			return writer.db.QueryRow("SELECT id FROM products WHERE name = 'Assam' FOR UPDATE NOWAIT").Scan(new(int)) == nil
+		})
+	}
+	request, hangUp := context.WithCancel(t.Context())
+	afterUpdate = hangUp
+	expectUnlocked(request)
+	afterUpdate = func() { _ = writer.node.Close() }
+	expectUnlocked(t.Context())
+}

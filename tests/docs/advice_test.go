@@ -1,0 +1,27 @@
+package docs
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Without the option, a write fails while a replica hangs, and an application that ignores the error reads old values.
+func TestExamplesWaitForAFailover(t *testing.T) {
+	opening := regexp.MustCompile(`(?s)cluster\.NewCache\(.*?}\)\n`)
+	for _, file := range append(allDocuments(t), "../../cluster/doc.go") {
+		for _, code := range opening.FindAllString(readText(t, file), -1) {
+			if !strings.Contains(code, "WaitForFailover: true") {
+				t.Errorf("%s: want WaitForFailover in %s", file, code)
+			}
+		}
+	}
+}
+
+func TestRecipesEndTheirTransactions(t *testing.T) {
+	for _, want := range []string{`\.Begin\(\)\n(\t.*\n)*\tdefer tx\.Rollback\(\)`, `pgx.*outermost`} {
+		if !regexp.MustCompile(want).MatchString(readText(t, databasePage)) {
+			t.Errorf("the page lacks %s", want)
+		}
+	}
+}

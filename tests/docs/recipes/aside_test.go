@@ -1,0 +1,129 @@
+// Package recipes tests the manual's advice while a replica hangs, in virtual time.
+package recipes
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/clustertest"
+)
+
+type shop struct {
+	db     *database
+	prices *cluster.Cache[int]
+}
+
+func (s *shop) openPrices(node *cluster.Node) (err error) {
+	s.prices, err = cluster.NewCache(node, "prices", cluster.Options[int]{TTL: 5 * time.Minute, WaitForFailover: true})
+	return err
+}
+
+func (s *shop) price(ctx context.Context, id string) (int, error) {
+	price, cacheErr := s.prices.Get(ctx, id)
+	if cacheErr == nil {
+		return price, nil
+	}
+	price, err := s.db.queryPrice(ctx, id)
+	if err == nil && cluster.IsMiss(cacheErr) {
+		_ = s.prices.Set(ctx, id, price) // a failure only costs another query
+	}
+	return price, err
+}
+
+func (s *shop) setPrice(ctx context.Context, id string, price int) error {
+	err := s.db.commitPrice(ctx, id, price) // may take effect despite an error
+	return errors.Join(err, s.prices.Delete(context.WithoutCancel(ctx), id))
+}
+
+type database struct {
+	rows       sync.Map
+	replyTakes time.Duration
+}
+
+func (d *database) queryPrice(_ context.Context, id string) (int, error) {
+	price, _ := d.rows.LoadOrStore(id, 12)
+	time.Sleep(d.replyTakes)
+	return price.(int), nil
+}
+
+func (d *database) commitPrice(_ context.Context, id string, price int) error {
+	d.rows.Store(id, price)
+	return nil
+}
+
+func asInProduction(c *cluster.Config) { c.RequestTimeout = cluster.DefaultRequestTimeout }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// forKeys calls f for so many keys at once that each of three nodes owns some.
+func forKeys(f func(key string)) {
+	var calls sync.WaitGroup
+	for i := range 30 {
+		calls.Go(func() { f(strconv.Itoa(i)) })
+	}
+	calls.Wait()
+}
+
+func openShops(t *testing.T, nodes []*cluster.Node, db *database) (shops []*shop) {
+	for _, node := range nodes {
+		s := &shop{db: db}
+		must(t, s.openPrices(node))
+		shops = append(shops, s)
+	}
+	return shops
+}
+
+func expectPrice(t *testing.T, shops []*shop, id string, want int) {
+	t.Helper()
+	for i, s := range shops {
+		if got, err := s.price(t.Context(), id); got != want || err != nil {
+			t.Errorf("replica %d, key %s: got %d, %v, want %d", i, id, got, err, want)
+		}
+	}
+}
+
+func TestCacheAsideOutlastsAHangAndItsVisitor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := clustertest.Start(t, 3, asInProduction)
+		shops := openShops(t, nodes, new(database))
+		forKeys(func(id string) { expectPrice(t, shops, id, 12) })
+
+		clustertest.Pause(t, nodes[2])
+		request, hangUp := context.WithCancel(t.Context())
+		hangUp()
+		forKeys(func(id string) {
+			_ = shops[0].setPrice(request, id, 9) // as most applications do
+			expectPrice(t, shops[:2], id, 9)
+		})
+		clustertest.Resume(t, nodes[2])
+		forKeys(func(id string) { expectPrice(t, shops, id, 9) })
+	})
+}
+
+// The manual names this race, and its cure.
+func TestSlowReaderOfCacheAside(t *testing.T) {
+	for keepDeleted, want := range map[time.Duration]int{0: 12, 10 * time.Second: 9} {
+		synctest.Test(t, func(t *testing.T) {
+			prices, err := cluster.NewCache(clustertest.Start(t, 1)[0], "prices", cluster.Options[int]{KeepDeleted: keepDeleted})
+			must(t, err)
+			s := &shop{db: &database{replyTakes: time.Second}, prices: prices}
+			var reader sync.WaitGroup
+			reader.Go(func() { expectPrice(t, []*shop{s}, "7", 12) })
+			time.Sleep(s.db.replyTakes / 2)
+			must(t, s.setPrice(t.Context(), "7", 9))
+			reader.Wait()
+			expectPrice(t, []*shop{s}, "7", want)
+		})
+	}
+}
