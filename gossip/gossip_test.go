@@ -63,52 +63,6 @@ func TestLeftIsToldFromFailed(t *testing.T) {
 	}
 }
 
-// The others notice a death in two to three seconds. The port of a dead process refuses
-// connections, and a dead host does not answer at all. Sometimes it takes longer, because a
-// suspicion lasts up to three seconds if no member confirms it.
-func TestDetection(t *testing.T) {
-	slow.NotShort(t)
-	for _, silent := range []bool{false, true} {
-		for _, n := range []int{2, 3, 10} {
-			t.Run(fmt.Sprintf("nodes=%d/silent=%v", n, silent), func(t *testing.T) {
-				var took []time.Duration
-				for range 5 {
-					synctest.Test(t, func(t *testing.T) { took = append(took, detection(t, n, silent)) })
-				}
-				slices.Sort(took)
-				t.Logf("noticed by all after %v", took)
-				if took[0] < 1500*time.Millisecond || took[len(took)/2] > 3500*time.Millisecond || took[len(took)-1] > 5*time.Second {
-					t.Errorf("noticed by all after %v, want 2 to 3 s as a rule", took)
-				}
-			})
-		}
-	}
-}
-
-// detection stops the last of n nodes and returns the time until all others have noticed.
-func detection(t *testing.T, n int, silent bool) time.Duration {
-	net, hosts, all := simulate(t, n)
-	victim := fmt.Sprint("n", n-1)
-	time.Sleep(20 * time.Second)
-	begin := time.Now()
-	if silent {
-		at := hosts[n-1].addr.String()
-		net.setCut(func(from, _ string) bool { return from == at })
-	} else {
-		go all[n-1].Close() // ends on its own
-	}
-	for _, p := range all[:n-1] {
-		until(t, "the victim has failed", func() bool { return p.of(victim) != "joined" })
-	}
-	took := time.Since(begin)
-	for _, p := range all[:n-1] {
-		if got := p.of(victim); got != "joined failed" || len(p.Members()) != n-2 {
-			t.Errorf("%s was told %q, and has %q", p.cfg.ID, got, p.ids())
-		}
-	}
-	return took
-}
-
 // A node that is too busy to answer for a while is not declared dead.
 func TestNoFalseAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

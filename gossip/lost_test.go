@@ -14,8 +14,12 @@ import (
 // dead members.
 func TestHealedSplitFindsItself(t *testing.T) {
 	slow.NotShort(t)
-	for _, n := range []int{2, 4, 10} {
-		for _, apart := range []time.Duration{10 * time.Second, 45 * time.Second, 2 * time.Minute} {
+	sizes := []int{2, 4}
+	if slow.IsLong() {
+		sizes = append(sizes, 10)
+	}
+	for _, n := range sizes {
+		for _, apart := range []time.Duration{0, 45 * time.Second, 2 * time.Minute} { // after all have noticed
 			t.Run(fmt.Sprintf("nodes=%d/apart=%v", n, apart), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					net, hosts, all := simulate(t, n+1)
@@ -28,6 +32,9 @@ func TestHealedSplitFindsItself(t *testing.T) {
 						left[h.addr.String()] = true
 					}
 					net.setCut(func(from, to string) bool { return left[from] != left[to] })
+					for _, p := range all {
+						until(t, "the other half has failed", func() bool { return len(p.Members()) == n/2-1 })
+					}
 					time.Sleep(apart)
 					for _, p := range all {
 						if len(p.Members()) != n/2-1 {

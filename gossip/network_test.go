@@ -24,6 +24,7 @@ type network struct {
 	cut    func(from, to string) bool // nil means that nothing is cut
 	dialed func(to string)            // called for each dial, if not nil
 	sent   int
+	sentTo map[string]int
 	closed bool
 
 	underWay sync.WaitGroup // packets; added to with mu held
@@ -31,7 +32,7 @@ type network struct {
 
 // newNetwork returns a network for the nodes that a test starts after that.
 func newNetwork(t testing.TB) *network {
-	n := &network{latency: time.Millisecond, hosts: make(map[string]*host)}
+	n := &network{latency: time.Millisecond, hosts: make(map[string]*host), sentTo: make(map[string]int)}
 	t.Cleanup(func() { // runs after the nodes are closed
 		n.setCut(func(string, string) bool { return true })
 		n.mu.Lock()
@@ -100,6 +101,13 @@ func (n *network) way(from, to string) (h *host, delay time.Duration, open bool)
 	return h, n.latency + max(0, time.Until(h.stalled)), true
 }
 
+// packetsAddressed counts the packets for this host, including the lost ones.
+func (h *host) packetsAddressed() int {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	return h.net.sentTo[h.addr.String()]
+}
+
 func (h *host) stall(d time.Duration) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
@@ -120,6 +128,7 @@ func (h *host) WriteTo(b []byte, addr string) (time.Time, error) {
 	now := time.Now()
 	h.net.mu.Lock()
 	h.net.sent++
+	h.net.sentTo[addr]++
 	lost := now.Before(h.muted)
 	h.net.mu.Unlock()
 	to, delay, _ := h.net.way(h.addr.String(), addr)

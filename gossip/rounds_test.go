@@ -38,6 +38,8 @@ func TestNewsEndsTheCalm(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				net, hosts, all := simulate(t, 3)
 				first, last := hosts[0].addr.String(), hosts[2].addr.String()
+				// If rounds are running, a hop waits for the next. The longest gap is the one after the first round of paceRounds.
+				hop := roundEvery*11/10 + net.latency
 				slow := 0
 				for i := range 20 {
 					time.Sleep(3*time.Second + 37*time.Millisecond)
@@ -46,7 +48,8 @@ func TestNewsEndsTheCalm(t *testing.T) {
 					if err := tell(all[0], []byte(news)); err != nil {
 						t.Fatal(err)
 					}
-					time.Sleep(2*roundEvery + 10*time.Millisecond) // a hop takes a whole round if rounds were running
+					time.Sleep(2 * hop)
+					synctest.Wait()
 					arrived := all[2].metaOf("n0") == news
 					select {
 					case msg := <-all[2].messages:

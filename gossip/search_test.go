@@ -98,7 +98,6 @@ func TestSought(t *testing.T) {
 
 // A node that has members still finds new ones behind a name.
 func TestNameGrows(t *testing.T) {
-	slow.NotShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t)
 		dns := &names{known: make(map[string][]netip.Addr)}
@@ -106,7 +105,10 @@ func TestNameGrows(t *testing.T) {
 		a := start(t, Config{ID: "a", Transport: net.host(0).open})
 		b := start(t, Config{ID: "b", Transport: net.host(1).open, Join: []string{"cache.local"}, Resolver: dns})
 		meet(t, a, b)
-		time.Sleep(time.Hour)
+		time.Sleep(4 * longestPause) // the pauses have stopped growing
+		if slow.IsLong() {
+			time.Sleep(time.Hour)
+		}
 		c := start(t, Config{ID: "c", Transport: net.host(2).open})
 		dns.set("cache.local", netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.3"))
 		meet(t, a, b, c)

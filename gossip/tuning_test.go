@@ -41,20 +41,9 @@ func TestTune(t *testing.T) {
 
 // Many nodes that start at once agree soon. Then there is little traffic.
 //
-// Gossip goes to random members. So in a rare start a node misses some news, and
-// learns it only from the next state exchange. That must not happen twice in a row.
+// Gossip goes to random members, so in a rare start a node misses some news. Only the next state exchange must bring that.
 func TestManyStartAtOnce(t *testing.T) {
 	slow.NotShort(t)
-	for range 2 {
-		if startMany(t) <= 5*time.Second {
-			return
-		}
-	}
-	t.Error("two starts took over 5 s")
-}
-
-// startMany returns how long the nodes took to agree.
-func startMany(t *testing.T) (took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 30
 		net := newNetwork(t)
@@ -64,10 +53,15 @@ func startMany(t *testing.T) (took time.Duration) {
 				ID: fmt.Sprint("n", i), Transport: net.host(i).open, Join: []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"},
 			}))
 		}
-		begin := time.Now()
+		time.Sleep(5 * time.Second)
+		unknown := 0
+		for _, p := range all {
+			unknown += n - 1 - len(p.Members())
+		}
+		if unknown >= n-1 { // so many if one node's news reaches nobody
+			t.Errorf("after 5 s the nodes lack %d members in all", unknown)
+		}
 		meet(t, all...)
-		took = time.Since(begin)
-		t.Logf("%d nodes agree after %v", n, took)
 		time.Sleep(10 * time.Second)
 		before := net.packetsSent()
 		time.Sleep(10 * time.Second)
@@ -82,7 +76,6 @@ func startMany(t *testing.T) (took time.Duration) {
 			}
 		}
 	})
-	return took
 }
 
 // On a machine that is short of processors, all nodes get to their messages late, again and again. None is
