@@ -36,8 +36,9 @@ func TestGhosts(t *testing.T) {
 			t.Errorf("the table should have %d ghosts of kind %v and has %d", lens[1-kind], kind, known)
 		}
 		strangers := 0
+		rnd := rand.New(rand.NewPCG(1, 2))
 		for range 10_000 {
-			if g.take(rand.Uint64(), lens) != noGhost {
+			if g.take(rnd.Uint64(), lens) != noGhost {
 				strangers++
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/sessions"
@@ -86,7 +87,9 @@ func TestFlashes(t *testing.T) {
 	}
 }
 
-func TestNew(t *testing.T) {
+func TestNew(t *testing.T) { synctest.Test(t, testNew) }
+
+func testNew(t *testing.T) {
 	node := clustertest.Start(t, 1)[0]
 	for _, keys := range [][][]byte{nil, {nil}, {[]byte("secret-key"), []byte("15 bytes: wrong")}} {
 		if _, err := New(node, "sessions", keys...); err == nil {

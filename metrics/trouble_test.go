@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -52,7 +53,9 @@ func open(t *testing.T, n *cluster.Node, name string) *cluster.Cache[string] {
 }
 
 // The survivor of three nodes has the figures on which the alerts fire.
-func TestLastNode(t *testing.T) {
+func TestLastNode(t *testing.T) { synctest.Test(t, testLastNode) }
+
+func testLastNode(t *testing.T) {
 	nodes := clustertest.Start(t, 3)
 	scrape := scraper(t, nodes[0])
 	go nodes[1].Close()
@@ -73,6 +76,10 @@ func TestLastNode(t *testing.T) {
 // Slots that only a late file has do not count as lost, so the file itself must show.
 func TestMissingFile(t *testing.T) {
 	slow.Test(t)
+	synctest.Test(t, testMissingFile)
+}
+
+func testMissingFile(t *testing.T) {
 	folders := t.TempDir()
 	withFolder := func(c *cluster.Config) {
 		c.DataDir = filepath.Join(folders, c.Name)

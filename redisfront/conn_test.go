@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -115,31 +116,35 @@ func TestClientThatWritesAllBeforeItReads(t *testing.T) {
 
 func TestClientThatNeverReads(t *testing.T) {
 	for _, vanishes := range []bool{false, true} {
-		o := Options{MaxCommand: 1 << 20, ClientTimeout: 50 * time.Millisecond}
-		if vanishes {
-			o.ClientTimeout = generous
+		harness.Virtual(t, func(t *harness.Bubble) { testClientThatNeverReads(t, vanishes) })
+	}
+}
+
+func testClientThatNeverReads(t *harness.Bubble, vanishes bool) {
+	o := Options{MaxCommand: 1 << 20, ClientTimeout: 50 * time.Millisecond}
+	if vanishes {
+		o.ClientTimeout = generous
+	}
+	f := startVirtual(t, o)
+	if err := f.cache("redis-0").Set(t.Context(), "k", make([]byte, 100<<10)); err != nil {
+		t.Fatal(err)
+	}
+	c := f.dialInMemory()
+	c.send(strings.Repeat("GET k\n", 80))
+	if vanishes {
+		await(t, "replies are queued", func() bool { return f.Stats().Buffered > 0 })
+		f.dialInMemory().talk("PING => +PONG \n QUIT => +OK")
+		_ = c.Close()
+	}
+	await(t, "the connection is gone", func() bool {
+		s := f.Stats()
+		if s.Buffered > f.o.MaxBuffers {
+			t.Fatalf("it holds %d bytes", s.Buffered)
 		}
-		f := startOne(t, o)
-		if err := f.cache("redis-0").Set(t.Context(), "k", make([]byte, 100<<10)); err != nil {
-			t.Fatal(err)
-		}
-		c := f.dialInMemory()
-		c.send(strings.Repeat("GET k\n", 80))
-		if vanishes {
-			await(t, "replies are queued", func() bool { return f.Stats().Buffered > 0 })
-			f.dial().talk("PING => +PONG \n QUIT => +OK")
-			_ = c.Close()
-		}
-		await(t, "the connection is gone", func() bool {
-			s := f.Stats()
-			if s.Buffered > f.o.MaxBuffers {
-				t.Fatalf("it holds %d bytes", s.Buffered)
-			}
-			return s.Connections == 0
-		})
-		if !vanishes {
-			f.expectErrors("timeout", 1)
-		}
+		return s.Connections == 0
+	})
+	if !vanishes {
+		f.expectErrors("timeout", 1)
 	}
 }
 
@@ -252,9 +257,13 @@ func TestTenThousandConnections(t *testing.T) {
 	f.dial().talk("PING => +PONG")
 }
 
-// startVirtual is startOne in virtual time, for tests in which a short ClientTimeout must not run out.
-func startVirtual(t *harness.Bubble, o Options) *front {
-	node := harness.StartNode(t, "n1", nil, nil)
+// startVirtual is startOne in virtual time, for tests in which a short timeout must not run out.
+func startVirtual(t *harness.Bubble, o Options, change ...func(*cluster.Config)) *front {
+	node := harness.StartNode(t, "n1", nil, func(c *cluster.Config) {
+		for _, f := range change {
+			f(c)
+		}
+	})
 	l, err := t.Procs["n1"].Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -74,7 +74,11 @@ func TestInfoReusesACountForASecond(t *testing.T) {
 }
 
 func TestInfoCountsExpiredAndEvictedKeys(t *testing.T) {
-	c := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 1<<20, 4<<10 })[0], Options{}).dial()
+	harness.Virtual(t, testInfoCountsExpiredAndEvictedKeys)
+}
+
+func testInfoCountsExpiredAndEvictedKeys(t *harness.Bubble) {
+	c := startVirtual(t, Options{}, func(c *cluster.Config) { c.Memory, c.MaxValue = 1<<20, 4<<10 }).dialInMemory()
 	c.talk("SET brief v PX 100 => +OK")
 	await(t, "the key has expired", func() bool {
 		c.front.forgetCount()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // exec sends a block, and returns the reply of its EXEC. A conflict is "conflict".
@@ -62,13 +63,14 @@ func TestWatchSeesEveryChange(t *testing.T) {
 }
 
 func TestWatchedKeyThatExpiresIsAConflict(t *testing.T) {
-	a, b := startTwo(t, Options{})
-	await(t, "WATCH comes before the key's end", func() bool {
-		a.talk("UNWATCH => +OK \n SET k v PX 200 => +OK \n WATCH k => +OK")
-		return a.do("EXISTS", "k") == ":1"
+	harness.Virtual(t, func(t *harness.Bubble) {
+		clients := dialVirtual(t, 2)
+		a, b := clients[0], clients[1]
+		a.talk("SET k v EX 10 => +OK \n WATCH k => +OK \n EXISTS k => :1")
+		time.Sleep(11 * time.Second)
+		b.talk("EXISTS k => :0")
+		a.expect("EXEC", a.exec("SET k mine"), "conflict")
 	})
-	await(t, "the key ends", func() bool { return b.do("EXISTS", "k") == ":0" })
-	a.expect("EXEC", a.exec("SET k mine"), "conflict")
 }
 
 func TestWhatEndsAWatch(t *testing.T) {

@@ -42,8 +42,12 @@ func TestCompatibility(t *testing.T) {
 	if cache.Slots != 1<<12 {
 		t.Skip("both sides say how many slots there are")
 	}
+	harness.Virtual(t, testCompatibility) // in real time, a keep-alive may come between the answers
+}
+
+func testCompatibility(t *harness.Bubble) {
 	n := harness.StartNodes(t, 1, nil)[0]
-	nc, err := net.Dial("tcp", n.PeerAddr())
+	nc, err := t.Host.Process().Dial(t.Context(), "tcp", n.PeerAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,13 +56,13 @@ func TestCompatibility(t *testing.T) {
 		t.Fatal(err)
 	}
 	if *recordCompatibility {
-		record := converse(t, nc)
+		record := converse(t.T, nc)
 		if err := os.WriteFile(compatibilityFile, record, 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
-	lines := readCompatibility(t)
+	lines := readCompatibility(t.T)
 	if len(lines) < 10 {
 		t.Fatalf("only %d lines", len(lines))
 	}

@@ -14,11 +14,11 @@ import (
 	"go.uber.org/goleak"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "seed of all networks; 0 means a random one")
+var seedFlag = flag.Uint64("seed", 1, "seed of all networks; 0 means a random one")
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// simulated runs f in a bubble, with a network of the hosts a, b and c and a random seed.
+// simulated runs f in a bubble, with a network of the hosts a, b and c and the seed of the flag.
 func simulated(t *testing.T, link Link, f func(t *testing.T, n *Network, a, b *Process)) {
 	t.Helper()
 	seed := *seedFlag

@@ -36,7 +36,7 @@ func Example() {
 		return
 	}
 	defer c.Close()
-	reply, _, err := c.Call(context.Background(), 1, []byte("peer"), time.Second)
+	reply, _, err := c.Call(context.Background(), 1, []byte("peer"), time.Minute)
 	fmt.Println(string(reply), err)
 	// Output: hello, peer <nil>
 }

@@ -7,16 +7,12 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/ports"
 )
 
 func TestRefused(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := ln.Addr().String()
-	_ = ln.Close()
-	_, err = net.Dial("tcp", addr)
+	_, err := net.Dial("tcp", ports.Addr(ports.Free(t)))
 	if !Refused(fmt.Errorf("wire: %w", err)) {
 		t.Errorf("%v is a refusal", err)
 	}
