@@ -76,7 +76,7 @@ func (x *call) want(t *testing.T, value int, err error, took time.Duration) {
 	t.Helper()
 	x.Wait()
 	if x.value != value || !errors.Is(x.err, err) || x.took != took || x.panicked != nil {
-		t.Errorf("got %d, %v after %v (panic: %v), want %d, %v after %v", x.value, x.err, x.took, x.panicked, value, err, took)
+		t.Errorf("got %d, %v after %v (recovered %v), want %d, %v after %v", x.value, x.err, x.took, x.panicked, value, err, took)
 	}
 }
 

@@ -33,6 +33,7 @@ var findings = []struct{ mistakes, breaks, plan string }{
 		behind, "run local; start a b c; 3s; await commit a; kill a; 3s",
 	},
 	{"roster/returned-member-stays-missing", heals, "run local; start a b c; partition c; 3s; start d; 2s; heal"},
+	{"local/keeps-given-up-result", behind, "run local; start a b c; 3s"},
 	{"local/ignores-lag", behind, "run local; with standby; start a b"},
 	{
 		"change/no-marks change/no-first-delete change/removes-all-marks change/unmarks-after-failure change/ignores-marks " +

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -42,6 +43,7 @@ func (x *locals) open(p *process) {
 		o.Fresh = 300 * time.Millisecond
 	}
 	a.rows = must(local.New(p.Node, "local-rows", o))
+	o.NegativeTTL = time.Minute // above any Fresh, so missing lists are refreshed
 	if x.w.with("keytags") {
 		o.KeyTags = func(key string) []string { return []string{tagOf(key)} }
 	} else {
@@ -78,6 +80,7 @@ func (x *locals) callers() []caller {
 		{2, 2 * time.Second, x.change},
 		{5, 100 * time.Millisecond, func(s *story) { x.read(s, s.pick(), oneOf(s.r, rowKeys...)) }},
 		{1, 100 * time.Millisecond, x.readView},
+		{1, 200 * time.Millisecond, x.giveUp},
 	}
 	if x.w.with("fresh") {
 		list = append(list, caller{1, 200 * time.Millisecond, x.readToken})
@@ -103,8 +106,10 @@ func (x *locals) change(s *story) {
 // viewedTag is that of the rows that have views. The changes of the others need no shared cache.
 const viewedTag = "tag0"
 
-// localReadTakes is the journal's limit for a wait, and two queries.
-const localReadTakes = 100*time.Millisecond + 4*queryTakes
+// localReadTakes is the journal's limit for a wait, two queries, and one that is given up.
+const localReadTakes = journalTakes + 5*queryTakes
+
+const journalTakes = 100 * time.Millisecond
 
 // read needs no other node, so no fault may make it fail or wait.
 func (x *locals) read(s *story, p *process, key string) {
@@ -113,15 +118,20 @@ func (x *locals) read(s *story, p *process, key string) {
 	c := oneOf(s.r, x.on(p).rows, x.on(p).lists)
 	var got int
 	var err error
-	if s.oneIn(3) {
+	limit := localReadTakes
+	switch s.r.IntN(3) {
+	case 0:
 		var rows map[string]int
 		rows, err = c.GetMany(ctx, []string{"key0", key})
 		got = rowIn(rows, key)
-	} else {
+	case 1:
+		got, err = orAbsent(c.GetOrLoad(ctx, key, func(ctx context.Context) (int, error) { return x.db.load(ctx, key) }))
+		limit = max(limit, 2*journalTakes+2*queryTakes) // a hit that queries reads the journal again
+	default:
 		got, err = orAbsent(c.Get(ctx, key))
 	}
 	x.reads.Add(1)
-	s.claimInTime("a read of the "+c.Name(), s.begun, localReadTakes)
+	s.claimInTime("a read of the "+c.Name(), s.begun, limit)
 	switch {
 	case err == nil:
 		x.db.claimNotBehind(s, announced, "the "+c.Name(), key, got)
@@ -130,6 +140,26 @@ func (x *locals) read(s *story, p *process, key string) {
 	default:
 		s.claim("local reads succeed", timely, false, "%v", err)
 	}
+}
+
+// giveUp reads beside callers that give up. Their functions return a row that is behind every other.
+func (x *locals) giveUp(s *story) {
+	p, key := s.pick(), oneOf(s.r, rowKeys...)
+	ctx, cancel := within(queryTakes)
+	defer cancel()
+	time.AfterFunc(rand.N(2*queryTakes), cancel) // before the deadline, or after it
+	var quitters sync.WaitGroup
+	for _, c := range []*local.Cache[string, int]{x.on(p).rows, x.on(p).lists} {
+		quitters.Go(func() {
+			_, _ = c.GetOrLoad(ctx, key, func(context.Context) (int, error) {
+				<-ctx.Done()
+				return 0, nil
+			})
+		})
+	}
+	time.Sleep(time.Millisecond)
+	x.read(s.since(s.now(), p), p, key)
+	quitters.Wait()
 }
 
 func (x *locals) readView(s *story) {
