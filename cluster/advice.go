@@ -15,14 +15,20 @@ const failoverAdvice = "; with Options.WaitForFailover, calls outlast a member t
 // advise names Options.WaitForFailover in the error of a call that the option would have given more time.
 // It also logs the first such error, because many applications ignore those of a cache.
 func (c *Cache[V]) advise(ctx context.Context, err error) error {
-	if err == nil || c.cache.WriteWait() > 0 || registry.IsOwn(c.Name()) || !gaveUpEarly(ctx, c.n, err) {
+	if err == nil || c.cache.InStore || c.cache.WriteWait() > 0 || registry.IsOwn(c.Name()) || !gaveUpEarly(ctx, c.n, err) {
 		return err
 	}
 	if !c.cache.Namespace().Counts.AdvisedToWait.Swap(true) {
 		const warning = "cluster: a call has timed out, and a write that does so may leave the old value" + failoverAdvice
 		node.Of(c.n).Parts().Config.Logger.Warn(warning, "cache", c.Name())
 	}
-	return withAdvice(err)
+	switch e := err.(type) { // callers may make a type assertion, so these are not wrapped
+	case *PartialError:
+		return e
+	case *KeysError:
+		return &KeysError{e.byKey, fmt.Errorf("%w%s", e.first, failoverAdvice)}
+	}
+	return fmt.Errorf("%w%s", err, failoverAdvice)
 }
 
 // adviseRead is advise for a call that runs the cache's loader, if there is one. The option gives a loader no more time.
@@ -42,15 +48,4 @@ func gaveUpEarly(ctx context.Context, n *Node, err error) bool {
 	timedOut := isPartial || errors.Is(err, ErrUnavailable) && errors.Is(err, context.DeadlineExceeded)
 	gate := node.Of(n).Gate
 	return timedOut && gate.TimeoutWith(ctx, gate.WriteTimeout()) > gate.Timeout(context.Background())
-}
-
-// withAdvice keeps the public types of errors, on which a caller may make a type assertion.
-func withAdvice(err error) error {
-	switch e := err.(type) {
-	case *PartialError:
-		return &PartialError{Members: e.Members, advice: failoverAdvice}
-	case *KeysError:
-		return &KeysError{e.byKey, withAdvice(e.first)}
-	}
-	return fmt.Errorf("%w%s", err, failoverAdvice)
 }

@@ -70,11 +70,10 @@ func IsMiss(err error) bool { return miss.Is(err) }
 // repeat the call until it returns nil.
 type PartialError struct {
 	Members []string // names of those that have not confirmed
-	advice  string
 }
 
 func (e *PartialError) Error() string {
-	return fmt.Sprintf("cluster: not yet confirmed by %s%s", strings.Join(e.Members, ", "), e.advice)
+	return fmt.Sprintf("cluster: not yet confirmed by %s", strings.Join(e.Members, ", "))
 }
 
 // KeysError says that a GetMany, or a Delete of several keys, failed for some of them. For an
@@ -117,7 +116,7 @@ func (e *LoadError) Error() string { return "cluster: loading failed: " + e.text
 
 // errorTypes lets a node make and recognize the types above.
 var errorTypes = failure.ErrorTypes{
-	NewPartial: func(members []string) error { return &PartialError{Members: members} },
+	NewPartial: func(members []string) error { return &PartialError{members} },
 	AsPartial:  asPartial,
 	NewLoad:    func(text string) error { return &LoadError{text: text} },
 	WrapLoad:   func(cause error) error { return &LoadError{text: fmt.Sprint(cause), cause: &cause} },

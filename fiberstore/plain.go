@@ -40,8 +40,8 @@ type Plain struct {
 }
 
 // NewPlain returns a plain storage on a node. The caller still has to call the node's Leave.
-func NewPlain(node *cluster.Node, o PlainOptions) (*Plain, error) {
-	c, err := cluster.NewCache(node, cmp.Or(o.Name, "fiber-plain"), cluster.Options[[]byte]{
+func NewPlain(n *cluster.Node, o PlainOptions) (*Plain, error) {
+	c, err := cluster.NewCache(n, cmp.Or(o.Name, "fiber-plain"), cluster.Options[[]byte]{
 		Reserve:         o.Reserve,
 		NeverEvict:      o.NeverEvict,
 		WaitForFailover: o.WriteTimeout >= 0,
@@ -50,6 +50,7 @@ func NewPlain(node *cluster.Node, o PlainOptions) (*Plain, error) {
 	if err != nil {
 		return nil, err
 	}
+	node.Behind(c).InStore = true
 	return &Plain{c}, nil
 }
 

@@ -45,6 +45,7 @@ type Store[V any] struct {
 // New returns a store that keeps its sessions in a *cluster.Cache.
 func New[V any](cache node.Facade[typedcache.Cache[V]], cfg Config[V]) (*Store[V], error) {
 	c := node.Behind(cache)
+	c.InStore = true
 	s := &Store[V]{Cache: c, cfg: cfg, byUser: c}
 	if keep := c.Options().KeepDeleted; keep > 0 && cfg.Database {
 		s.tokens = newTokens(keep)

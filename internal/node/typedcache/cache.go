@@ -45,6 +45,7 @@ type Cache[V any] struct {
 	all         *Caches
 	completions loading.Completions
 	marks       *marks // nil without Options.ChangeTimeout
+	InStore     bool   // a store has chosen the options, so errors advise none; set before the first call
 }
 
 // namespace returns the namespace that found noted last.

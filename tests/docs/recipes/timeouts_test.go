@@ -13,8 +13,10 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/fiberstore"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -70,6 +72,26 @@ func TestTimeoutNamesWaitForFailover(t *testing.T) {
 	}
 }
 
+// The users of a store cannot set the option, and have turned off the wait on purpose.
+func TestStoresGiveNoAdvice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log harness.NodeLog
+		nodes := clustertest.Start(t, 3, asInProduction, harness.LogTo(&log))
+		sessions, err := session.New(nodes[0], session.Options{WriteTimeout: -1})
+		must(t, err)
+		plain, err := fiberstore.NewPlain(nodes[0], fiberstore.PlainOptions{WriteTimeout: -1})
+		must(t, err)
+		clustertest.Pause(t, nodes[2])
+		var callers sync.WaitGroup
+		callers.Go(func() { expectAdvice(t, "Plain", plain.Delete, false) })
+		expectAdvice(t, "session", func(string) error { return errors.Unwrap(sessions.Clear(t.Context())) }, false)
+		callers.Wait()
+		if log.Count("WaitForFailover") > 0 {
+			t.Errorf("the log has\n%s", &log)
+		}
+	})
+}
+
 func expectAdvice(t *testing.T, name string, call func(key string) error, want bool) {
 	var failures atomic.Int32
 	forKeys(func(key string) {
@@ -78,7 +100,8 @@ func expectAdvice(t *testing.T, name string, call func(key string) error, want b
 			return
 		}
 		failures.Add(1)
-		if strings.Contains(err.Error(), "WaitForFailover") != want {
+		_, isPartial := err.(*cluster.PartialError)
+		if strings.Contains(err.Error(), "WaitForFailover") != (want && !isPartial) {
 			t.Errorf("%s: %v", name, err)
 		}
 		hasType := errors.As(err, new(*cluster.PartialError)) != errors.As(err, new(*cluster.KeysError)) // both come joined
