@@ -205,7 +205,8 @@ type Config struct {
 	// OnDataWait is called when Start begins to wait because of DataDir, when the reason changes, and with the zero
 	// value when the wait is over. An application can show that on its status page. It must return quickly.
 	OnDataWait func(DataWaiting)
-	// Logger gets the node's log. If it is slog's built-in logger, the node follows slog.SetDefault. Default: nothing is logged.
+	// Logger gets the node's log. If it is slog's built-in logger, the node follows a later slog.SetDefault,
+	// and then drops the attributes that you have added with slog.With. Default: nothing is logged.
 	Logger *slog.Logger
 	// Observer is told of the steps of calls, to trace them. Default: none.
 	Observer Observer

@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -65,7 +66,7 @@ func New(node *cluster.Node, o Options) (*Locker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
-	return &Locker{c: c, ttl: o.TTL, log: cmp.Or(o.Logger, slog.Default()), quorum: quorumOf(node)}, nil
+	return &Locker{c: c, ttl: o.TTL, log: quietlog.FollowDefault(cmp.Or(o.Logger, slog.Default())), quorum: quorumOf(node)}, nil
 }
 
 // Lock waits until it has the lock of that name, also through a failover. ctx only ends the waiting: the lock

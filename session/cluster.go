@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/usersessions"
 )
 
@@ -61,7 +62,7 @@ var errForeign = fmt.Errorf("%w: the cache has something else under this token",
 
 // New opens the session cache on a node. The caller still has to call the node's Leave.
 func New(node *cluster.Node, o Options) (*Cluster, error) {
-	o.Name, o.Logger = cmp.Or(o.Name, DefaultName), cmp.Or(o.Logger, slog.Default())
+	o.Name, o.Logger = cmp.Or(o.Name, DefaultName), quietlog.FollowDefault(cmp.Or(o.Logger, slog.Default()))
 	if o.Now == nil {
 		o.Now = time.Now
 	}
