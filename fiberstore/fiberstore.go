@@ -94,7 +94,9 @@ func (s *Storage) GetWithContext(ctx context.Context, key string) ([]byte, error
 	key = strings.Clone(key) // Fiber's strings point into a buffer that it uses again
 	item, found, err := s.sessions.Store.Find(ctx, key, nil)
 	if !found {
-		s.noteMiss(ctx, key)
+		if err == nil {
+			s.noteMiss(ctx, key)
+		}
 		return nil, err
 	}
 	s.prefixes.note(key)

@@ -42,3 +42,18 @@ func TestDestroyAfterMiss(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedReadIsNoMiss(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		n := harness.StartNodes(t, 1, nil)[0]
+		s, err := New(n, Options{})
+		if err := errors.Join(err, n.Close()); err != nil {
+			t.Fatal(err)
+		}
+		ctx := &withCookies{request{t.Context()}, "session_id=ada"}
+		_, err = s.GetWithContext(ctx, "ada")
+		if missed := ctx.Value(missKey{s, ""}); err == nil || missed != nil {
+			t.Errorf("the request has missed %v, error %v", missed, err)
+		}
+	})
+}

@@ -32,11 +32,8 @@ type misses struct {
 
 // note ignores a context that does not come from a request to a server of net/http, because users may share it.
 func (m *misses) note(ctx context.Context, token string) {
-	if ctx.Value(http.LocalAddrContextKey) == nil {
-		return
-	}
 	request, ok := requestctx.IDOf(ctx)
-	if !ok {
+	if !ok || ctx.Value(http.LocalAddrContextKey) == nil {
 		return
 	}
 	m.mu.Lock()

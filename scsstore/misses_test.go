@@ -128,6 +128,24 @@ func TestDestroyEndsNoOtherSession(t *testing.T) {
 	}
 }
 
+// This is the manual's advice for a request that serves several users.
+func TestOwnContextsKeepUsersApart(t *testing.T) {
+	s := newSite(t, Options{})
+	batch := newRequest(t.Context())
+	load := func(token string) context.Context {
+		ctx, cancel := context.WithCancel(batch)
+		t.Cleanup(cancel)
+		return s.load(ctx, token)
+	}
+	visitor, ada := load(""), load("ada")
+	load("bob")
+	s.check(s.manager.Destroy(visitor))
+	s.check(s.manager.Destroy(ada))
+	if s.returns("ada") || !s.returns("bob") {
+		t.Error("want Ada's session to end, and Bob's to stay")
+	}
+}
+
 func TestMissesAreBounded(t *testing.T) {
 	s := newSite(t, Options{})
 	ctx := s.load(newRequest(t.Context()), "ada")
