@@ -34,7 +34,7 @@ type Cache[K comparable, V any] struct {
 	followsHits bool               // it has Fresh, TTLOf or Verify
 	refreshes   *loading.Refreshes // nil without Fresh
 	verifier    verifier
-	pause       atomic.Pointer[pause] // the latest one; changed under mu
+	pausedUntil atomic.Int64 // on the node's clock; pauseAfter changes it under mu
 
 	places       callback.Limit // for the queries that callers wait for
 	running      callback.Limit // also for the loaders that hang beyond the limit of abandoned ones

@@ -19,8 +19,8 @@ type givenUp struct{ error }
 
 func (e givenUp) Unwrap() error { return e.error }
 
-// isCanceled reports whether a caller has given up before its deadline, which is no failure of the source.
-func isCanceled(err error) bool { return err == givenUp{context.Canceled} }
+// slowFailure is the time after which any failure counts as a timeout, because drivers and proxies have their own.
+const slowFailure = time.Second
 
 // caller is a call of GetOrLoad that needs a query. It runs one at most.
 type caller[V any] struct {

@@ -47,12 +47,10 @@ func (c *Cache[K, V]) queryInCall(ctx context.Context, h hit[K, V], view journal
 	}
 	var free func() // of a refresh's place
 	if h.record.isDue(view.Now) {
-		if !c.claim(h, view.Now) {
-			return h.record, nil
+		if c.claim(h, view.Now) {
+			free, _ = c.refreshes.TryRun(c.records.index.hash(h.key))
 		}
-		var ok bool
-		free, ok = c.refreshes.TryRun(c.records.index.hash(h.key))
-		if !ok {
+		if free == nil {
 			return h.record, nil
 		}
 	}
@@ -68,8 +66,8 @@ func (c *Cache[K, V]) queryInCall(ctx context.Context, h hit[K, V], view journal
 	if f.query.isProbe {
 		c.verifier.sampler.prolong(c.parts.Clock.Uptime())
 	}
-	if r := c.current(h.key, c.parts.Journal.Sync(ctx)); r != nil {
-		return r, nil
+	if (f.query.isProbe || own.err != nil) && c.isAlive(h.record) {
+		return h.record, nil
 	}
 	return own.record, own.err
 }
@@ -92,31 +90,29 @@ func (c *Cache[K, V]) startInCall(ctx context.Context, h hit[K, V], view journal
 	return f
 }
 
-// pause keeps hits from querying within their calls, or a request would wait for a source that hangs at each of its hits.
-type pause struct{ until, length time.Duration }
-
-// pauseAfter begins a pause as long as a failed query has taken, because not every driver's timeout can be recognized.
+// pauseAfter keeps hits from querying for as long as a timeout has taken, or a request would wait at each of its hits.
 func (c *Cache[K, V]) pauseAfter(err error, begun time.Duration) {
-	if err == nil {
-		return
-	}
 	now := c.parts.Clock.Uptime()
-	length := min(now-begun, c.o.LoadTimeout)
-	if errors.Is(err, context.DeadlineExceeded) {
-		length = max(length, time.Second)
+	took := min(now-begun, c.o.LoadTimeout)
+	isTimeout := errors.Is(err, context.DeadlineExceeded) || took >= min(slowFailure, c.o.LoadTimeout)
+	if err == nil || !isTimeout {
+		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p := c.pause.Load(); p == nil || p.until < now+length {
-		c.pause.Store(&pause{now + length, length})
-	}
+	until := now + max(took, time.Second)
+	c.pausedUntil.Store(max(c.pausedUntil.Load(), int64(until)))
 }
 
-// isPaused lets failing keys pause twice as long, or one of them could begin each next pause before the others' turn.
+// isPaused also holds a failing key back for a second from its first hit after a pause. Otherwise that key could begin
+// each next pause before the rest of its request has had a turn.
 func (c *Cache[K, V]) isPaused(h hit[K, V], now time.Duration) bool {
-	p := c.pause.Load()
-	if p == nil || now >= p.until+p.length {
-		return false
+	r, until := h.record, c.pausedUntil.Load()
+	if int64(now) < until {
+		return true
 	}
-	return now < p.until || h.record.isDue(now) && c.refreshes.HasFailed(c.records.index.hash(h.key))
+	if r.isDue(now) && r.pausedUntil.Load() < until && c.refreshes.HasFailed(c.records.index.hash(h.key)) {
+		r.pausedUntil.Store(int64(now + time.Second))
+	}
+	return int64(now) < r.pausedUntil.Load()
 }

@@ -80,6 +80,12 @@ func (x *call) want(t *testing.T, value int, err error, took time.Duration) {
 	}
 }
 
+func (x *call) wantValue(t *testing.T, value int) {
+	t.Helper()
+	x.Wait()
+	x.want(t, value, nil, x.took)
+}
+
 func TestGetOrLoadIsCurrentOnEachReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, db, ctx := clustertest.Start(t, 2), &table{takes: time.Second}, t.Context()
@@ -361,21 +367,79 @@ func TestPageWaitsForOneTimeout(t *testing.T) {
 				queries.Add(1)
 				return hang(ctx)
 			}
-			for key := range 20 {
-				if got, err := c.GetOrLoad(withDeadline(t, patience), key, load); got != 1 || err != nil {
-					t.Errorf("got %d, %v", got, err)
+			for range min(patience, cluster.DefaultLoadTimeout) / time.Second { // each second of the pause
+				for key := range 20 {
+					begin(withDeadline(t, patience), c, key, load).wantValue(t, 1)
 				}
+				if queries.Load() != 1 {
+					t.Fatalf("the page has waited %d times", queries.Load())
+				}
+				time.Sleep(time.Second)
 			}
-			if queries.Load() != 1 {
-				t.Errorf("the page has waited %d times", queries.Load())
-			}
-			time.Sleep(min(patience, cluster.DefaultLoadTimeout))
 			begin(t.Context(), c, 0, returnsAfter(0, 2)).want(t, 1, nil, 0) // the failing key still pauses
 			for key := range 20 {
 				begin(t.Context(), c, key, returnsAfter(0, 2))
 			}
 			if c.Stats().Loads == 21 {
 				t.Error("the pause has not ended")
+			}
+		})
+	}
+}
+
+func failSoon(context.Context) (int, error) {
+	time.Sleep(5 * time.Millisecond)
+	return 0, errors.New("down")
+}
+
+func TestFailingKeysLetTheRestOfTheirPageRefresh(t *testing.T) {
+	for pagesBehind, fail := range map[int]function{0: failSoon, 2: hang} {
+		onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+			c, ctx := filled(t, n, options{Fresh: 10 * time.Second}), t.Context()
+			for page := 2; page < 10; page++ {
+				for _, key := range []int{0, 1, 0} {
+					begin(ctx, c, key, fail).wantValue(t, 1)
+				}
+				if got, _ := c.GetOrLoad(ctx, 2, returnsAfter(0, page)); got < page-pagesBehind {
+					t.Fatalf("page %d has the value of page %d", page, got)
+				}
+				time.Sleep(15 * time.Second)
+				begin(ctx, c, 19, returnsAfter(0, 1)).Wait() // another request
+				time.Sleep(15 * time.Second)
+			}
+		})
+	}
+}
+
+func TestKeyThatHasRecoveredPausesLikeOthers(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		c, ctx := filled(t, n, options{Fresh: 10 * time.Second}), t.Context()
+		begin(ctx, c, 0, failSoon).wantValue(t, 1)
+		time.Sleep(2 * time.Second)
+		begin(ctx, c, 0, returnsAfter(0, 2)).wantValue(t, 2)
+		begin(ctx, c, 1, hang).wantValue(t, 1)
+		time.Sleep(cluster.DefaultLoadTimeout)
+		begin(ctx, c, 0, returnsAfter(0, 3)).wantValue(t, 3)
+	})
+}
+
+func TestHitOutlastsItsEviction(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		c := filled(t, n, options{Fresh: 10 * time.Second, Size: 1})
+		hit := begin(t.Context(), c, 19, hang)
+		begin(t.Context(), c, 0, returnsAfter(0, 2))
+		hit.wantValue(t, 1)
+	})
+}
+
+func TestRefreshThatIsCanceledLateHasFailed(t *testing.T) {
+	for patience, failures := range map[time.Duration]uint64{time.Second - 1: 0, 5 * time.Second: 1} {
+		onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+			c := filled(t, n, options{Fresh: 10 * time.Second})
+			begin(canceledAfter(t, patience), c, 0, hang).want(t, 1, nil, patience)
+			synctest.Wait()
+			if s := c.Stats(); s.RefreshFailures != failures || s.LoadFailures != failures {
+				t.Errorf("after %v, %d refreshes and %d loads have failed", patience, s.RefreshFailures, s.LoadFailures)
 			}
 		})
 	}

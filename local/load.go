@@ -52,9 +52,10 @@ type flight[K comparable, V any] struct {
 	replaces *record[V] // in a refresh; any result ends it, also one that is not stored
 	heir     bid        // the best one of the calls of GetOrLoad that have joined; guarded like the result
 
-	done   chan struct{} // closed when one of the next two is set, which Cache.mu guards until then
-	record *record[V]
-	err    error
+	done      chan struct{} // closed when one of the next two is set, which Cache.mu guards until then
+	record    *record[V]
+	err       error
+	isExcused bool // err is no failure of the source
 }
 
 func (f *flight[K, V]) hasEnded() bool { return f.record != nil || f.err != nil }

@@ -61,7 +61,7 @@ type Options[K comparable, V any] struct {
 	// doubles up to Fresh. By default values are loaded only when there is none. GetOrLoad reloads within its call.
 	Fresh time.Duration
 	// NegativeTTL is how long a missing row is remembered. Default DefaultNegativeTTL, or TTL or Fresh if that is shorter;
-	// negative: not at all. If it is longer than Fresh, a missing row is refreshed like a value, and so outlasts an outage.
+	// negative: not at all. With Fresh, set it to TTL, so that a missing row is refreshed and outlasts an outage like a value.
 	NegativeTTL time.Duration
 	// Clone copies a value for each caller. Without it, callers share the value, and must not change it.
 	Clone func(V) V

@@ -294,7 +294,9 @@ func (q *query[K, V]) failAll(err error) {
 	for _, f := range q.flights {
 		q.end(f, func() {
 			f.err = err
-			if !isCanceled(err) {
+			isSlowRefresh := f.replaces != nil && q.cache.parts.Clock.Uptime()-q.began >= slowFailure
+			f.isExcused = err == givenUp{context.Canceled} && !isSlowRefresh
+			if !f.isExcused {
 				q.cache.counts.LoadFailures.Add(1)
 			}
 		})

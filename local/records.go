@@ -25,6 +25,7 @@ type record[V any] struct {
 	queued      *list.Element
 	isNew       bool // it is in the small queue
 	isVerifying atomic.Bool
+	pausedUntil atomic.Int64 // see isPaused
 }
 
 func (r *record[V]) isDue(now time.Duration) bool { return r.due != 0 && now >= r.due }

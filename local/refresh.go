@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/callback"
@@ -15,11 +16,7 @@ import (
 // refresh reloads the values of a call if one of them is due. It includes those that are due soon, which would each need
 // a query of their own.
 func (c *Cache[K, V]) refresh(ctx context.Context, hits []hit[K, V], now time.Duration) {
-	isDue := false
-	for _, h := range hits {
-		isDue = isDue || h.record.isDue(now)
-	}
-	if !isDue {
+	if !slices.ContainsFunc(hits, func(h hit[K, V]) bool { return h.record.isDue(now) }) {
 		return
 	}
 	var claimed []hit[K, V]
@@ -62,10 +59,10 @@ func (c *Cache[K, V]) runRefresh(from origin, batch []hit[K, V]) {
 // finishRefresh waits for a flight of startAgain, and gives back the claim of its key.
 func (c *Cache[K, V]) finishRefresh(h hit[K, V], f *flight[K, V]) {
 	err := f.wait()
-	if c.parts.Gate.IsShut() || isCanceled(err) {
+	if err != nil && (f.isExcused || c.parts.Gate.IsShut()) {
 		err = nil
 	}
-	c.refreshes.Finish(c.parts.Namespace, c.records.index.hash(h.key), h.record.version(), err)
+	c.refreshes.Finish(c.parts.Namespace, c.records.index.hash(h.key), h.record.version(), f != nil && f.err == nil, err)
 }
 
 // startAgain starts a new query for the keys of some hits, which must be copies, and returns their flights.

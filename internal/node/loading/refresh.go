@@ -120,6 +120,6 @@ func (p *Refreshes) runRefreshes(ctx context.Context, by *caller, batch []*Load)
 		if r.Turn != nil && !r.Replaces() && !givenUp {
 			err = r.Err
 		}
-		p.Finish(r.Namespace, r.Hash, r.Want.Over, err)
+		p.Finish(r.Namespace, r.Hash, r.Want.Over, r.Replaces(), err)
 	})
 }

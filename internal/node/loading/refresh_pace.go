@@ -108,7 +108,7 @@ func (p *Refreshes) Release(list []*Load) {
 }
 
 // Finish gives back a claim after an attempt to replace a version, and begins the pause. err is why it has failed, or nil.
-func (p *Refreshes) Finish(ns *registry.Namespace, hash, version uint64, err error) {
+func (p *Refreshes) Finish(ns *registry.Namespace, hash, version uint64, isReplaced bool, err error) {
 	if err != nil {
 		count := ns.Counts.RefreshFailures.Add(1)
 		p.log.Warn("cluster: a refresh has failed, so the old value is still served",
@@ -118,7 +118,7 @@ func (p *Refreshes) Finish(ns *registry.Namespace, hash, version uint64, err err
 	defer p.mu.Unlock()
 	delete(p.claimed, hash)
 	pause := p.lastPause(hash)
-	if !protocol.SameAge(pause.version, version) {
+	if isReplaced || !protocol.SameAge(pause.version, version) {
 		pause = refreshPause{version: version}
 	}
 	length := ownerTimeout // another node may be loading
