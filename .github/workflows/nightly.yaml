@@ -38,7 +38,7 @@ jobs:
       matrix:
         system: [windows-latest, macos-latest]
     runs-on: ${{ matrix.system }}
-    timeout-minutes: 45
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v4
         with: { persist-credentials: false }
@@ -46,3 +46,6 @@ jobs:
         with: { go-version: stable }
       - run: go run ./tests/demo
       - run: go test ./...
+      # The slow tests of what depends on the system: memory, files, sockets and processes.
+      - run: go test -timeout 30m ./cache ./cmd/... ./gossip ./internal/node/datadir ./internal/wire ./redisfront/...
+        env: { PEERCACHE_TESTS: slow }

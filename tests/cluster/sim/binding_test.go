@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 )
 
 // A check is binding if a wrong result would have failed the run, because no exception excuses it. A run that passes
@@ -14,13 +15,14 @@ import (
 
 // countedFaults are the faults under which each workload must have binding checks.
 var countedFaults = [...]struct {
-	name string
-	kind kind
+	name  string
+	kind  kind
+	after time.Duration // so long after its end checks still count, because a repair may take only milliseconds
 }{
-	{"crash", crash | powerLoss},
-	{"pause", pause},
-	{"partition", partition | firewall},
-	{"deploy", departure},
+	{"crash", crash | powerLoss, noticedWithin},
+	{"pause", pause, 0},
+	{"partition", partition | firewall, 0},
+	{"deploy", departure, noticedWithin},
 }
 
 // mainClaims has the claim for whose sake each workload exists.
@@ -71,18 +73,18 @@ func (t tally) add(s subject, c checks) {
 	t[s] = c
 }
 
-// count adds a claim. It is under a fault if it overlaps that, and was made before the cluster has got over it.
+// count adds a claim. It is under a fault if it overlaps that, and ends in time.
 func (t tally) count(c *claim, binding bool, incidents []*incident) {
 	one := checks{all: share{of: 1}}
 	if binding {
 		one.all.binding = 1
 	}
 	for _, i := range incidents {
-		if c.From > i.To || c.To < i.From || c.To > i.To+noticedWithin {
+		if c.From > i.To || c.To < i.From {
 			continue
 		}
 		for column, fault := range countedFaults {
-			if i.kind&fault.kind != 0 {
+			if i.kind&fault.kind != 0 && c.To <= i.To+fault.after {
 				one.under[column] = one.all
 			}
 		}

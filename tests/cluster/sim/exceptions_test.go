@@ -81,8 +81,9 @@ func (w *world) exceptions() (list []exception) {
 		if i.kind&(networkFault|memberFailed|clientCrash|pause|stopOfAll|noMember|noQuorum) != 0 {
 			lift(served, harness.Span{From: i.From, To: min(i.To+healsWithin, w.healedAt)}, "What each failure does")
 		}
-		if i.kind&(networkFault|pause|stopOfAll|wrongClock) != 0 {
-			lift(undelayed, harness.Span{From: i.From, To: i.To + noticedWithin}, "the protocol: a copy expires later by the time of its way")
+		if i.kind&(networkFault|pause|stopOfAll) != 0 {
+			late := harness.Span{From: i.From, To: i.To + min(i.To-i.From, time.Hour) + longestTTL + noticedWithin}
+			list = append(list, exception{Span: late, lifts: undelayed, passes: true, why: "the protocol: a copy expires later by the time of its way"})
 		}
 		switch i.kind {
 		case dead:
@@ -114,7 +115,7 @@ func (w *world) exceptions() (list []exception) {
 			}
 			// One side does not know the near copies that the other has lent.
 			in := harness.Span{From: i.From, To: i.To + harness.PlainLease(w.near)}
-			nodesWent := beside(memberFailed) || len(w.departuresAround(i)) > 0 && !w.endsWithinPatience(i)
+			nodesWent := beside(memberFailed) || w.leavesEntriesBehind(i)
 			if nodesWent || w.isImpatient() && beside(pause) {
 				lift(kept|mostKept, in, "nodes fail or restart during a partition; Upgrades: beside v0.4.0")
 			}
@@ -128,8 +129,11 @@ func (w *world) exceptions() (list []exception) {
 				}
 				continue
 			}
-			if nodesWent || len(w.departuresAround(i)) > 0 && !w.isBriefAbsence(i) {
-				lift(current|merged|kept|announced, in, "Stale reads: nodes crashed or restarted meanwhile")
+			if nodesWent {
+				lift(current|merged, in, "Stale reads: nodes crashed or restarted meanwhile")
+			}
+			if beside(memberFailed | lastOfSide) {
+				lift(announced, in, "Stale reads: the nodes that know of a change are gone before the sides merge")
 			}
 			if beside(wrongClock) {
 				lift(current|merged|kept, in, "Stale reads: the clocks differed")
@@ -160,9 +164,13 @@ func (w *world) around(i *incident, k kind) (list []*incident) {
 	return list
 }
 
-// departuresAround leaves out clients, which hold nothing.
-func (w *world) departuresAround(i *incident) []*incident {
-	return slices.DeleteFunc(w.around(i, departure), func(d *incident) bool { return d.of.host.client })
+// leavesEntriesBehind reports whether a member has left during a split in which nodes no longer wait for each other.
+func (w *world) leavesEntriesBehind(i *incident) bool {
+	if len(w.around(i, departure)) == 0 || w.endsWithinPatience(i) {
+		return false
+	}
+	_, givesUp := w.givesUpOnCopies(i)
+	return w.fence == 0 || givesUp || len(w.around(i, lastOfSide)) > 0
 }
 
 func (w *world) isImpatient() bool { return !w.oldest().HasPatience() || w.patience != 0 }
@@ -196,7 +204,7 @@ func (w *world) isBriefAbsence(i *incident) bool {
 // movesKeysOfAbsent reports whether a node was leaving when an absence around i began, or has left the minority.
 func (w *world) movesKeysOfAbsent(i *incident) bool {
 	for _, f := range w.around(i, partition|pause) {
-		for _, d := range w.departuresAround(f) {
+		for _, d := range w.around(f, departure) {
 			if d.To >= f.From && (d.From <= f.From || slices.Contains(f.hosts, d.of.host.Name())) {
 				return true
 			}

@@ -2,7 +2,7 @@ package sim
 
 // A form is one way to write a step. In its usage, [x] is optional, and x... stands for one or more. Arguments may come
 // in any order. A <host> is a letter and perhaps a number, a <time> is a Go duration, and a <text> has double quotes.
-// A form has at most one <time> and one <n>.
+// A form has at most one <time> and one <n>. In the files of testdata, brackets have another meaning: see TestSimPlans.
 type form struct {
 	usage string
 	help  string

@@ -33,7 +33,7 @@ const (
 	crash kind = 1 << iota
 	powerLoss
 	clientCrash
-	departure // a Leave
+	departure // the Leave of a member
 	stopOfAll
 	pause
 	partition // packets vanish in both directions, without a break
@@ -43,6 +43,7 @@ const (
 
 	split          // a running member has gone on without another one
 	failedLeave    // Leave has returned an error
+	lastOfSide     // a member has left, and no member of its table serves
 	tooManyFailed  // more members have failed than there were backups
 	noMember       // none serves
 	noQuorum       // too few run

@@ -354,9 +354,9 @@ func (w *world) leaveWithin(p *process, limit time.Duration) {
 	w.tasks.Go(func() {
 		p.stall.Wait()
 		s := w.newStory()
-		going := w.begin(incident{kind: departure, of: p})
-		defer w.locked(func() { going.untilWhole = true })
 		if !p.host.client {
+			going := w.begin(incident{kind: departure, of: p})
+			defer w.locked(func() { going.untilWhole = true })
 			w.countDeparture(0)
 		}
 		ctx, cancel := within(limit)
@@ -371,6 +371,10 @@ func (w *world) leaveWithin(p *process, limit time.Duration) {
 		if err != nil && !p.host.client {
 			time.Sleep(time.Millisecond) // so that the failure is not its own excuse
 			w.begin(incident{kind: failedLeave, untilWhole: true})
+		}
+		heirs := w.all(func(o *process) bool { return o.state == serving && p.lists(o) })
+		if len(heirs) == 0 && !p.host.client {
+			w.begin(incident{kind: lastOfSide, untilWhole: true})
 		}
 		s.used = []*process{p}
 		s.claimInTime("Leave", s.begun, limit+closesWithin)

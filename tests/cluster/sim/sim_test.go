@@ -16,6 +16,7 @@ import (
 
 var (
 	planText   = flag.String("plan", "", "the plan that TestSim plays; with -seed or -seeds, once for each seed")
+	mustCover  = flag.Bool("bind", false, "fail unless each workload has binding checks under a crash, a pause, a partition and a deploy")
 	shrinkRuns = flag.Int("shrink", 0, "how many runs may go into shrinking each plan that fails")
 )
 
@@ -45,9 +46,6 @@ func read(t *testing.T, text string) plan {
 	return p
 }
 
-// coveringSeeds is how many seeds from 1 on must give each workload binding checks under each kind of fault. CI plays them.
-const coveringSeeds = 20
-
 func TestSim(t *testing.T) {
 	if *planText == "" && *harness.Seed == 0 && *harness.Seeds == 0 {
 		slow.Test(t)
@@ -59,7 +57,7 @@ func TestSim(t *testing.T) {
 		}
 	})
 	t.Logf("checks, in all and under faults:\n%v", sum)
-	if gaps := sum.gaps(); len(gaps) > 0 && *planText == "" && *harness.Seed <= 1 && *harness.Seeds >= coveringSeeds {
+	if gaps := sum.gaps(); len(gaps) > 0 && *mustCover {
 		t.Errorf("there is no binding check for %s", strings.Join(gaps, ", "))
 	}
 }
@@ -67,13 +65,8 @@ func TestSim(t *testing.T) {
 // This is the everyday run of the simulator.
 func TestSimEachWorkload(t *testing.T) {
 	slow.NotShort(t)
-	checks := expectPromises(t, read(t, "seed 1; fence 2; with fresh; start a b c; partition c; 3s; heal; 4s; kill a"))
-	for _, name := range workloadNames() {
-		under := checks[subject{name, mainClaims[name]}].under
-		if !slices.ContainsFunc(under[:], func(s share) bool { return s.binding > 0 }) {
-			t.Errorf("the workload %s has no binding check under a fault:\n%v", name, checks)
-		}
-	}
+	expectPromises(t, read(t, "demand no-stale-read no-lost-entry logouts-hold mutual-exclusion; fence 2; with fresh; "+
+		"start a b c; partition c; 3s; heal; expect settled; kill a"))
 }
 
 // Without the quorum, a partition leads to stale reads, which only an exception allows.

@@ -146,6 +146,9 @@ const behind = "no read is behind the database"
 // because local caches drop their values when a partition ends.
 func (db *source) claimNotBehind(s *story, needs promise, read, key string, got int) {
 	want, by := db.promisedAt(key, s.begun-1)
+	if got == 1 && want == 1 { // no row is older, so this is no check
+		return
+	}
 	right := got >= want
 	if got == absent {
 		newest, _ := db.rowAt(key, s.now())

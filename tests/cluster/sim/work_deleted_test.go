@@ -58,7 +58,8 @@ func (x *deleted) setLate(s *story) {
 	}
 	s.sleep(100*time.Millisecond, 5*time.Second)
 	err := x.on(s.pick()).long.Set(ctx, key, []byte(key))
-	if s.now() < s.begun+longKeep-clocksDiffer {
+	isAnswer := err == nil || errors.Is(err, cluster.ErrDeleted)
+	if isAnswer && s.now() < s.begun+longKeep-clocksDiffer {
 		s.claim(refusesLate, intact|rightTime, err != nil, "that of %s succeeds", key)
 	}
 }

@@ -15,7 +15,8 @@ import (
 // shared makes the plain and the conditional calls of shared caches. checkHistory judges them.
 type shared struct {
 	apps[*sharedApp]
-	w *world
+	w       *world
+	expired []entry // only the one caller of outlive adds to it
 }
 
 type sharedApp struct {
@@ -76,13 +77,18 @@ func (x *shared) insist(s *story) {
 	s.log.RandomCall(c.ctx, p.Name(), x.on(p).patient, key, s.id, s.r, c.end)
 }
 
-// expiresWithin is how much later than its original the copy of an entry may expire, on healthy links.
-const expiresWithin = 500 * time.Millisecond
+const (
+	longestTTL = 8 * time.Second
+	// expiresWithin is how much later than its original the copy of an entry may expire, on healthy links.
+	expiresWithin = 500 * time.Millisecond
+
+	expires = "no value is served after its end"
+)
 
 // outlive reads a value everywhere during its time to live, and after it.
 func (x *shared) outlive(s *story) {
 	ctx, key := context.Background(), "mortal"+s.log.Next()
-	ttl := harness.Between(s.r, 500*time.Millisecond, 8*time.Second)
+	ttl := harness.Between(s.r, 500*time.Millisecond, longestTTL)
 	if s.failed("a Set", x.on(s.pick()).steady.Set(ctx, key, []byte(key), cluster.TTL(ttl))) {
 		return
 	}
@@ -92,12 +98,13 @@ func (x *shared) outlive(s *story) {
 		s.readBack(s.all(takesCalls), func(s *story, p *process) {
 			_, err := x.on(p).steady.Get(ctx, key)
 			if s.begun > ends {
-				s.since(set, p).claim("no value is served after its end", undelayed, err != nil, "%s had a TTL of %v", key, ttl)
+				s.since(set, p).claim(expires, undelayed|rightTime, err != nil, "%s had a TTL of %v", key, ttl)
 			} else if s.now() < set+ttl-expiresWithin {
 				s.since(set, p).claim(lost, intact|unevicted, !cluster.IsMiss(err), "%s has a TTL of %v", key, ttl)
 			}
 		})
 	}
+	x.expired = append(x.expired, entry{key, set})
 }
 
 func steadyKey(s *story) string {
@@ -160,6 +167,11 @@ func (x *shared) probe(p *process) error { return x.w.probeOwners(p, x.on(p).mix
 
 // check claims that all processes have the same values, and none that was overwritten.
 func (x *shared) check(s *story) {
+	for _, e := range x.expired {
+		s := s.since(e.begun)
+		_, err := x.on(s.pick()).steady.Get(context.Background(), e.key)
+		s.claim(expires, undelayed|rightTime, err != nil, "%s is still there", e.key)
+	}
 	for _, name := range []string{"mixed", "steady"} {
 		keys := s.keysOf(name)
 		var first map[string][]byte
