@@ -81,12 +81,15 @@ var faults = []func(*draft){
 	func(d *draft) { d.add(0, "reset", d.pair(), "silently") },
 }
 
-// draw returns the plan of a seed. Three in four are usual ones.
+// draw returns the plan of a seed. Three in four have what users run.
 func draw(seed uint64) plan {
 	d := &draft{r: rand.New(rand.NewPCG(seed, 0)), head: []string{fmt.Sprint("seed ", seed)}}
-	if seed%4 == 0 {
+	switch seed % 8 {
+	case 0, 4:
 		d.drawWild()
-	} else {
+	case 2:
+		d.drawBeyondBackups()
+	default:
 		d.drawUsual()
 	}
 	return d.plan()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -23,16 +24,14 @@ var episodes = []func(*draft){
 }
 
 func (d *draft) drawUsual() {
-	size := cmp.Or(*harness.Nodes, oneOf(d.r, 3, 3, 3, 3, 4, 5, 5))
+	size := cmp.Or(*harness.Nodes, oneOf(d.r, 2, 2, 3, 3, 3, 3, 3, 4, 5, 5))
 	d.startNodes(size, 5)
 	d.backups = 1
-	d.hasQuorum = size > 2 && !harness.OneIn(d.r, 3)
+	d.hasQuorum = size > 2 && !harness.OneIn(d.r, 4)
 	if d.hasQuorum {
 		fence := size/2 + 1
 		d.set(1, "fence", fence)
-		if !harness.OneIn(d.r, 4) {
-			d.backups = min(size-fence, cluster.MaxBackups)
-		}
+		d.backups = min(size-fence, cluster.MaxBackups)
 	} else if harness.OneIn(d.r, 4) {
 		d.backups = 2
 	}
@@ -48,6 +47,38 @@ func (d *draft) drawUsual() {
 		}
 	}
 	d.drawUsualSettings()
+	chosen := []string{oneOf(d.r, "invalidate", "invalidate", "local"), oneOf(d.r, "sessions", "shared", "ledger")}
+	others := d.shuffledWorkloads(chosen)
+	d.set(1, "run", strings.Join(slices.Concat(chosen, others[:2]), " "))
+}
+
+// drawBeyondBackups takes more nodes away than an entry has backups. With a quorum, that may cost entries, but no read is stale.
+func (d *draft) drawBeyondBackups() {
+	size := max(*harness.Nodes, 5)
+	d.startNodes(size, 5)
+	d.set(1, "fence", size/2+1)
+	for _, kind := range d.r.Perm(2) {
+		d.at = d.end() + d.between(3*time.Second, 7*time.Second)
+		hosts := strings.Fields(d.some(3))
+		one, two := hosts[0], strings.Join(hosts[1:], " ")
+		lasts := d.between(4*time.Second, 8*time.Second)
+		switch {
+		case kind == 0: // the nodes that have written without an absent one crash before it is back
+			away := oneOf(d.r, []string{"pause", "resume"}, []string{"partition", "heal"})
+			d.add(0, away[0], one)
+			d.add(d.between(3*time.Second, lasts), oneOf(d.r, "kill", "kill", "poweroff"), two)
+			d.add(lasts, away[1], one)
+			d.add(lasts+d.between(time.Second, 5*time.Second), "start", two)
+		case harness.OneIn(d.r, 3):
+			d.add(0, "partition", two)
+			d.add(timing.DefaultPatience+lasts, "heal", two)
+		default:
+			d.add(0, "partition", two, "rejecting")
+			d.add(lasts, "heal", two)
+		}
+	}
+	d.drawUsualSettings()
+	d.set(1, "run sessions shared", oneOf(d.r, "ledger", "locks"), oneOf(d.r, "invalidate", "entries", "deleted"))
 }
 
 func (d *draft) drawUsualSettings() {
@@ -61,9 +92,6 @@ func (d *draft) drawUsualSettings() {
 		d.set(10, "with secret")
 		d.set(8, "with disk")
 	}
-	chosen := []string{oneOf(d.r, "invalidate", "invalidate", "local"), oneOf(d.r, "sessions", "shared", "ledger")}
-	others := d.shuffledWorkloads(chosen)
-	d.set(1, "run", strings.Join(slices.Concat(chosen, others[:2]), " "))
 }
 
 // crash ends no more processes than there are backups.
@@ -78,6 +106,9 @@ func (d *draft) crash() {
 
 // absence takes a minority away. Only with a quorum may a partition outlast Patience, or reject connections.
 func (d *draft) absence(verb, end string) {
+	if len(d.members) == 2 { // a partition would have no minority
+		verb, end = "pause", "resume"
+	}
 	hosts := d.victim()
 	if len(d.members) > 4 && harness.OneIn(d.r, 2) {
 		hosts = d.some(2)
@@ -92,8 +123,15 @@ func (d *draft) absence(verb, end string) {
 	}
 	d.add(0, verb, hosts, how)
 	d.add(lasts, end, hosts)
-	if other := d.some(1); harness.OneIn(d.r, 3) && !slices.Contains(strings.Fields(hosts), other) {
-		d.add(d.between(lasts/8, lasts), "replace", d.successor(other))
+	others := slices.DeleteFunc(slices.Clone(d.members), func(name string) bool { return slices.Contains(strings.Fields(hosts), name) })
+	if len(others) == 0 || harness.OneIn(d.r, 2) {
+		return
+	}
+	other, at := oneOf(d.r, others...), lasts-d.between(lasts/8, lasts) // a deploy goes on meanwhile
+	if harness.OneIn(d.r, 2) {
+		d.add(at, "replace", d.successor(other))
+	} else {
+		d.add(at, "roll", other)
 	}
 }
 

@@ -194,7 +194,8 @@ func (w *world) isBriefAbsence(i *incident) bool {
 	faults, away := w.around(i, partition|pause), 0
 	for _, f := range faults {
 		away += len(f.hosts)
-		if 2*away >= f.members || f.From != faults[0].From {
+		isMinority := 2*away < f.members || 2*away == f.members && f.kind == pause // a paused half does not serve
+		if !isMinority || f.From != faults[0].From {
 			return false
 		}
 	}

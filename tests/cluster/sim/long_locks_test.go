@@ -28,6 +28,17 @@ func openLongLocks(p *process) longLocks {
 // tryAny leaves it to hold to claim that calls succeed.
 func (x *locks) tryAny(s *story) { _ = x.tryLong(s, s.pick(), s.r.IntN(30)) }
 
+// tryRenewed never releases a lock with a short TTL, so a fault always hits its renewals.
+func (x *locks) tryRenewed(s *story) {
+	ctx, cancel := within(300 * time.Millisecond)
+	defer cancel()
+	p, name := s.pick(), fmt.Sprint("renewed", s.r.IntN(4))
+	held, err := x.on(p).TryLock(ctx, name)
+	if err == nil && s.stateOf(p) != killed {
+		x.claimTurn(s, p, name, held)
+	}
+}
+
 func (x *locks) tryLong(s *story, p *process, number int) error {
 	ctx, cancel := within(300 * time.Millisecond)
 	defer cancel()

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -16,9 +17,10 @@ type longSessions struct {
 }
 
 type login struct {
-	kind  int
-	token string
-	begun time.Duration
+	kind        int
+	user, token string
+	begun       time.Duration
+	everywhere  bool // EndSessions ends it
 }
 
 const (
@@ -56,21 +58,28 @@ func (x *longSessions) browse(s *story) {
 		x.add(&x.open, l)
 		return
 	}
+	l.everywhere = s.oneIn(2)
 	s.failed("a logout", x.logOut(s, p, l))
 }
 
 func (x *longSessions) logIn(s *story, p *process) error {
 	stores := x.stores.on(p)
-	kind := s.r.IntN(len(stores))
-	token, err := stores[kind].login("user" + s.log.Next())
+	kind, user := s.r.IntN(len(stores)), "user"+s.log.Next()
+	token, err := stores[kind].login(user)
 	if err == nil {
-		x.add(&x.open, login{kind, token, s.begun})
+		x.add(&x.open, login{kind: kind, user: user, token: token, begun: s.begun})
 	}
 	return err
 }
 
 func (x *longSessions) logOut(s *story, p *process, l login) error {
-	err := x.stores.on(p)[l.kind].logout(l.token)
+	store := x.stores.on(p)[l.kind]
+	var err error
+	if l.everywhere {
+		err = store.endAll(context.Background(), l.user)
+	} else {
+		err = store.logout(l.token)
+	}
 	if err == nil && s.stateOf(p) != killed {
 		x.add(&x.ended, l)
 		s.readBack(s.witnesses(), func(s *story, p *process) { x.claimEnded(s, p, l) })
@@ -81,8 +90,12 @@ func (x *longSessions) logOut(s *story, p *process, l login) error {
 // claimEnded needs no entry to be kept, because no request saves the session again.
 func (x *longSessions) claimEnded(s *story, p *process, l login) {
 	found, err := x.stores.on(p)[l.kind].load(l.token)
+	needs := current
+	if l.everywhere { // see "When a session survives" in docs/sessions.md
+		needs |= unevicted | upgraded
+	}
 	if !s.failed("a request", err) {
-		s.since(l.begun, p).claim(loggedOut, current, found == nil, "store %d serves a long session", l.kind)
+		s.since(l.begun, p).claim(loggedOut, needs, found == nil, "the long session %+v is served", l)
 	}
 }
 

@@ -30,6 +30,8 @@
 //	history_test.go     checks that the calls on a key are linearizable
 //	inbox_test.go       checks what a subscriber gets
 //	logouts_test.go     races logouts against slow requests
+//	long_*_test.go      locks and sessions that outlast faults
+//	old_values_test.go  removes values that are older than a fault
 //	source_test.go      a database, and its transactions
 //	work_*_test.go      one workload each
 package sim

@@ -56,7 +56,8 @@ func (x *locks) open(p *process) {
 }
 
 func (x *locks) callers() []caller {
-	return []caller{{3, 300 * time.Millisecond, x.hold}, {2, 300 * time.Millisecond, x.tryAny}}
+	const pause = 300 * time.Millisecond
+	return []caller{{3, pause, x.hold}, {2, pause, x.tryAny}, {2, pause, x.tryRenewed}}
 }
 
 func (x *locks) hold(s *story) {

@@ -16,6 +16,7 @@ import (
 type shared struct {
 	apps[*sharedApp]
 	w       *world
+	old     oldValues
 	expired []entry // only the one caller of outlive adds to it
 }
 
@@ -35,6 +36,7 @@ const (
 func newShared(w *world) workload { return &shared{w: w} }
 
 func (x *shared) open(p *process) {
+	x.old.open(p)
 	x.put(p, &sharedApp{
 		mixed:   openBytes(p, "mixed", cluster.Options[[]byte]{}),
 		patient: openBytes(p, "patient", cluster.Options[[]byte]{WriteTimeout: writeTimeout}),
@@ -44,7 +46,14 @@ func (x *shared) open(p *process) {
 
 func (x *shared) callers() []caller {
 	const pause = 100 * time.Millisecond
-	return []caller{{3, pause, x.mix}, {2, pause, x.insist}, {3, pause, x.writeSteady}, {1, pause, x.readSteady}, {1, pause, x.outlive}}
+	return []caller{
+		{3, pause, x.mix},
+		{2, pause, x.insist},
+		{3, pause, x.writeSteady},
+		{1, pause, x.readSteady},
+		{1, pause, x.outlive},
+		{1, pause, x.old.turnOver},
+	}
 }
 
 // hasNode also admits a process that joins.
@@ -167,6 +176,7 @@ func (x *shared) probe(p *process) error { return x.w.probeOwners(p, x.on(p).mix
 
 // check claims that all processes have the same values, and none that was overwritten.
 func (x *shared) check(s *story) {
+	x.old.check(s)
 	for _, e := range x.expired {
 		s := s.since(e.begun)
 		_, err := x.on(s.pick()).steady.Get(context.Background(), e.key)
