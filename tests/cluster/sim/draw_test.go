@@ -90,7 +90,7 @@ func draw(seed uint64) plan {
 	case 2:
 		d.drawBeyondBackups()
 	default:
-		d.drawUsual()
+		d.drawUsual(seed)
 	}
 	return d.plan()
 }
@@ -152,10 +152,8 @@ func (d *draft) drawFeatures() {
 	d.set(3, "with aged")
 }
 
-func (d *draft) shuffledWorkloads(except []string) []string {
-	names := slices.DeleteFunc(workloadNames(), func(name string) bool { return slices.Contains(except, name) })
-	d.r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	return names
+func workloadsExcept(names []string) []string {
+	return slices.DeleteFunc(workloadNames(), func(name string) bool { return slices.Contains(names, name) })
 }
 
 func (d *draft) drawWildSettings(size int) {
@@ -196,7 +194,8 @@ func (d *draft) drawWildSettings(size int) {
 		set(8, "with secret")
 		set(4, "with disk")
 	}
-	fit := d.shuffledWorkloads(unfit)
+	fit := workloadsExcept(unfit)
+	r.Shuffle(len(fit), func(i, j int) { fit[i], fit[j] = fit[j], fit[i] })
 	count := 1 + r.IntN(5)
 	if harness.OneIn(r, 20) {
 		count = len(fit)

@@ -23,7 +23,7 @@ var episodes = []func(*draft){
 	(*draft).deploy,
 }
 
-func (d *draft) drawUsual() {
+func (d *draft) drawUsual(seed uint64) {
 	size := cmp.Or(*harness.Nodes, oneOf(d.r, 2, 2, 3, 3, 3, 3, 3, 4, 5, 5))
 	d.startNodes(size, 5)
 	d.backups = 1
@@ -39,7 +39,7 @@ func (d *draft) drawUsual() {
 
 	d.at = d.between(500*time.Millisecond, 3*time.Second)
 	order := d.r.Perm(len(episodes))
-	for i, count := 0, 2+d.r.IntN(3); i < count || d.at < *harness.For; i++ {
+	for i, count := 0, 3+d.r.IntN(2); i < count || d.at < *harness.For; i++ {
 		episodes[order[i%len(order)]](d)
 		d.at = d.end() + d.between(time.Second, 4*time.Second)
 		if !d.hasQuorum || harness.OneIn(d.r, 2) { // the next fault comes alone
@@ -47,38 +47,48 @@ func (d *draft) drawUsual() {
 		}
 	}
 	d.drawUsualSettings()
-	chosen := []string{oneOf(d.r, "invalidate", "invalidate", "local"), oneOf(d.r, "sessions", "shared", "ledger")}
-	others := d.shuffledWorkloads(chosen)
-	d.set(1, "run", strings.Join(slices.Concat(chosen, others[:2]), " "))
+
+	// The workloads take turns, so that a few seeds in a row have them all.
+	locals, values := []string{"invalidate", "local"}, []string{"sessions", "shared", "ledger"}
+	others := workloadsExcept(slices.Concat(locals, values))
+	turn := seed + seed/8
+	d.set(1, "run", nth(locals, turn), nth(values, seed), nth(others, 3*turn), nth(others, 3*turn+1), nth(others, 3*turn+2))
 }
+
+func nth(list []string, n uint64) string { return list[n%uint64(len(list))] }
 
 // drawBeyondBackups takes more nodes away than an entry has backups. With a quorum, that may cost entries, but no read is stale.
 func (d *draft) drawBeyondBackups() {
 	size := max(*harness.Nodes, 5)
 	d.startNodes(size, 5)
 	d.set(1, "fence", size/2+1)
-	for _, kind := range d.r.Perm(2) {
+
+	d.at = d.between(3*time.Second, 7*time.Second)
+	cutOff, lasts := d.some(2), d.between(4*time.Second, 8*time.Second)
+	if harness.OneIn(d.r, 3) {
+		d.add(0, "partition", cutOff)
+		d.add(timing.DefaultPatience+lasts, "heal", cutOff)
+	} else {
+		d.add(0, "partition", cutOff, "rejecting")
+		d.add(lasts, "heal", cutOff)
+	}
+	if harness.OneIn(d.r, 2) {
 		d.at = d.end() + d.between(3*time.Second, 7*time.Second)
-		hosts := strings.Fields(d.some(3))
-		one, two := hosts[0], strings.Join(hosts[1:], " ")
-		lasts := d.between(4*time.Second, 8*time.Second)
-		switch {
-		case kind == 0: // the nodes that have written without an absent one crash before it is back
-			away := oneOf(d.r, []string{"pause", "resume"}, []string{"partition", "heal"})
-			d.add(0, away[0], one)
-			d.add(d.between(3*time.Second, lasts), oneOf(d.r, "kill", "kill", "poweroff"), two)
-			d.add(lasts, away[1], one)
-			d.add(lasts+d.between(time.Second, 5*time.Second), "start", two)
-		case harness.OneIn(d.r, 3):
-			d.add(0, "partition", two)
-			d.add(timing.DefaultPatience+lasts, "heal", two)
-		default:
-			d.add(0, "partition", two, "rejecting")
-			d.add(lasts, "heal", two)
-		}
+		d.crashDuringAbsence()
 	}
 	d.drawUsualSettings()
 	d.set(1, "run sessions shared", oneOf(d.r, "ledger", "locks"), oneOf(d.r, "invalidate", "entries", "deleted"))
+}
+
+// crashDuringAbsence ends two nodes that have written without a third, before that one is back.
+func (d *draft) crashDuringAbsence() {
+	absent, crashing, _ := strings.Cut(d.some(3), " ")
+	away := oneOf(d.r, []string{"pause", "resume"}, []string{"partition", "heal"})
+	lasts := d.between(4*time.Second, 8*time.Second)
+	d.add(0, away[0], absent)
+	d.add(d.between(3*time.Second, lasts), oneOf(d.r, "kill", "kill", "poweroff"), crashing)
+	d.add(lasts, away[1], absent)
+	d.add(lasts+d.between(time.Second, 5*time.Second), "start", crashing)
 }
 
 func (d *draft) drawUsualSettings() {
@@ -117,7 +127,7 @@ func (d *draft) absence(verb, end string) {
 	if verb == "partition" && d.hasQuorum {
 		how = oneOf(d.r, "", "", "", "rejecting", "rejecting", "incoming", "outgoing")
 	}
-	lasts := d.between(1500*time.Millisecond, briefly-time.Second)
+	lasts := d.between(2*time.Second, briefly-time.Second)
 	if (verb == "pause" || d.hasQuorum) && harness.OneIn(d.r, 6) {
 		lasts = d.between(briefly, 25*time.Second)
 	}

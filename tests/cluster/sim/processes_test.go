@@ -374,7 +374,8 @@ func (w *world) leaveWithin(p *process, limit time.Duration) {
 		}
 		heirs := w.all(func(o *process) bool { return o.state == serving && p.lists(o) })
 		if len(heirs) == 0 && !p.host.client {
-			w.begin(incident{kind: lastOfSide, untilWhole: true})
+			last := w.begin(incident{kind: lastOfSide, untilWhole: true})
+			w.locked(func() { last.From = s.begun })
 		}
 		s.used = []*process{p}
 		s.claimInTime("Leave", s.begun, limit+closesWithin)
