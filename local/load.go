@@ -21,7 +21,7 @@ import (
 //
 // A cache runs a limited number of queries, and further misses wait. Without a cache, they would wait for a connection.
 
-var errNoPlace = fmt.Errorf("%w: %d queries run already, and no place was free within LoadTimeout", cluster.ErrOverloaded, callback.MaxLoaders)
+var errNoPlace = fmt.Errorf("%w: %d queries run already, and no place was free within LoadTimeout (does a nested read lack its loader's context?)", cluster.ErrOverloaded, callback.MaxLoaders)
 
 var errAllGaveUp = fmt.Errorf("local: for twice LoadTimeout, each GetOrLoad that queried the key has given up: %w", context.DeadlineExceeded)
 

@@ -53,11 +53,8 @@ func (s *sampler) beginSecond(now time.Duration) {
 	hits := slices.Max(s.recent[:])
 	s.stride.Store(1 + hits/4096)
 	s.busiest = max(s.busiest, hits)
-	switch rand.N(4) {
-	case 0: // this reaches the end of a large request that is rare
+	if rand.N(4) == 0 { // this reaches the end of a large request that is rare
 		hits = s.busiest
-	case 1: // this reaches the quiet seconds between bursts, and favors no place in a request of up to maxBatch hits
-		hits = min(hits, max(s.recent[rand.N(len(s.recent))], maxBatch))
 	}
 	s.drawn = rand.N(hits)
 	s.ahead.Store(s.drawn)

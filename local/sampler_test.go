@@ -42,24 +42,3 @@ func TestChanceOfAHitIgnoresItsPlace(t *testing.T) {
 		}
 	}
 }
-
-func TestQuietSecondsAreVerifiedBesideAJob(t *testing.T) {
-	var s sampler
-	chosen := 0
-	for now := time.Duration(0); now < 200*time.Minute; now += time.Second {
-		if now%time.Minute == 0 {
-			for range 100_000 {
-				s.chooses(now)
-			}
-			continue
-		}
-		for range 20 {
-			if s.chooses(now) {
-				chosen++
-			}
-		}
-	}
-	if chosen < 20 { // the mean is 60, so this has a chance of one in a billion
-		t.Errorf("%d hits were chosen", chosen)
-	}
-}

@@ -118,7 +118,6 @@ func (x *locals) read(s *story, p *process, key string) {
 	c := oneOf(s.r, x.on(p).rows, x.on(p).lists)
 	var got int
 	var err error
-	limit := localReadTakes
 	switch s.r.IntN(3) {
 	case 0:
 		var rows map[string]int
@@ -126,12 +125,11 @@ func (x *locals) read(s *story, p *process, key string) {
 		got = rowIn(rows, key)
 	case 1:
 		got, err = orAbsent(c.GetOrLoad(ctx, key, func(ctx context.Context) (int, error) { return x.db.load(ctx, key) }))
-		limit = max(limit, 2*journalTakes+2*queryTakes) // a hit that queries reads the journal again
 	default:
 		got, err = orAbsent(c.Get(ctx, key))
 	}
 	x.reads.Add(1)
-	s.claimInTime("a read of the "+c.Name(), s.begun, limit)
+	s.claimInTime("a read of the "+c.Name(), s.begun, localReadTakes)
 	switch {
 	case err == nil:
 		x.db.claimNotBehind(s, announced, "the "+c.Name(), key, got)
