@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 
@@ -52,12 +53,16 @@ func (m *misses) tokenOf(ctx context.Context) string {
 	loads := requestctx.ExtendedBy(ctx, reflect.TypeFor[scs.SessionManager]().PkgPath()) // one for each manager
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	var tokens []string
 	for _, request := range loads {
 		if token, known := m.lookUp(request); known {
-			return token
+			tokens = append(tokens, token)
 		}
 	}
-	return ""
+	if len(slices.Compact(tokens)) != 1 { // of managers with different misses, any may be the caller
+		return ""
+	}
+	return tokens[0]
 }
 
 // lookUp is called with mu held.

@@ -128,6 +128,19 @@ func TestDestroyEndsNoOtherSession(t *testing.T) {
 	}
 }
 
+func TestDestroyEndsNoSessionOfAnotherManager(t *testing.T) {
+	outer := newSite(t, Options{})
+	inner := site{t, outer.store, scs.New()}
+	inner.manager.Store = outer.store
+	for _, s := range []site{outer, inner} {
+		ctx := outer.load(newRequest(t.Context()), "user")
+		s.check(s.manager.Destroy(inner.load(ctx, "admin")))
+	}
+	if !outer.returns("user") || !inner.returns("admin") {
+		t.Error("a session ends, although the store cannot tell which manager has called")
+	}
+}
+
 // This is the manual's advice for a request that serves several users.
 func TestOwnContextsKeepUsersApart(t *testing.T) {
 	s := newSite(t, Options{})
