@@ -105,8 +105,8 @@ func (n *Node) PeerAddr() string {
 // others refuse it. Or other nodes cannot reach it at the addresses that it advertises, see
 // Config.Advertise. It takes some seconds to find that out. A client is ready while a member serves it.
 //
-// A lone node is not ready if every seed has characters that no host name has, as in "${PEERS}", or if it listens
-// on loopback and a seed is on another host. A name that merely does not resolve leaves it ready.
+// A lone node is not ready if every seed has characters that no host name has, as in "${PEERS}", or one has only those, as in
+// "{{ peers }}". Nor is it ready if it listens on loopback and a seed is on another host. An unresolved name alone leaves it ready.
 //
 // A node without the fence stays ready while it waits for silent members, so that a rush does not take all replicas out of
 // the load balancer. With the fence or without Config.Patience, it is not ready for a moment after a pause.

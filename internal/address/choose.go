@@ -195,7 +195,10 @@ func Split(list []string) []string {
 // ErrNoHostName is the cause of a failed lookup that can never succeed.
 var ErrNoHostName = errors.New("it has characters that no host name has (is it an unexpanded variable?)")
 
+// NotInHostNames is punctuation that no host name has. An entry of Join with other punctuation is refused.
+const NotInHostNames = "!$&()*+<=>^`{|}~"
+
 // MayBeHostName judges only ASCII, because some resolvers take international names.
 func MayBeHostName(name string) bool {
-	return !strings.ContainsAny(name, "!$&()*+<=>^`{|}~") // an entry of Join with other punctuation is refused
+	return !strings.ContainsAny(name, NotInHostNames)
 }

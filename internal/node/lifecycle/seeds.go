@@ -198,5 +198,9 @@ func cannotMeet(seeds []gossip.Seed) bool {
 	}
 	mayBeHost := func(s gossip.Seed) bool { return !errors.Is(s.Err, address.ErrNoHostName) }
 	namesNoHost := len(seeds) > 0 && !slices.ContainsFunc(seeds, mayBeHost)
-	return namesNoHost || slices.ContainsFunc(seeds, isOutOfReach)
+	isTemplateDelimiter := func(s gossip.Seed) bool { // Join is split at spaces, also within "{{ .Values.peers }}"
+		name := strings.TrimPrefix(strings.TrimPrefix(s.Entry, "dns+"), "dnssrv+")
+		return !mayBeHost(s) && strings.Trim(name, address.NotInHostNames+"-") == ""
+	}
+	return namesNoHost || slices.ContainsFunc(seeds, isTemplateDelimiter) || slices.ContainsFunc(seeds, isOutOfReach)
 }

@@ -21,6 +21,9 @@ func TestSimReadinessOfALoneNode(t *testing.T) {
 	rows := []row{
 		{"${PEERS}", "", "no host name has"},
 		{"$PEERS:7946,dns+$(PEERS),dnssrv+{{.Peers}},<peers>,dnsrv+peers", "", "no host name has"},
+		{"{{ .Values.peers }}", "", "no host name has"},
+		{"${{ env.PEERS }}", "", "no host name has"},
+		{"dns+{{- .Release.Name }}-peers:7946", "", "no host name has"},
 		{"${PEERS},peers", "", ready},
 		{"dns+Shop_peers-1.test.:7946", "", ready},
 		{"127.9.9.9", "", ready},
