@@ -125,6 +125,9 @@ func fetch(ctx context.Context, client *http.Client, at, path, token string) (co
 	if at = typed.Trim(at); !strings.Contains(at, "://") {
 		at = "http://" + at
 	}
+	if end := strings.IndexAny(at, "?#"); end >= 0 { // a query or a fragment would swallow the path
+		at = at[:end]
+	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(at, "/")+path, nil)
