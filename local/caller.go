@@ -19,7 +19,7 @@ type givenUp struct{ error }
 
 func (e givenUp) Unwrap() error { return e.error }
 
-// slowFailure is the time after which any failure counts as a timeout, because drivers and proxies have their own.
+// slowFailure is the time after which a canceled refresh counts as failed, because proxies have their own timeouts.
 const slowFailure = time.Second
 
 // caller is a call of GetOrLoad that needs a query. It runs one at most.

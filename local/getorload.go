@@ -90,11 +90,14 @@ func (c *Cache[K, V]) startInCall(ctx context.Context, h hit[K, V], view journal
 	return f
 }
 
+// shortestTimeout is the time after which any failure counts as a timeout, because drivers have their own.
+const shortestTimeout = 100 * time.Millisecond
+
 // pauseAfter keeps hits from querying for as long as a timeout has taken, or a request would wait at each of its hits.
 func (c *Cache[K, V]) pauseAfter(err error, begun time.Duration) {
 	now := c.parts.Clock.Uptime()
 	took := min(now-begun, c.o.LoadTimeout)
-	isTimeout := errors.Is(err, context.DeadlineExceeded) || took >= min(slowFailure, c.o.LoadTimeout)
+	isTimeout := errors.Is(err, context.DeadlineExceeded) || took >= min(shortestTimeout, c.o.LoadTimeout)
 	if err == nil || !isTimeout {
 		return
 	}

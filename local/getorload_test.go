@@ -387,6 +387,22 @@ func TestPageWaitsForOneTimeout(t *testing.T) {
 	}
 }
 
+func TestPageWaitsForOneTimeoutOfItsDriver(t *testing.T) {
+	withQueryingHits(t, func(t *testing.T, c *cache) {
+		queries := 0
+		for key := range 20 {
+			_, _ = c.GetOrLoad(t.Context(), key, func(context.Context) (int, error) {
+				queries++
+				time.Sleep(800 * time.Millisecond)
+				return 0, errors.New("statement timeout")
+			})
+		}
+		if queries != 1 {
+			t.Errorf("the page has waited %d times", queries)
+		}
+	})
+}
+
 func failSoon(context.Context) (int, error) {
 	time.Sleep(5 * time.Millisecond)
 	return 0, errors.New("down")

@@ -82,7 +82,7 @@ func (w *world) exceptions() (list []exception) {
 		if i.kind&(networkFault|memberFailed|clientCrash|pause|stopOfAll|noMember|noQuorum) != 0 {
 			lift(served, harness.Span{From: i.From, To: min(i.To+healsWithin, w.healedAt)}, "What each failure does")
 		}
-		if i.kind&(networkFault|pause|stopOfAll) != 0 {
+		if i.kind&(networkFault|pause|stopOfAll|wrongClock) != 0 {
 			late := harness.Span{From: i.From, To: i.To + min(i.To-i.From, time.Hour) + longestTTL + noticedWithin}
 			list = append(list, exception{Span: late, lifts: undelayed, passes: true, why: "the protocol: a copy expires later by the time of its way"})
 		}

@@ -107,7 +107,7 @@ func (x *shared) outlive(s *story) {
 		s.readBack(s.all(takesCalls), func(s *story, p *process) {
 			_, err := x.on(p).steady.Get(ctx, key)
 			if s.begun > ends {
-				s.since(set, p).claim(expires, undelayed|rightTime, err != nil, "%s had a TTL of %v", key, ttl)
+				s.since(set, p).claim(expires, undelayed, err != nil, "%s had a TTL of %v", key, ttl)
 			} else if s.now() < set+ttl-expiresWithin {
 				s.since(set, p).claim(lost, intact|unevicted, !cluster.IsMiss(err), "%s has a TTL of %v", key, ttl)
 			}
@@ -180,7 +180,7 @@ func (x *shared) check(s *story) {
 	for _, e := range x.expired {
 		s := s.since(e.begun)
 		_, err := x.on(s.pick()).steady.Get(context.Background(), e.key)
-		s.claim(expires, undelayed|rightTime, err != nil, "%s is still there", e.key)
+		s.claim(expires, undelayed, err != nil, "%s is still there", e.key)
 	}
 	for _, name := range []string{"mixed", "steady"} {
 		keys := s.keysOf(name)
