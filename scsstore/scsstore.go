@@ -83,7 +83,7 @@ type Store struct {
 	sessions *usersessions.Sliding
 	c        *cluster.Cache[[]byte] // that of sessions
 	o        Options
-	misses   misses
+	misses   *misses // a pointer, so that Store stays comparable
 }
 
 var (
@@ -104,7 +104,7 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{c: c, o: o}
+	s := &Store{c: c, o: o, misses: new(misses)}
 	var cfg usersessions.Config[[]byte]
 	if o.User != nil {
 		cfg.UserOf = s.userOf
