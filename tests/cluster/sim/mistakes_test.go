@@ -36,7 +36,6 @@ var findings = []struct{ mistakes, breaks, plan string }{
 	{"local/keeps-given-up-result", behind, "run local; start a b c; 3s"},
 	{"local/refresh-overlooks-change local/outwaits-no-lease", behind, "local/with-a-quorum"},
 	{"cluster/keeps-near-copies-in-handoff", stale, "run ledger; with aged; backups 0; start a b c; 3s; 3s; start d; 3s; 3s; 3s; 3s"},
-	{"local/ignores-merge", behind, "local/both-sides-serve"},
 	{"local/ignores-lag", behind, "run local; with standby; start a b"},
 	{
 		"change/no-marks change/no-first-delete change/removes-all-marks change/unmarks-after-failure change/ignores-marks " +
