@@ -1,8 +1,8 @@
 // Demo-node is one peercache node as a process, with an HTTP interface to its sessions and
 // caches. It is for trying and testing a cluster. An application does not need it: it uses
-// package cluster.
+// package cluster. Give every node -join, so that it finds the others after a restart:
 //
-//	demo-node -name n1 -bind 127.0.0.1:7946 -http 127.0.0.1:8080
+//	demo-node -name n1 -bind 127.0.0.1:7946 -http 127.0.0.1:8080 -join 127.0.0.1:7956
 //	demo-node -name n2 -bind 127.0.0.1:7956 -http 127.0.0.1:8081 -join 127.0.0.1:7946
 //
 // A web page at its HTTP address shows the cluster. The same as text, once or every second:
