@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick one beside recovery base build node micro vet
+.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick tables one beside recovery base build node micro vet
 
 bench: build node ## all published tables and charts, in 37 minutes at most, or 54 with TRACES; rewrites results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),53m15s -traces "$(TRACES)",36m45s) -node $(BIN)/peercache $(ARGS)
@@ -30,6 +30,9 @@ bench-hang: build ## what a paused replica costs the others, 5 rounds; replaces 
 bench-quick: build ## one short round of everything (5 minutes); writes results/quick/
 	$(BIN)/bench -quick -out results/quick $(ARGS)
 
+tables: build ## measures nothing; regenerates results/latest.md, the charts and both READMEs' tables from the saved results
+	$(BIN)/bench -tables $(ARGS)
+
 one: build ## one of them: make one BENCH=remote
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
@@ -38,8 +41,8 @@ beside: build base ## the same with the library of another commit first: make be
 	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
-recovery: base ## many replicas pause and return, first with the library of the commit BASE
-	$(GO) run -modfile $(BIN)/base/bench/go.mod ./recovery $(ARGS)
+recovery: $(if $(BASE),base) ## many replicas pause and resume; with BASE, the library of that commit is measured first
+	$(if $(BASE),$(GO) run -modfile $(BIN)/base/bench/go.mod ./recovery $(ARGS))
 	$(GO) run ./recovery $(ARGS)
 
 base:

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -113,18 +112,13 @@ func timeFor(list []bench.Bench) (sum time.Duration) {
 	return sum
 }
 
-// save writes the results so far, and the tables of both READMEs if the folder is the published one.
+// save writes the results so far.
 func (r *results) save(o options, measured []string) error {
-	all := results{head: r.head, rows: r.rows, notes: slices.Clone(r.notes), failed: r.failed}
+	all := results{head: r.head, rows: r.rows, notes: slices.Clone(r.notes), failed: slices.Clone(r.failed)}
 	if o.update {
 		if err := all.keepOthers(o.out, measured); err != nil {
 			return err
 		}
 	}
-	err := all.write(o.out)
-	if filepath.Clean(o.out) != published {
-		return err
-	}
-	tables := func(page string, rows []report.Row) (string, error) { return bench.Summarize(page, all.head, rows) }
-	return errors.Join(err, summarize("README.md", tables, all.rows), summarize("../README.md", bench.Headline, all.rows))
+	return all.publish(o.out)
 }

@@ -25,9 +25,8 @@ var (
 )
 
 var (
-	requestCPU        = shown{"CPU µs a request", cpuFigure}
-	databaseCPU       = shown{"Of that, the database", databaseFigure}
-	queriesPerRequest = shown{"Queries a request", perRequestFigure}
+	requestCPU        = shown{"CPU µs per request", cpuFigure}
+	queriesPerRequest = shown{"Queries per request", perRequestFigure}
 )
 
 var storefrontBases = []string{storefront.NoCache, storefront.Redis}
@@ -60,7 +59,6 @@ func databaseSummary(all results) *report.Table {
 	addWorkloads(requestCPU)
 	addLine(workload{"database", emptyRequests.name, "Empty requests, 3 replicas"}, cpuFigure)
 	addLine(workload{"database12", emptyRequests.name, "The same, 12 replicas"}, cpuFigure)
-	addWorkloads(databaseCPU)
 	addWorkloads(queriesPerRequest)
 	addTitle(t, "The long tail on 3 replicas")
 	for _, f := range []shown{{"A list, p50 µs", listFigure}, {"A list, p95 µs", slowListFigure}, {"A write, p50 µs", writeFigure}} {
@@ -71,7 +69,7 @@ func databaseSummary(all results) *report.Table {
 
 func changesSummary(all results) *report.Table {
 	t := &report.Table{Head: []string{
-		"CPU µs a request", "no cache, 3 replicas", "local", "local ÷ no cache", "no cache, 12 replicas", "local", "local ÷ no cache",
+		"CPU µs per request", "no cache, 3 replicas", "local", "local ÷ no cache", "no cache, 12 replicas", "local", "local ÷ no cache",
 	}}
 	for _, v := range risingChanges() {
 		line := []string{v.name}
@@ -85,7 +83,7 @@ func changesSummary(all results) *report.Table {
 }
 
 func hitsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"ns a hit", "local", "otter", "otter with a time to live", "local ÷ otter", "local's allocations", "otter's"}}
+	t := &report.Table{Head: []string{"ns per hit", "local", "otter", "otter with a TTL", "local ÷ otter", "local's allocations", "otter's"}}
 	for _, callers := range hitCallers {
 		rows := all.where(func(r report.Row) bool { return r.Callers == callers })
 		ours, otter := rows.row(local.LocalCache, ""), rows.row(local.Otter, "")

@@ -41,7 +41,7 @@ func (all results) contenders(kase string) (ours, redis, caching report.Row) {
 	return all.row(product.Peercache, kase), redis, all.row(cachingRedis.name, cachingRedis.kase)
 }
 
-var headlineBenches = []string{"sessions", "sessions12", "delay", "catalogue", "database", "database12"}
+var headlineBenches = []string{"delay", "sessions12", "database", "database12"}
 
 // Headline returns the project's README with the table of these rows.
 func Headline(readme string, rows []report.Row) (string, error) {
@@ -55,28 +55,22 @@ func headlineTable(all results) *report.Table {
 		ours, redis, caching := all.of(bench).contenders(oneBackup)
 		t.Add(label, briefCell(ours, figure), briefCell(redis, figure), briefCell(caching, figure), "")
 	}
-	addRequests := func(label, bench, kase, ours string) {
+	addRequests := func(label, bench, kase string) {
 		line := []any{label}
-		for _, kind := range []string{ours, storefront.Redis, storefront.RedisCaching, storefront.NoCache} {
+		for _, kind := range []string{storefront.Local, storefront.Redis, storefront.RedisCaching, storefront.NoCache} {
 			line = append(line, briefCell(all.of(bench).row(kind, kase), cpuFigure))
 		}
 		t.Add(line...)
 	}
 
-	addTitle(t, "Sessions, three replicas")
-	addCalls("Stale reads in a million", "sessions", "stale_per_million_reads")
-	addCalls("A typical read, µs", "delay", "read_p50_us")
-	addCalls("A typical write, µs", "delay", "write_p50_us")
-	addCalls("Memory of all processes, MB", "sessions", "rss_mb")
+	// Slower writes are the price of avoiding stale reads, so these three figures must come from the same calls.
+	addCalls("Session read, 3 replicas (median µs)", "delay", "read_p50_us")
+	addCalls("Session write, 3 replicas (median µs)", "delay", "write_p50_us")
+	addCalls("Stale reads per million in that run", "delay", "stale_per_million_reads")
 
-	addTitle(t, "CPU µs a call, at full load")
-	addCalls("A warm catalogue, three replicas", "catalogue", cpuFigure)
-	addCalls("Sessions, twelve replicas", "sessions12", cpuFigure)
-
-	addTitle(t, "CPU µs a request, with PostgreSQL")
-	addRequests("Local cache, few keys, three replicas", "database", smallCatalogue.name, storefront.Local)
-	addRequests("Local cache, many keys, twelve replicas", "database12", longTail.name, storefront.Local)
-	addRequests("Shared cache, expensive query, twelve replicas", "database12", expensiveQuery.name, storefront.Shared)
+	addCalls("Sessions at full load, 12 replicas (CPU µs per call)", "sessions12", cpuFigure)
+	addRequests("Local cache, few keys, 3 replicas (CPU µs per request)", "database", smallCatalogue.name)
+	addRequests("Local cache, many keys, 12 replicas (CPU µs per request)", "database12", longTail.name)
 	return t
 }
 

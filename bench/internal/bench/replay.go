@@ -59,7 +59,7 @@ func (r *Run) replayWorkload(ctx context.Context, w replay.Workload) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", p.Name, err)
 			}
-			r.Log("%s: %s makes %.0f queries in 1,000 reads", w.Name(), p.Name, result.Queries)
+			r.Log("%s: %s makes %.0f queries per 1,000 reads", w.Name(), p.Name, result.Queries)
 			row := &rows[i]
 			row.Product, row.Case = p.Name, w.Name()
 			row.Rounds++
@@ -75,7 +75,7 @@ func (r *Run) replayWorkload(ctx context.Context, w replay.Workload) error {
 }
 
 func replaySummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"queries in 1,000 reads", "peercache", "Redis", "groupcache-go", "one exact LRU", "peercache ÷ Redis"}}
+	t := &report.Table{Head: []string{"queries per 1,000 reads", "peercache", "Redis", "groupcache-go", "one exact LRU", "peercache ÷ Redis"}}
 	for _, ours := range all.where(func(r report.Row) bool { return r.Product == product.Peercache }) {
 		cells := []any{ours.Case}
 		for _, p := range product.Replayers() {

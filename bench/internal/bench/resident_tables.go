@@ -19,7 +19,7 @@ func residentSummary(all results) *report.Table {
 
 func entriesSummary(all results) *report.Table {
 	names := append([]string{product.Peercache}, residentRivals...)
-	t := &report.Table{Head: append([]string{"resident bytes an entry"}, names...)}
+	t := &report.Table{Head: append([]string{"resident bytes per entry"}, names...)}
 	for _, c := range plainValues {
 		cells := []any{c.name}
 		for _, name := range names {
@@ -31,7 +31,7 @@ func entriesSummary(all results) *report.Table {
 }
 
 func pricesSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"CPU ns a call", "`Set` with room", "full", "ratio", "`Get` with room", "full", "ratio"}}
+	t := &report.Table{Head: []string{"CPU ns per call", "`Set` with room", "full", "ratio", "`Get` with room", "full", "ratio"}}
 	for _, c := range plainValues {
 		full, roomy := all.row(product.Peercache, c.name), all.row(withRoom, c.name)
 		cells := []any{c.name}

@@ -26,20 +26,24 @@ type shown struct{ head, figure string }
 var summaries = []summary{
 	{"database", storefrontBenches, databaseSummary},
 	{"changes", changesBenches, changesSummary},
-	listing("idle", caseOf, []shown{{"CPU ms a second", idleCPUFigure}, {"wakes a second", wakesFigure}, {"packets a second", packetsFigure}}),
+	listing("idle", caseOf, []shown{{"CPU ms per second", idleCPUFigure}, {"wakes per second", wakesFigure}, {"packets per second", packetsFigure}}),
 	{"hits", []string{"local"}, hitsSummary},
 	{"workloads", benchesOf(workloads), workloadsSummary},
 	{"views", benchesOf(visitedSites), viewsSummary},
 	listing("sessions", label, []shown{
-		{"CPU µs a call", cpuFigure}, {"stale reads in a million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
+		{"CPU µs per call", cpuFigure}, {"stale reads per million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
 	}),
-	listing("catalogue-full", caseOf, []shown{{"% of hits from another node", "remote_hits_percent"}, {"loads in 1,000 reads", "loads_per_thousand_reads"}}),
+	listing("catalogue-full", caseOf, []shown{{"% of hits from another node", "remote_hits_percent"}, {"loads per 1,000 reads", "loads_per_thousand_reads"}}),
 	{"replay", []string{"replay"}, replaySummary},
 	{"resident", residentBenches, residentSummary},
 	{"entries", residentBenches, entriesSummary},
 	{"prices", residentBenches, pricesSummary},
 	listing("delay", label, []shown{
-		{"read, p50 µs", "read_p50_us"}, {"p99", "read_p99_us"}, {"write, p50 µs", "write_p50_us"}, {"p99", "write_p99_us"},
+		{"read, p50 µs", "read_p50_us"},
+		{"p99", "read_p99_us"},
+		{"write, p50 µs", "write_p50_us"},
+		{"p99", "write_p99_us"},
+		{"stale reads per million", "stale_per_million_reads"},
 	}),
 	listing("waves", caseOf, []shown{
 		{"MB needed", "needed_mb"},
@@ -211,7 +215,7 @@ func listRows(all results, name func(report.Row) string, columns []shown) *repor
 
 func workloadsSummary(all results) *report.Table {
 	t := &report.Table{Head: []string{
-		"CPU µs a call", "peercache", "Redis", "with client-side caching", "groupcache-go", "peercache ÷ Redis", "÷ client-side caching",
+		"CPU µs per call", "peercache", "Redis", "with client-side caching", "groupcache-go", "peercache ÷ Redis", "÷ client-side caching",
 	}}
 	for _, w := range workloads {
 		ours, redis, caching := all.of(w.bench).contenders(w.kase)
@@ -223,7 +227,7 @@ func workloadsSummary(all results) *report.Table {
 }
 
 func viewsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"CPU µs a page view", "peercache", "Redis", "peercache ÷ Redis"}}
+	t := &report.Table{Head: []string{"CPU µs per page view", "peercache", "Redis", "peercache ÷ Redis"}}
 	for _, w := range visitedSites {
 		ours, redis, _ := all.of(w.bench).contenders(w.kase)
 		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), quotient(ours, redis, cpuFigure))
@@ -232,7 +236,7 @@ func viewsSummary(all results) *report.Table {
 }
 
 func redisSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"CPU µs a command", "peercache", "Redis", "peercache ÷ Redis"}}
+	t := &report.Table{Head: []string{"CPU µs per command", "peercache", "Redis", "peercache ÷ Redis"}}
 	for _, size := range []struct{ kase, label string }{{noBackup, "one node"}, {oneBackup, "three nodes"}} {
 		for _, command := range []string{"GET", "SET"} {
 			ours, theirs := all.servers(command, size.kase)
@@ -266,7 +270,7 @@ func pubsubSummary(all results) *report.Table {
 			add(c.kase, "p99 µs", "p99_us")
 			continue
 		}
-		add(c.kase, "CPU µs a message", cpuFigure)
+		add(c.kase, "CPU µs per message", cpuFigure)
 	}
 	return t
 }

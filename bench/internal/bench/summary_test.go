@@ -52,7 +52,7 @@ func TestBothPagesShowTheSameMedians(t *testing.T) {
 		recorded("sessions12", product.Peercache, oneBackup, cpuFigure, 1, 2, 3, 4, 50),
 		recorded("sessions12", plainRedis.name, "", cpuFigure, 20, 12, 4))
 	wantIn(t, benchmarks, "Sessions, 12 replicas | 3 (1–50) | 12 (4–20), n=3 | | | 0.25 |")
-	wantIn(t, project, "Sessions, twelve replicas | 3 | 12, n=3 |")
+	wantIn(t, project, "12 replicas (CPU µs per call) | 3 | 12, n=3 |")
 }
 
 func TestBothPagesShowTheDatabase(t *testing.T) {
@@ -62,7 +62,14 @@ func TestBothPagesShowTheDatabase(t *testing.T) {
 		recorded("database", storefront.Local, smallCatalogue.name, cpuFigure, 200),
 		recorded("database", storefront.Shared, smallCatalogue.name, cpuFigure, 600))
 	wantIn(t, benchmarks, "| A small catalogue, 3 replicas | 400, n=1 | 500, n=1 | | 200, n=1 | 600, n=1 | 0.50 | 0.40 |")
-	wantIn(t, project, "few keys, three replicas | 200, n=1 | 500, n=1 | | 400, n=1 |")
+	wantIn(t, project, "few keys, 3 replicas (CPU µs per request) | 200, n=1 | 500, n=1 | | 400, n=1 |")
+}
+
+func TestHeadlineTakesStaleReadsFromTheRunOfItsLatencies(t *testing.T) {
+	_, project := pagesWith(t,
+		recorded("sessions", cachingRedis.name, cachingRedis.kase, "stale_per_million_reads", 900),
+		recorded("delay", cachingRedis.name, cachingRedis.kase, "stale_per_million_reads", 7))
+	wantIn(t, project, "| | | 7, n=1 |")
 }
 
 func TestHeadlineIsShortAndHasThePublishedFigures(t *testing.T) {
@@ -85,8 +92,8 @@ func TestHeadlineIsShortAndHasThePublishedFigures(t *testing.T) {
 		figures = append(figures, line[1:]...)
 	}
 	figures = slices.DeleteFunc(figures, func(text string) bool { return text == "" })
-	if len(figures) == 0 || len(figures) > 30 {
-		t.Errorf("the table has %d figures, want 1 to 30", len(figures))
+	if len(figures) == 0 || len(figures) > 20 {
+		t.Errorf("the table has %d figures, want 1 to 20", len(figures))
 	}
 	for _, figure := range figures {
 		median, _, _ := strings.Cut(figure, ", n=")

@@ -36,25 +36,6 @@ func Tables(w io.Writer, rows []report.Row) error {
 	return nil
 }
 
-// BeyondReadme returns the rows for the page that stands beside the README. It leaves out the benches whose tables would
-// mostly repeat the README's, and the repeated columns of others.
-func BeyondReadme(rows []report.Row) (rest []report.Row) {
-	repeated := slices.Concat(changesBenches, residentBenches, []string{"idle", "local", "catalogue-full", "waves", "hang"})
-	for _, r := range rows {
-		if slices.Contains(repeated, r.Bench) {
-			continue
-		}
-		if slices.Contains(storefrontBenches, r.Bench) {
-			r.Figures = maps.Clone(r.Figures)
-			for _, figure := range []string{cpuFigure, databaseFigure, perRequestFigure} {
-				delete(r.Figures, figure)
-			}
-		}
-		rest = append(rest, r)
-	}
-	return rest
-}
-
 type column struct {
 	head string
 	cell func(r *report.Row) string
