@@ -141,10 +141,10 @@ type Config struct {
 	// it keeps none. By default a copy stays until its entry changes, for an hour at most. It stays for DefaultNearTTL if
 	// its cache is often written. If a node that has a copy does not answer, a Set waits for Failover at most.
 	NearTTL time.Duration
-	// RequestTimeout limits every call, in addition to its context. Only Update, Edit, Wait, Watch and callers with
-	// a loader wait as long as their contexts allow, and Change waits for a failover and for its commit. A local cache's
-	// Delete waits for a failover too. A shared cache can give its calls more time: see Options.WriteTimeout and
-	// Options.WaitForFailover. A call with many keys or tags may take this long for each batch of them. Default 1 s.
+	// RequestTimeout limits a call, or each batch of a call with many keys or tags, in addition to its context. Default 1 s.
+	// Update, Edit, Wait, Watch and callers with a loader wait as long as their contexts allow. Change waits for a failover
+	// and for its commit. A local cache's Delete, InvalidateTags and Clear have 8 s, or Failover plus 2 s if that is longer.
+	// A shared cache can give its calls more time: see Options.WriteTimeout and Options.WaitForFailover.
 	RequestTimeout time.Duration
 	// JoinWait is how long a node that finds no active member waits before it starts
 	// alone, or a Client before it gives up. Default 2 s. Without Join and Discover it does not wait.

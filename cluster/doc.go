@@ -34,8 +34,8 @@
 //
 // # What every service needs
 //
-//   - [Start] starts the node. Between machines, set the four fields above. Also set [Config].Memory,
-//     the node's budget for entries, and [Config].Logger, without which the node logs nothing.
+//   - [Start] starts the node. Between machines, set Bind, Peer, Join and Secret in its [Config]. Memory is
+//     the node's budget for entries. Without a Logger, which [ConfigFromEnv] sets, the node logs nothing.
 //   - [NewCache] opens a cache that you fill yourself. [Options].TTL says how long its values live.
 //   - [Cache.Get], [Cache.Set] and [Cache.Delete] use it, and [IsMiss] tells a miss from a failure.
 //   - [Node.Ready] answers your readiness probe.
@@ -50,7 +50,7 @@
 //     queries, and a change invalidates the values on all replicas.
 //   - For expensive queries, or more data than one replica can hold, use a shared one, from [NewLoadingCache].
 //
-// One Change can name both kinds:
+// One Change can invalidate both kinds:
 //
 //	users, err := local.New(node, "users", local.Options[int64, User]{Load: queryUser})
 //	reports, err := cluster.NewLoadingCache(node, "reports", cluster.Options[Report]{Load: queryReport})
@@ -58,6 +58,7 @@
 //	commit := func(context.Context) error { return tx.Commit() } // run the statements before, see Node.Change
 //	err = node.Change(ctx, commit, users.ForKeys(42), reports.ForKeys("sales"))
 //
+// For contended rows, call [Node.BeginChange] before the transaction, so that it waits for slow replicas without row locks.
 // docs/database.md has the recipes. If other programs write to your PostgreSQL, use package outbox.
 //
 // # For failures
