@@ -4,15 +4,43 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 )
+
+// nodeLayers lists the parts of the node from top to bottom, each with the parts that it imports.
+var nodeLayers = []struct{ name, imports string }{
+	{"node", "all"},
+	{"typedcache", "removal waiting permits loading listing calls journal callback gate client memory members"},
+	{"removal", "listing calls asks callback gate lifecycle client members roster peers slots"},
+	{"waiting", "calls gate server members peers"},
+	{"permits", "asks gate members peers"},
+	{"loading", "calls callback gate slots"},
+	{"listing", "calls asks callback gate server members roster peers slots"},
+	{"calls", "hotkeys callback gate server memory client members peers slots"},
+	{"asks", "callback gate members"},
+	{"journal", "gate client members roster peers"},
+	{"hotkeys", ""},
+	{"callback", "gate"},
+	{"gate", "members"},
+	{"server", "memory lifecycle client members roster contents peers slots"},
+	{"memory", "members slots"},
+	{"lifecycle", "restart members waves roster datadir contents peers slots"},
+	{"client", "members roster peers"},
+	{"members", "reach restart waves roster peers slots"},
+	{"reach", "roster peers"},
+	{"restart", "roster datadir"},
+	{"waves", "roster"},
+	{"datadir", "slots"},
+	{"contents", "peers slots"},
+	{"peers", "roster"},
+	{"slots", ""},
+	{"roster", ""},
+}
 
 // nodePackage is what the product's files of a package in internal/node have.
 type nodePackage struct {
@@ -57,26 +85,14 @@ func (p *nodePackage) add(file *ast.File) {
 	}
 }
 
-func readArchitecture(t *testing.T) string {
-	b, err := os.ReadFile("../../docs/internals/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
-}
-
-// A row of the table names exactly the rows that its package imports, and these stand below it. A package without a row
+// A row of nodeLayers names exactly the rows that its package imports, and these stand below it. A package without a row
 // is shared, and imports none that has one.
-func TestNodeImportsWhatTheArchitectureSays(t *testing.T) {
-	rows := regexp.MustCompile("(?m)^\\| \\[`(\\w+)`\\]\\(\\S*/internal/node\\S*\\) \\|[^|\\n]*\\|([^|\\n]*)\\|$").FindAllStringSubmatch(readArchitecture(t), -1)
+func TestNodeImportsFollowItsLayers(t *testing.T) {
 	var order []string
 	mayCall := make(map[string][]string)
-	for _, row := range rows {
-		order = append(order, row[1])
-		mayCall[row[1]] = regexp.MustCompile(`\w+`).FindAllString(row[2], -1)
-	}
-	if len(order) < 20 || order[0] != "node" {
-		t.Fatalf("the table has the rows %q", order)
+	for _, row := range nodeLayers {
+		order = append(order, row.name)
+		mayCall[row.name] = strings.Fields(row.imports)
 	}
 	for name, p := range readNodePackages(t) {
 		if name == "node" {
@@ -84,12 +100,12 @@ func TestNodeImportsWhatTheArchitectureSays(t *testing.T) {
 		}
 		for _, imported := range p.imports {
 			if slices.Contains(order, imported) && !slices.Contains(mayCall[name], imported) {
-				t.Errorf("%s imports %s, which architecture.md does not allow", name, imported)
+				t.Errorf("%s imports %s, which nodeLayers does not allow", name, imported)
 			}
 		}
 		for _, called := range mayCall[name] {
 			if !slices.Contains(p.imports, called) || slices.Index(order, called) <= slices.Index(order, name) {
-				t.Errorf("architecture.md lets %s call %s, which it does not import, or which is not below it", name, called)
+				t.Errorf("nodeLayers lets %s call %s, which it does not import, or which is not below it", name, called)
 			}
 		}
 	}
