@@ -127,8 +127,8 @@ func number(yes bool) float64 {
 }
 
 var (
-	verdict   = desc("verdict", "1 for the level of the cluster's verdict, and 0 for the other levels.", "level")
-	condition = desc("condition", "1 while a condition holds in the cluster, for each cache or else each member that it is about.", "condition", "level", "cache", "member")
+	verdict   = desc("verdict", "1 for the cluster's current level (red, amber, unknown, busy or green), and 0 for the others. A client asks a member at each scrape.", "level")
+	condition = desc("condition", "1 while a condition holds in the cluster, for each affected cache or else each affected member.", "condition", "level", "cache", "member")
 )
 
 func collectVerdict(v health.Verdict, out chan<- prometheus.Metric) {

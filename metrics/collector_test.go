@@ -128,7 +128,7 @@ func TestNamesOfCaches(t *testing.T) {
 		t.Errorf("first %q, then %q", before, after)
 	}
 	want := fmt.Sprintf(`
-# HELP peercache_caches Caches that the cluster knows. The limit is 4,096.
+# HELP peercache_caches Caches that this node knows to have been written to. The limit is 4,096.
 # TYPE peercache_caches gauge
 peercache_caches %d
 `, 4+2*maxCaches)

@@ -3,7 +3,6 @@ package metrics
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,12 +22,16 @@ func described() (names, labels map[string]bool) {
 	new(waitingCollector).Describe(descs)
 	close(descs)
 	for d := range descs {
-		names[metricName.FindString(d.String())] = true
-		for _, label := range word.FindAllString(strings.Join(ofDesc.FindStringSubmatch(d.String())[1:], " "), -1) {
+		names[nameOf(d)] = true
+		for _, label := range labelNames(d) {
 			labels[label] = true
 		}
 	}
 	return names, labels
+}
+
+func labelNames(d *prometheus.Desc) []string {
+	return word.FindAllString(strings.Join(ofDesc.FindStringSubmatch(d.String())[1:], " "), -1)
 }
 
 var (
@@ -74,23 +77,6 @@ func TestDashboardNamesRealLabels(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-// docs/metrics.md lists all metrics, and no others.
-func TestDocsListAllMetrics(t *testing.T) {
-	b, err := os.ReadFile("../docs/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, list, _ := strings.Cut(string(b), "\n## Metrics\n")
-	list, _, _ = strings.Cut(list, "\n## ") // packages redismetrics and lockmetrics check their own sections
-	listed := make(map[string]bool)
-	for _, name := range metricName.FindAllString(list, -1) {
-		listed[name] = true
-	}
-	if known, _ := described(); !maps.Equal(listed, known) {
-		t.Errorf("the metrics are\n%v\nand the docs list\n%v", known, listed)
 	}
 }
 

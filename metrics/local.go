@@ -8,10 +8,10 @@ import (
 )
 
 var (
-	localDrops     = desc("local_drops_total", "Times that local caches have dropped values which the application has not named.", "reason")
-	localLastDrop  = desc("local_last_drop_timestamp_seconds", "When they last did.", "reason")
-	localOlderNode = desc("local_older_node", "1 while local caches send every read to their loaders, because this node has v0.8.0 or older.", "member")
-	localUnreached = desc("local_unreached", "1 while changes of local caches fail here, because others list this member and it cannot be reached.", "member")
+	localDrops     = desc("local_drops_total", "Times that local caches dropped values which the application had not invalidated.", "reason")
+	localLastDrop  = desc("local_last_drop_timestamp_seconds", "Time of the last drop counted in peercache_local_drops_total.", "reason")
+	localOlderNode = desc("local_older_node", "1 while local caches send every read to their loaders, because the named node runs v0.8.0 or older.", "member")
+	localUnreached = desc("local_unreached", "1 while changes of local caches fail, because this node cannot reach a member that others still list.", "member")
 )
 
 // collectLocal collects nothing on a node without a local cache.

@@ -10,8 +10,8 @@ import (
 )
 
 var (
-	waitingFor = desc("start_waiting_for", "1 for each node that this one waits for before it serves. The label is empty if it waits for its clock.", "node")
-	waitLeft   = desc("start_wait_seconds", "How much longer this node waits. The label says what it does then: it will restore its file, set_aside the file, or start_empty.", "then", "file")
+	waitingFor = desc("start_waiting_for", "1 for each node that this one is waiting for at startup. The label is empty if it is waiting for its clock.", "node")
+	waitLeft   = desc("start_wait_seconds", "Time left to wait at startup. The labels name the snapshot and what happens next: restore, set_aside or start_empty.", "then", "file")
 )
 
 // NewWaitingCollector returns a collector for a node that does not serve yet, because cluster.Start

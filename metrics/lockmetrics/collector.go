@@ -25,9 +25,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("peercache_locks_"+name, help, nil, labels), kind, value)
 	}
 	send(prometheus.GaugeValue, "held", "Locks that this node holds.", float64(s.Held))
-	send(prometheus.GaugeValue, "waiting", "Calls of Lock that wait.", float64(s.Waiting))
+	send(prometheus.GaugeValue, "waiting", "Calls of Lock that are waiting.", float64(s.Waiting))
 	send(prometheus.CounterValue, "acquired_total", "Locks that were taken.", float64(s.Acquired))
-	send(prometheus.CounterValue, "failed_total", "Calls of Lock and TryLock that failed, other than for a lock that is held.", float64(s.Failed))
-	send(prometheus.CounterValue, "lost_total", "Locks that ended before their Unlock.", float64(s.Lost))
-	send(prometheus.CounterValue, "renewals_failed_total", "Renewals that failed. They are repeated until the lock is lost.", float64(s.RenewalsFailed))
+	send(prometheus.CounterValue, "failed_total", "Calls of Lock and TryLock that failed, unless the lock was held or the caller canceled.", float64(s.Failed))
+	send(prometheus.CounterValue, "lost_total", "Locks that ended before their Unlock. Another caller may have held them meanwhile.", float64(s.Lost))
+	send(prometheus.CounterValue, "renewals_failed_total", "Failed renewals. They are retried until the lock is lost.", float64(s.RenewalsFailed))
 }

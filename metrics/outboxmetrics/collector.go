@@ -28,7 +28,7 @@ func (collector) Describe(out chan<- *prometheus.Desc) {
 func (c collector) Collect(out chan<- prometheus.Metric) { collect(c.stats(), c.warnings(), out) }
 
 func collect(s outbox.Stats, warnings []outbox.Warning, out chan<- prometheus.Metric) {
-	warning := prometheus.NewDesc("peercache_outbox_warning", "1 for a table that the outbox cannot fully follow.", []string{"table", "problem"}, nil)
+	warning := prometheus.NewDesc("peercache_outbox_warning", "1 for a table that the outbox cannot fully follow. The problem is no_triggers, no_keys or old_migration.", []string{"table", "problem"}, nil)
 	for _, w := range warnings {
 		out <- prometheus.MustNewConstMetric(warning, prometheus.GaugeValue, 1, w.Table, w.Problem)
 	}
@@ -41,11 +41,11 @@ func collect(s outbox.Stats, warnings []outbox.Warning, out chan<- prometheus.Me
 	}
 	send(prometheus.GaugeValue, "working", "1 if this replica polls for its cluster.", working)
 	send(prometheus.GaugeValue, "oldest_record_seconds", "Age of the oldest record at the last poll.", s.OldestRecord.Seconds())
-	send(prometheus.GaugeValue, "since_success_seconds", "Time since a poll last ended without a failure.", s.SinceSuccess.Seconds())
+	send(prometheus.GaugeValue, "since_success_seconds", "Time since the last successful poll.", s.SinceSuccess.Seconds())
 	send(prometheus.GaugeValue, "followers_outside", "Followers outside this cluster, for which records are kept.", float64(s.Outside))
 	send(prometheus.GaugeValue, "unfollowed_records", "Records of caches that no replica follows.", float64(s.Unfollowed))
-	send(prometheus.CounterValue, "applied_total", "Records whose entries this replica has removed.", float64(s.Applied))
-	send(prometheus.CounterValue, "dropped_total", "Records with an impossible key or tag.", float64(s.Dropped))
+	send(prometheus.CounterValue, "applied_total", "Records whose entries this replica invalidated.", float64(s.Applied))
+	send(prometheus.CounterValue, "dropped_total", "Records with an invalid key or tag.", float64(s.Dropped))
 	send(prometheus.CounterValue, "clears_total", "Times that the follower has cleared a cache.", float64(s.Clears))
-	send(prometheus.CounterValue, "failures_total", "Polls that failed, and were repeated.", float64(s.Failures))
+	send(prometheus.CounterValue, "failures_total", "Polls that failed, or found a key that does not fit a local cache's key type.", float64(s.Failures))
 }

@@ -23,18 +23,18 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	connections    = desc("connections", "Open connections of Redis clients.")
-	buffered       = desc("buffered_bytes", "Memory of commands and replies in progress.")
+	buffered       = desc("buffered_bytes", "Memory used by commands and replies in progress, beyond 32 KiB per connection.")
 	accepted       = desc("connections_accepted_total", "Connections that were accepted.")
 	commands       = desc("commands_total", "Commands that clients have sent.")
-	errorReplies   = desc("error_replies_total", "Replies that were errors, the clients' own mistakes included.")
+	errorReplies   = desc("error_replies_total", "Error replies, including those for the clients' own mistakes.")
 	refusedAuths   = desc("auths_refused_total", "Logins with a wrong user or password.")
-	refusedDeleted = desc("sets_refused_deleted_total", "Late writes of a deleted key that were answered with OK, and stored nothing.")
-	failures       = desc("errors_total", "Commands and connections that failed, by cause.", "cause")
-	fill           = desc("collection_fill_ratio", "Size of the largest growing hash, set or sorted set over the limit of a value, from a quarter on.", "cache", "type")
-	stalled        = desc("clients_stalled", "Subscribers and other clients that do not read now.")
-	closed         = desc("connections_closed_total", "Connections that the node has closed or refused, by reason.", "reason")
-	unmatched      = desc("pattern_unmatched", "1 if the pattern of a cache has never matched a key, although clients write other keys.", "cache")
-	rewritten      = desc("deleted_rewritten_total", "Dropped writes of a deleted key that was written again and again. They may be lost logins.", "cache")
+	refusedDeleted = desc("sets_refused_deleted_total", "Late writes of a deleted key that got their usual reply but stored nothing. These are normal.")
+	failures       = desc("errors_total", "Failed commands and connections.", "cause")
+	fill           = desc("collection_fill_ratio", "Size of the largest hash, set or sorted set that grew in the last 15 minutes, divided by -max-value. It appears above 0.25, and writes are refused above 1.", "cache", "type")
+	stalled        = desc("clients_stalled", "Subscribers and other clients that have stopped reading.")
+	closed         = desc("connections_closed_total", "Connections that the node closed or refused.", "reason")
+	unmatched      = desc("pattern_unmatched", "Set to 1 if the cache's pattern has never matched a key on any node, although this node's clients write other keys.", "cache")
+	rewritten      = desc("deleted_rewritten_total", "Repeated writes of a deleted key that keep-deleted dropped. They may be lost logins.", "cache")
 )
 
 func (c collector) Describe(descs chan<- *prometheus.Desc) {
