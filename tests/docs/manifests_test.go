@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/cluster"
 )
 
 // blocks returns what is indented below each line of a manifest that begins with key.
@@ -76,5 +78,49 @@ func TestManifestsStayOutOfAMesh(t *testing.T) {
 func TestImageIsBuiltWithTheCurrentGo(t *testing.T) {
 	if want := "FROM golang:1 AS build"; !strings.Contains(readText(t, "../../deploy/Dockerfile"), want) {
 		t.Errorf("the Dockerfile lacks %q", want)
+	}
+}
+
+// quorumManifest applies the diffs of the operations page to its manifest, as a reader does.
+func quorumManifest(t *testing.T) string {
+	t.Helper()
+	page := readText(t, "../../docs/operations.md")
+	_, rest, _ := strings.Cut(page, "```yaml\n")
+	manifest, _, _ := strings.Cut(rest, "```")
+	for _, diff := range regexp.MustCompile("(?s)```diff\n(.*?)```").FindAllStringSubmatch(page, -1) {
+		before, after := "\n", "\n"
+		for line := range strings.Lines(diff[1]) {
+			if line[0] != '+' {
+				before += line[1:]
+			}
+			if line[0] != '-' {
+				after += line[1:]
+			}
+		}
+		if count := strings.Count(manifest, before); count != 1 {
+			t.Fatalf("the manifest has these lines %d times, want once:%s", count, before)
+		}
+		manifest = strings.Replace(manifest, before, after, 1)
+	}
+	return manifest
+}
+
+func TestManifestWithAQuorum(t *testing.T) {
+	const replicas = 3
+	manifest := quorumManifest(t)
+	for _, want := range []string{"kind: StatefulSet", fmt.Sprintf("  replicas: %d\n", replicas), "  podManagementPolicy: Parallel"} {
+		if !strings.Contains(manifest, "\n"+want) {
+			t.Errorf("the manifest lacks %q", want)
+		}
+	}
+	for _, variable := range regexp.MustCompile(`name: (\w+), value: "(\d+)"`).FindAllStringSubmatch(manifest, -1) {
+		t.Setenv(variable[1], variable[2])
+	}
+	config, err := cluster.ConfigFromEnv()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if config.Fence != replicas/2+1 || config.Backups != replicas-config.Fence {
+		t.Errorf("Fence %d and Backups %d do not suit %d replicas", config.Fence, config.Backups, replicas)
 	}
 }
