@@ -59,6 +59,9 @@ race_clusters() { test_at slow "${race[@]}" $few_slots -skip '^TestSim|^TestCost
 # simulate_clusters leaves out the simulator's drawn plans. With "-cpu 1", a simulation takes a fifth less CPU time.
 simulate_clusters() { test_at long $few_slots -cpu 1 -run '^TestSim' -skip '^TestSim$' "${clusters[@]}" "$@"; }
 
+# repair_costs has all slots, and takes the number of nodes. With -v, it prints its table.
+repair_costs() { test_at long -v -cpu 1 -run '^TestSimRepairCosts$' ./tests/cluster/membership -nodes "$1"; }
+
 # run_jobs calls the function job_NAME for each name, or for each of all_jobs, and ends the script.
 run_jobs() {
 	local job
