@@ -7,9 +7,11 @@ import (
 	"maps"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/peercache/peercache/bench/internal/latency"
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/local"
@@ -31,12 +33,18 @@ type status struct {
 	LastFailure time.Time
 	Sent        map[string]uint64 // messages and requests, by kind
 
+	// These are of the last return.
+	CPUAtReturn time.Duration
+	Writes      latency.Sparse
+	TimesWrites bool // Writes is not complete yet
+
 	at time.Time
 }
 
 type replica struct {
-	members int
-	node    *cluster.Node
+	members   int
+	node      *cluster.Node
+	aftermath atomic.Pointer[aftermath]
 
 	mu          sync.Mutex // guards what follows
 	failed      int
@@ -45,7 +53,10 @@ type replica struct {
 
 func serveReplica() (map[string]proc.Handler, func()) {
 	r := new(replica)
-	return map[string]proc.Handler{"start": proc.Handle(r.start), "serve": proc.Handle(r.serve), "status": proc.Handle(r.status)}, nil
+	r.aftermath.Store(new(aftermath))
+	return map[string]proc.Handler{
+		"start": proc.Handle(r.start), "serve": proc.Handle(r.serve), "expect": proc.Handle(r.expect), "status": proc.Handle(r.status),
+	}, nil
 }
 
 // start returns when the cluster is whole. The parent limits that time.
@@ -80,7 +91,9 @@ func (r *replica) serve(any) (any, error) {
 	for id := range entries {
 		r.count(write(id))
 	}
-	go r.callEvery(time.Second/2, write)
+	go r.callEvery(time.Second/2, func(id int) error {
+		return r.aftermath.Load().timeWrite(func() error { return write(id) })
+	})
 	go r.callEvery(4*time.Second, func(id int) error { return rows.Delete(ctx, id) })
 	go r.callEvery(time.Second/10, func(id int) error {
 		_, err := rows.Get(ctx, id)
@@ -107,17 +120,28 @@ func (r *replica) count(err error) {
 	r.lastFailure = time.Now()
 }
 
-func (r *replica) status(any) (status, error) {
+func (r *replica) expect(lastReturn time.Time) (any, error) {
+	r.aftermath.Store(expectReturn(lastReturn))
+	return nil, nil
+}
+
+func usedCPU() (time.Duration, error) {
 	var used syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
+	err := syscall.Getrusage(syscall.RUSAGE_SELF, &used)
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano()), err
+}
+
+func (r *replica) status(any) (status, error) {
+	cpu, err := usedCPU()
+	if err != nil {
 		return status{}, err
 	}
 	stats := r.node.Stats()
 	maps.Copy(stats.Messages, stats.Requests)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return status{
-		Whole: r.isWhole(stats), CPU: time.Duration(used.Utime.Nano() + used.Stime.Nano()),
+	return r.aftermath.Load().addTo(status{
+		Whole: r.isWhole(stats), CPU: cpu,
 		Failed: r.failed, LastFailure: r.lastFailure, Sent: stats.Messages,
-	}, nil
+	})
 }

@@ -3,10 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/bench/internal/latency"
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -39,9 +41,11 @@ func parseStory(text string) (s story, err error) {
 
 type outcome struct {
 	coldStart             time.Duration
-	calmCores             float64       // of one replica
-	furtherCPU            time.Duration // of all replicas from the first pause on, beyond that of the calm cluster
-	repaired, lastFailure time.Duration // after the last return
+	calmCores             float64            // of one replica
+	furtherCPU            time.Duration      // of all replicas from the first pause on, beyond that of the calm cluster
+	returnCPU             time.Duration      // the same from the last return on
+	writes                *latency.Histogram // see writesCountFor
+	repaired, lastFailure time.Duration      // after the last return
 	failed                int
 	sent                  map[string]uint64
 }
@@ -50,24 +54,40 @@ func (o outcome) figures() []float64 {
 	return []float64{
 		o.coldStart.Seconds(), o.calmCores * 1000, o.furtherCPU.Seconds(),
 		o.repaired.Seconds(), o.lastFailure.Seconds(), float64(o.failed),
+		o.returnCPU.Seconds(), o.writes.At(0.9).Seconds() * 1000, o.writes.Longest.Seconds() * 1000,
 	}
 }
 
-// play runs one round.
-func (s story) play(ctx context.Context, failover time.Duration) (o outcome, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+// play runs one round, in which other replicas pause for each return.
+func (s story) play(ctx context.Context, returns int, failover time.Duration) (all []outcome, err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(2+returns)*time.Minute)
 	defer cancel()
 	var f fleet
 	defer f.group.Stop()
 	began := time.Now()
 	if err := f.start(ctx, s.replicas, failover); err != nil {
-		return o, err
+		return nil, err
 	}
-	o.coldStart = time.Since(began)
-	if err := f.tell(ctx, "serve"); err != nil {
-		return o, err
+	coldStart := time.Since(began)
+	if err := f.tell(ctx, "serve", nil); err != nil {
+		return nil, err
 	}
-	warm, err := f.statusAfter(ctx, warmFor)
+	time.Sleep(warmFor)
+	for range returns {
+		o, err := s.measureReturn(ctx, &f)
+		if err != nil {
+			return nil, err
+		}
+		o.coldStart = coldStart
+		all = append(all, o)
+		f.replicas = slices.Concat(f.replicas[s.paused:], f.replicas[:s.paused])
+	}
+	return all, nil
+}
+
+// measureReturn measures the calm cluster, pauses the first replicas, and waits for the repair.
+func (s story) measureReturn(ctx context.Context, f *fleet) (o outcome, err error) {
+	warm, err := f.statusAfter(ctx, 0)
 	if err != nil {
 		return o, err
 	}
@@ -76,6 +96,13 @@ func (s story) play(ctx context.Context, failover time.Duration) (o outcome, err
 		return o, err
 	}
 	o.calmCores = float64(calm.CPU-warm.CPU) / float64(calm.at.Sub(warm.at)) / float64(s.replicas)
+	due := time.Now().Add(pausesFor + time.Duration(s.paused-1)*s.apart)
+	if s.paused == 0 {
+		due = time.Now()
+	}
+	if err := f.tell(ctx, "expect", due); err != nil {
+		return o, err
+	}
 	if err := f.pause(ctx, s); err != nil {
 		return o, err
 	}
@@ -86,6 +113,9 @@ func (s story) play(ctx context.Context, failover time.Duration) (o outcome, err
 	}
 	ran := end.at.Sub(calm.at)*time.Duration(s.replicas) - pausesFor*time.Duration(s.paused)
 	o.furtherCPU = end.CPU - calm.CPU - time.Duration(o.calmCores*float64(ran))
+	ranSinceReturn := end.at.Sub(due) * time.Duration(s.replicas)
+	o.returnCPU = end.CPU - end.CPUAtReturn - time.Duration(o.calmCores*float64(ranSinceReturn))
+	o.writes = end.Writes.Histogram()
 	o.repaired = repaired.Sub(back)
 	o.lastFailure = max(end.LastFailure.Sub(back), 0)
 	o.failed = end.Failed - calm.Failed
@@ -112,8 +142,8 @@ func (f *fleet) each(do func(i int, replica *proc.Child) error) error {
 	return running.Wait()
 }
 
-func (f *fleet) tell(ctx context.Context, what string) error {
-	return f.each(func(_ int, replica *proc.Child) error { return replica.Ask(ctx, what, nil, nil) })
+func (f *fleet) tell(ctx context.Context, what string, argument any) error {
+	return f.each(func(_ int, replica *proc.Child) error { return replica.Ask(ctx, what, argument, nil) })
 }
 
 // start starts all replicas at once, and returns when each slot has its backup.
@@ -157,7 +187,7 @@ func (f *fleet) awaitRepair(ctx context.Context) (last status, since time.Time, 
 		if !before.Whole || !last.Whole || last.Failed > before.Failed {
 			since = last.at
 		}
-		if last.at.Sub(since) >= wholeFor || time.Since(began) > giveUpAfter {
+		if last.at.Sub(since) >= wholeFor && !last.TimesWrites || time.Since(began) > giveUpAfter {
 			return last, since, nil
 		}
 	}
@@ -172,6 +202,9 @@ func (f *fleet) statusAfter(ctx context.Context, wait time.Duration) (status, er
 	for _, s := range all {
 		sum.Whole = sum.Whole && s.Whole
 		sum.CPU += s.CPU
+		sum.CPUAtReturn += s.CPUAtReturn
+		sum.Writes = sum.Writes.Plus(s.Writes)
+		sum.TimesWrites = sum.TimesWrites || s.TimesWrites
 		sum.Failed += s.Failed
 		if s.LastFailure.After(sum.LastFailure) {
 			sum.LastFailure = s.LastFailure
