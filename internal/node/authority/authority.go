@@ -43,6 +43,8 @@ type Authority struct {
 	quorumEnd   time.Duration // like quorumUntil, but it stays when that is reset
 	inTable     bool          // this node is in its own table
 	others      map[protocol.Member]pong
+	ends        ranking[time.Duration] // pong.until of the others
+	versions    ranking[uint64]        // their pong.upTo
 
 	exposedUntil time.Duration // see locks.go
 	lapses       uint64        // see LockLease

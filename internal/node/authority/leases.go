@@ -28,6 +28,8 @@ type Leases struct {
 	mu      sync.Mutex // guards what follows, and the writing of until
 	given   map[protocol.Member]time.Duration
 	members map[protocol.Member]*lender // the others in the table
+	answers ranking[time.Duration]      // their lender.answered
+	ends    ranking[time.Duration]      // their lender.until
 	since   time.Duration               // when the table came
 	times   timing.Cluster              // of the table
 }
@@ -65,6 +67,7 @@ func (l *Leases) SetTable(others []protocol.Member, times timing.Cluster, now ti
 	for _, m := range others {
 		l.members[m] = new(lender)
 	}
+	l.answers, l.ends = make([]time.Duration, len(l.members)), make([]time.Duration, len(l.members))
 	maps.DeleteFunc(l.given, func(_ protocol.Member, until time.Duration) bool { return until <= now })
 }
 
@@ -91,13 +94,9 @@ func (l *Leases) Answered(m protocol.Member, sent, length time.Duration) (asked,
 		return 0, 0
 	}
 	l.longest.Store(max(l.longest.Load(), int64(length)))
-	x.answered = max(x.answered, sent)
-	x.until = max(x.until, sent+timing.Held(length))
-	asked, until = forever, forever
-	for _, x := range l.members {
-		asked, until = min(asked, x.answered), min(until, x.until)
-	}
-	return asked, until
+	x.answered = l.answers.raise(x.answered, sent)
+	x.until = l.ends.raise(x.until, sent+timing.Held(length))
+	return l.answers[0], l.ends[0]
 }
 
 // Hold begins or renews this node's lease.

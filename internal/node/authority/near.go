@@ -30,6 +30,7 @@ type NearLeases struct {
 
 	mu     sync.Mutex                        // guards what follows, and the writing of until and since
 	givers map[protocol.Member]time.Duration // until when each one's last answer counts
+	ends   ranking[time.Duration]            // of the givers
 	asked  map[protocol.Member]time.Duration // when each node was last known as a giver
 	given  map[protocol.Member]time.Duration
 	reach  []protocol.Member                 // of the table
@@ -68,6 +69,7 @@ func (l *NearLeases) Welcome(members []protocol.Member, anew bool, shortest, now
 			l.givers[m] = now + timing.Held(shortest)
 		}
 	}
+	l.ends = slices.Sorted(maps.Values(l.givers))
 }
 
 // SetTable takes a new table. If a new member has given no lease and was not welcomed, this node's lease lapses.
@@ -81,7 +83,7 @@ func (l *NearLeases) SetTable(t *protocol.Table, self protocol.Member, now time.
 			l.until.Store(min(l.until.Load(), int64(givers[m])))
 		}
 	}
-	l.givers = givers
+	l.givers, l.ends = givers, slices.Sorted(maps.Values(givers))
 	for _, m := range l.reach {
 		if m != self && !slices.Contains(t.Reach, m) {
 			if l.former == nil {
@@ -112,7 +114,7 @@ func (l *NearLeases) Answered(m protocol.Member, sent, length, now time.Duration
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if until, ok := l.givers[m]; ok {
-		l.givers[m] = max(until, sent+timing.Held(length))
+		l.givers[m] = l.ends.raise(until, sent+timing.Held(length))
 	}
 	l.renew(now)
 }
@@ -127,8 +129,8 @@ func (l *NearLeases) Renew(now time.Duration) {
 
 func (l *NearLeases) renew(now time.Duration) {
 	until := forever
-	for _, end := range l.givers {
-		until = min(until, end)
+	if len(l.ends) > 0 {
+		until = l.ends[0]
 	}
 	if until <= now {
 		return

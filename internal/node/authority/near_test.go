@@ -39,6 +39,7 @@ func tableOf(members ...protocol.Member) *protocol.Table {
 
 func cloneLeases(l *NearLeases) *NearLeases {
 	c := &NearLeases{givers: maps.Clone(l.givers), asked: maps.Clone(l.asked), given: maps.Clone(l.given), reach: l.reach, former: maps.Clone(l.former)}
+	c.ends = slices.Clone(l.ends)
 	c.until.Store(l.until.Load())
 	c.since.Store(l.since.Load())
 	return c

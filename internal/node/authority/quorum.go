@@ -1,8 +1,6 @@
 package authority
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -51,20 +49,9 @@ func (a *Authority) count() {
 	}
 	until := Forever
 	if needed := a.quorum - 1; needed > 0 {
-		pongs := slices.AppendSeq(make([]pong, 0, len(a.others)), maps.Values(a.others))
-		slices.SortFunc(pongs, func(a, b pong) int { return cmp.Compare(b.upTo, a.upTo) })
-		confirmed := uint64(0)
-		if len(pongs) >= needed {
-			confirmed = pongs[needed-1].upTo
-		}
-		a.clock.Confirm(confirmed)
+		a.clock.Confirm(a.versions.reachedBy(needed))
 		made := a.clock.Made() // after Confirm, so that no version is missed
-		pongs = slices.DeleteFunc(pongs, func(p pong) bool { return p.until == 0 || p.upTo < made })
-		slices.SortFunc(pongs, func(a, b pong) int { return cmp.Compare(b.until, a.until) })
-		until = 0
-		if len(pongs) >= needed {
-			until = pongs[needed-1].until
-		}
+		until = a.endsAllowing(made).reachedBy(needed)
 	}
 	if a.fenced && !a.inTable {
 		until = 0
@@ -72,6 +59,21 @@ func (a *Authority) count() {
 	a.quorumEnd = max(until, min(a.quorumEnd, a.clock.Uptime()))
 	a.quorumUntil.Store(int64(until))
 	a.publish()
+}
+
+// endsAllowing returns the ends of the answers that allow a version. The caller holds mu.
+func (a *Authority) endsAllowing(version uint64) ranking[time.Duration] {
+	if len(a.versions) == 0 || a.versions[0] >= version {
+		return a.ends
+	}
+	ends := make([]time.Duration, 0, len(a.others))
+	for _, p := range a.others {
+		if p.upTo >= version {
+			ends = append(ends, p.until)
+		}
+	}
+	slices.Sort(ends)
+	return ends
 }
 
 // SetQuorum says how many members have to answer from now on, this node included.
@@ -108,6 +110,11 @@ func (a *Authority) SetTable(members []protocol.Member, self protocol.Member) {
 			a.others[m] = old[m]
 		}
 	}
+	a.ends, a.versions = make([]time.Duration, len(a.others)), make([]uint64, len(a.others))
+	for _, p := range a.others {
+		a.ends.raise(0, p.until)
+		a.versions.raise(0, p.upTo)
+	}
 	a.count()
 }
 
@@ -117,7 +124,7 @@ func (a *Authority) Answered(m protocol.Member, until time.Duration, upTo uint64
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if old, ok := a.others[m]; ok {
-		a.others[m] = pong{max(until, old.until), max(upTo, old.upTo)}
+		a.others[m] = pong{a.ends.raise(old.until, until), a.versions.raise(old.upTo, upTo)}
 		a.count()
 	}
 }

@@ -45,6 +45,9 @@ func (r *round) obstacleIn(from protocol.Member, t *table) protocol.Member {
 	if answered && !slices.Contains(list, r.self) {
 		return from
 	}
+	if slices.Equal(list, t.members) { // the usual case, in one pass
+		return 0
+	}
 	for _, id := range list {
 		if !t.has(id) {
 			return id

@@ -22,10 +22,11 @@ type Quorum struct {
 	losses  *Losses
 	wave    *wave
 
-	announced int           // the last Effects.Quorum
-	lostAt    time.Duration // when a member was last dropped without its goodbye; below zero: never
-	leaseEnd  time.Duration // when the last lease expires that this node has granted to such a member
-	fencedAt  time.Duration // when Fence was last a majority; below zero: it was logged that it is none
+	announced  int           // the last Effects.Quorum
+	lostAt     time.Duration // when a member was last dropped without its goodbye; below zero: never
+	leaseEnd   time.Duration // when the last lease expires that this node has granted to such a member
+	fencedAt   time.Duration // when Fence was last a majority; below zero: it was logged that it is none
+	noNonvoter bool          // no member waits for its vote; false if that is not known
 }
 
 // lease is what the pings between this node and one member have said.
@@ -128,11 +129,15 @@ func (q *Quorum) Answered(id protocol.Member, sent time.Duration) bool {
 	}
 	o.lease.answeredAt = max(o.lease.answeredAt, sent)
 	q.noteCompanion(o)
+	if q.noNonvoter {
+		return q.votes(o)
+	}
 	for _, newcomer := range q.members.others {
 		if newcomer.standing == nonvoter && newcomer.lease.answeredAt > 0 && q.allAnsweredSince(newcomer.lease.admittedAt) {
 			newcomer.on(promoted)
 		}
 	}
+	q.noNonvoter = !q.members.anyOther(func(o *other) bool { return o.standing == nonvoter })
 	return q.votes(o)
 }
 
@@ -144,6 +149,8 @@ func (q *Quorum) NeverAnswered(id protocol.Member) bool {
 func (q *Quorum) allAnsweredSince(at time.Duration) bool {
 	return !q.members.anyOther(func(o *other) bool { return q.votes(o) && o.lease.answeredAt < at })
 }
+
+func (q *Quorum) noteNonvoter() { q.noNonvoter = false }
 
 func (q *Quorum) noteAdmission(o *other, at time.Duration) {
 	o.lease.admittedAt = max(o.lease.admittedAt, at)
