@@ -36,6 +36,8 @@ type idleCase struct {
 	Watched  bool   `json:"watched"`
 	// Spread lies between the slowest and the fastest clock. The others are evenly between them.
 	Spread time.Duration `json:"spread"`
+
+	onlyByName bool // it runs only if -case names it
 }
 
 var idleCases = []idleCase{
@@ -43,6 +45,7 @@ var idleCases = []idleCase{
 	{Name: "12 replicas", Replicas: 12},
 	{Name: "12 with the dashboard and the metrics", Replicas: 12, Watched: true},
 	{Name: "12 whose clocks differ by up to 5 ms", Replicas: 12, Spread: 5 * time.Millisecond},
+	{Name: "48 replicas", Replicas: 48, onlyByName: true},
 }
 
 type idleQuestion struct {
@@ -59,7 +62,7 @@ func idleReplicas(ctx context.Context, r *Run) error {
 		return nil
 	}
 	for _, kase := range idleCases {
-		if !r.wantedCase(kase.Name) {
+		if !r.wantedCase(kase.Name) || kase.onlyByName && r.Case == "" {
 			continue
 		}
 		r.Log("%s", kase.Name)
