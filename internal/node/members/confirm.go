@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // A node drops a member only after it has tried the member for itself.
@@ -47,6 +48,8 @@ const (
 	firstReturn   = 100 * time.Millisecond
 	awaitedReturn = 400 * time.Millisecond
 	lastReturn    = 5 * time.Second
+	// relayPause is the time between two searches for a relay to such a member, while it gives no sign of life.
+	relayPause = 5 * time.Second
 )
 
 // detector finds out which members are gone: in this file, heartbeat.go and inquiry.go. The roster keeps the results.
@@ -118,14 +121,22 @@ func (dt *detector) confirmDead(id protocol.Member) {
 // awaitReturn tries a member that was dropped until it answers, and lets it in
 // again. It gives up when the member is neither awaited nor listed by gossip. The goroutine ends
 // then.
+//
+// All members do this at once. So in a crowd they seldom ask each other for a relay, unless the member seems to be alive.
 func (dt *detector) awaitReturn(rec roster.Record) {
 	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
+		askedAt := dt.m.cfg.Clock.Uptime()
 		for pause := backoff.New(firstReturn, lastReturn); ctx.Err() == nil; {
 			if Query(dt.m, func(r *roster.Roster) bool { return r.Losses.IsAwaited(rec.ID) }) {
 				pause.Shorten(awaitedReturn)
 			}
 			tasks.Sleep(ctx, pause.Next())
-			switch err := dt.m.cfg.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
+			reach, now := dt.m.cfg.Peers.ReachDirectly, dt.m.cfg.Clock.Uptime()
+			seemsAlive := Query(dt.m, func(r *roster.Roster) bool { return r.TakeSignOfLife(rec.ID) })
+			if seemsAlive || now >= askedAt+relayPause || len(dt.m.cfg.Peers.All()) < timing.FewNodes {
+				reach, askedAt = dt.m.cfg.Peers.Reach, now
+			}
+			switch err := reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
 			case err == nil:
 				dt.m.Heard(roster.FromDial, rec)
 			case errors.Is(err, peers.ErrReplaced):
