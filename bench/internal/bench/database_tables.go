@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/peercache/peercache/bench/internal/local"
 	"github.com/peercache/peercache/bench/internal/report"
@@ -49,17 +50,19 @@ func databaseSummary(all results) *report.Table {
 		}
 		t.Add(line...)
 	}
-	addWorkloads := func(f shown) {
+	addWorkloads := func(f shown, chosen []workload) {
 		addTitle(t, f.head)
-		for _, w := range storefrontWorkloads {
+		for _, w := range chosen {
 			addLine(w, f.figure)
 		}
 	}
 
-	addWorkloads(requestCPU)
+	addWorkloads(requestCPU, storefrontWorkloads)
 	addLine(workload{"database", emptyRequests.name, "Empty requests, 3 replicas"}, cpuFigure)
 	addLine(workload{"database12", emptyRequests.name, "The same, 12 replicas"}, cpuFigure)
-	addWorkloads(queriesPerRequest)
+	// The expensive query reads the small catalogue, so it makes about as many queries.
+	cheap := slices.DeleteFunc(slices.Clone(storefrontWorkloads), func(w workload) bool { return w.kase == expensiveQuery.name })
+	addWorkloads(queriesPerRequest, cheap)
 	addTitle(t, "The long tail on 3 replicas")
 	for _, f := range []shown{{"A list, p50 µs", listFigure}, {"A list, p95 µs", slowListFigure}, {"A write, p50 µs", writeFigure}} {
 		addLine(workload{"database", longTail.name, f.head}, f.figure)

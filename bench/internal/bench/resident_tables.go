@@ -17,19 +17,6 @@ func residentSummary(all results) *report.Table {
 	})
 }
 
-func entriesSummary(all results) *report.Table {
-	names := append([]string{product.Peercache}, residentRivals...)
-	t := &report.Table{Head: append([]string{"resident bytes per entry"}, names...)}
-	for _, c := range plainValues {
-		cells := []any{c.name}
-		for _, name := range names {
-			cells = append(cells, cell(all.row(name, c.name), entryFigure))
-		}
-		t.Add(cells...)
-	}
-	return t
-}
-
 func pricesSummary(all results) *report.Table {
 	t := &report.Table{Head: []string{"CPU ns per call", "`Set` with room", "full", "ratio", "`Get` with room", "full", "ratio"}}
 	for _, c := range plainValues {

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,10 +32,8 @@ var summaries = []summary{
 	listing("sessions", label, []shown{
 		{"CPU µs per call", cpuFigure}, {"stale reads per million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
 	}),
-	listing("catalogue-full", caseOf, []shown{{"% of hits from another node", "remote_hits_percent"}, {"loads per 1,000 reads", "loads_per_thousand_reads"}}),
 	{"replay", []string{"replay"}, replaySummary},
 	{"resident", residentBenches, residentSummary},
-	{"entries", residentBenches, entriesSummary},
 	{"prices", residentBenches, pricesSummary},
 	listing("delay", label, []shown{
 		{"read, p50 µs", "read_p50_us"},
@@ -65,7 +62,7 @@ var summaries = []summary{
 		{"lost", "entries_lost"},
 	}),
 	{"redis", []string{"redis"}, redisSummary},
-	{"pubsub", []string{"pubsub"}, pubsubSummary},
+	{"failures", []string{"catalogue-full", "pubsub"}, onlyFailures},
 }
 
 // Summarize returns the README with the tables of these rows, and with the description of their run.
@@ -93,6 +90,9 @@ func (s summary) rewrite(page string, all results) (string, error) {
 			t.Rows = append(t.Rows, line)
 		}
 	}
+	if len(t.Rows) == 0 {
+		return replaceBlock(page, s.name, "")
+	}
 	var text strings.Builder
 	if err := t.Write(&text); err != nil {
 		return "", err
@@ -107,7 +107,10 @@ func replaceBlock(page, name, text string) (string, error) {
 	if !found {
 		return "", fmt.Errorf("the README lacks %q or %q", begin, end)
 	}
-	return before + begin + "\n" + text + "\n" + end + after, nil
+	if text != "" {
+		text = "\n" + text + "\n"
+	}
+	return before + begin + text + end + after, nil
 }
 
 type results []report.Row
@@ -252,25 +255,7 @@ func (all results) servers(command, size string) (ours, theirs report.Row) {
 	return all.row(product.Peercache, kase), all.row(product.Redis, kase)
 }
 
-// pubsubSummary puts the rival that is best at each figure beside peercache.
-func pubsubSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "peercache", "the strongest rival", "its name", "peercache ÷ rival"}}
-	add := func(kase, what, figure string) {
-		rivals := all.where(func(r report.Row) bool { return r.Case == kase && r.Product != product.Peercache })
-		if len(rivals) == 0 {
-			return
-		}
-		ours := all.row(product.Peercache, kase)
-		rival := slices.MinFunc(rivals, func(a, b report.Row) int { return cmp.Compare(a.Figures[figure], b.Figures[figure]) })
-		t.Add(kase+", "+what, cell(ours, figure), cell(rival, figure), rival.Product, quotient(ours, rival, figure))
-	}
-	for _, c := range publishCases {
-		if c.rate > 0 {
-			add(c.kase, "p50 µs", "p50_us")
-			add(c.kase, "p99 µs", "p99_us")
-			continue
-		}
-		add(c.kase, "CPU µs per message", cpuFigure)
-	}
-	return t
+// onlyFailures is the table for benchmarks whose figures appear only in the full results.
+func onlyFailures(results) *report.Table {
+	return &report.Table{Head: []string{"case", "result"}}
 }

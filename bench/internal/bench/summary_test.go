@@ -132,14 +132,12 @@ func TestBenchmarksShowWhatAFullCacheCosts(t *testing.T) {
 		return []report.Row{
 			{Product: product.Peercache, Case: kase, Figures: map[string]float64{residentFigure: resident, setFigure: set}},
 			{Product: withRoom, Case: kase, Figures: map[string]float64{setFigure: 100}},
-			{Product: product.Redis, Case: kase, Figures: map[string]float64{entryFigure: 230}},
 		}
 	}
 	r := Run{Name: "resident"}
 	r.Add(addRound(addRound(nil, round(1, 200)), round(3, 400))...)
 	benchmarks, _ := pagesWith(t, r.Rows...)
 	wantIn(t, benchmarks, kase+" | 2 (1–3), n=2 |")
-	wantIn(t, benchmarks, kase+" | | 230, n=2 |")
 	wantIn(t, benchmarks, kase+" | 100, n=2 | 300 (200–400), n=2 | 3.00 |")
 }
 
@@ -155,13 +153,8 @@ func TestEachPublishedFailureIsInATable(t *testing.T) {
 	}
 }
 
-func TestSummarizeNamesTheStrongestRival(t *testing.T) {
-	kase := publishCases[0].kase
-	benchmarks, _ := pagesWith(t,
-		recorded("pubsub", product.Peercache, kase, "p50_us", 100),
-		recorded("pubsub", "slow", kase, "p50_us", 300),
-		recorded("pubsub", "quick", kase, "p50_us", 200))
-	wantIn(t, benchmarks, "p50 µs | 100, n=1 | 200, n=1 | quick | 0.50 |")
+func TestSummarizeNeedsRowsAndComments(t *testing.T) {
+	benchmarks, _ := pagesWith(t)
 	if same, err := Summarize(benchmarks, "a run", nil); err != nil || same != benchmarks {
 		t.Errorf("without rows the README has changed: %v", err)
 	}
