@@ -39,6 +39,7 @@ type Cache[K comparable, V any] struct {
 	places       callback.Limit // for the queries that callers wait for
 	running      callback.Limit // also for the loaders that hang beyond the limit of abandoned ones
 	ofKey        callback.KeyLimit[K]
+	lastQuery    atomic.Uint64 // the number of the last query that has begun
 	warnedOfTags atomic.Bool
 
 	mu      sync.Mutex          // guards flights, and changes of records; taken before the locks of ofKey and of the journal

@@ -231,6 +231,36 @@ func TestBusyKeyHoldsUpNoOtherKeyOfItsBatch(t *testing.T) {
 	})
 }
 
+func TestGetManyQueriesOnceWhileNothingIsStored(t *testing.T) {
+	for _, lacksQuorum := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.Fence = 2 })
+			var queries atomic.Int64
+			c := open(t, nodes[0], options{LoadMany: func(context.Context, []int) (map[int]int, error) {
+				query := int(queries.Add(1))
+				time.Sleep(100 * time.Millisecond)
+				return map[int]int{1: query, 2: query}, nil
+			}})
+			readTwice := func(ctx context.Context) error {
+				go c.Get(ctx, 1)
+				time.Sleep(time.Millisecond)
+				got, err := c.GetMany(ctx, []int{1, 2})
+				if queries.Load() != 2 || got[1] != 2 || got[2] != 2 {
+					t.Errorf("2 reads made %d queries, and got %v, %v; lacks its quorum: %v", queries.Load(), got, err, lacksQuorum)
+				}
+				return nil
+			}
+			if lacksQuorum {
+				_ = nodes[1].Close()
+				time.Sleep(10 * time.Second)
+				_ = readTwice(t.Context())
+			} else if err := nodes[0].Change(t.Context(), readTwice, c.ForAll()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
 func TestGetManyQueriesWhatIsLacking(t *testing.T) {
 	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
 		var batches []int

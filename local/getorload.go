@@ -61,7 +61,7 @@ func (c *Cache[K, V]) queryInCall(ctx context.Context, h hit[K, V], view journal
 	}
 	own := read[K, V]{flight: f, isOwn: true}
 	by.serve(ctx, f.done, load)
-	c.await(ctx, &own, view, true)
+	c.await(ctx, &own, view)
 	c.pauseAfter(own.err, view.Now)
 	if f.query.isProbe {
 		c.verifier.sampler.prolong(c.parts.Clock.Uptime())

@@ -75,8 +75,8 @@ type read[K comparable, V any] struct {
 	caller  *caller[V]    // nil unless the call is a GetOrLoad
 	begun   time.Duration // on the node's clock
 	flight  *flight[K, V]
-	isOwn   bool // the call has started the flight
-	isEarly bool // the flight's query had not begun when the read joined it
+	isOwn   bool   // the call has started the flight
+	earlier uint64 // the number of the last query that began before the call
 	record  *record[V]
 	err     error
 }
@@ -93,14 +93,16 @@ func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View, loa
 		by = newCaller[V](ctx)
 		defer by.bid.withdraw()
 	}
-	begun := c.parts.Clock.Uptime()
+	begun, earlier := c.parts.Clock.Uptime(), c.lastQuery.Load()
 	reads := make([]read[K, V], len(keys))
 	for i, key := range keys {
-		reads[i] = read[K, V]{key: key, caller: by, begun: begun}
+		reads[i] = read[K, V]{key: key, caller: by, begun: begun, earlier: earlier}
 	}
-	isOver := c.loadRound(ctx, reads, view, load, false)
-	for !isOver { // more than once only if callers give up
-		isOver = c.loadRound(ctx, reads, view, load, true)
+	if len(reads) > 1 && c.o.LoadMany != nil {
+		c.awaitUnusable(ctx, reads, view)
+	}
+	for isOver := false; !isOver; { // more than twice only if callers give up
+		isOver = c.loadRound(ctx, reads, view, load)
 	}
 	failure = nil
 	for _, r := range reads {
@@ -121,9 +123,33 @@ func (c *Cache[K, V]) failRead(err error) error {
 	return err
 }
 
+// awaitUnusable waits for the running queries whose results the reads cannot take. Otherwise a batch would make one query
+// for its other keys now, and a second one for these keys later.
+func (c *Cache[K, V]) awaitUnusable(ctx context.Context, reads []read[K, V], view journal.View) {
+	for i := range reads {
+		r := &reads[i]
+		c.mu.Lock()
+		r.flight = c.flights[r.key]
+		waits := c.isUnusable(r, view) && !c.isLoading(callback.NestingOf(ctx), r.key)
+		c.mu.Unlock()
+		if waits {
+			c.await(ctx, r, view)
+		}
+	}
+}
+
+// isUnusable reports whether the flight of a read began earlier, and a running change may name it. The caller holds mu.
+func (c *Cache[K, V]) isUnusable(r *read[K, V], view journal.View) bool {
+	f := r.flight
+	if f == nil || f.query.number == 0 || f.query.number > r.earlier {
+		return false
+	}
+	names := f.names.Load()
+	return view.Tick == 0 || names != nil && !c.isOutdated(f) && c.parts.Journal.Confirm(f.query.since, *names) == 0
+}
+
 // loadRound lets each read that is not over wait for one query, and reports whether all are over then.
-// afterCall says that every running query of their keys began after the call.
-func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view journal.View, load func(context.Context) (V, error), afterCall bool) bool {
+func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view journal.View, load func(context.Context) (V, error)) bool {
 	var free, busy []*read[K, V] // a busy key's next query has to wait, so it must not hold up other keys
 	for i := range reads {
 		r := &reads[i]
@@ -144,7 +170,7 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	allOver := true
 	for i := range reads {
 		if r := &reads[i]; !r.isOver() {
-			c.await(ctx, r, view, afterCall || r.isEarly)
+			c.await(ctx, r, view)
 			allOver = allOver && r.isOver()
 		}
 	}
@@ -219,7 +245,7 @@ func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View, nestin
 			r.flight = q.addFlight(c.keys.clone(r.key))
 			c.flights[r.flight.key] = r.flight
 		}
-		r.isOwn, r.isEarly = r.flight.query == q, !r.flight.query.hasBegun
+		r.isOwn = r.flight.query == q
 		if r.caller != nil {
 			r.caller.bid.withdraw()
 			if joins {
@@ -256,7 +282,7 @@ func (c *Cache[K, V]) isOutdated(f *flight[K, V]) bool {
 }
 
 // await waits for the flight of a read, and ends the read if it may take the result.
-func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.View, afterCall bool) {
+func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.View) {
 	f := r.flight
 	if !awaitDone(ctx, f.done) {
 		r.err = c.parts.Gate.Ended(ctx)
@@ -276,7 +302,7 @@ func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.Vie
 		r.record, r.err = f.record, f.err
 	case f.err != nil:
 		r.err = c.parts.Errors.WrapLoad(f.err)
-	case afterCall || c.isCurrent(f.record, view):
+	case f.query.number > r.earlier || c.isCurrent(f.record, view):
 		c.counts.LoadsShared.Add(1)
 		r.record = f.record
 	}

@@ -9,6 +9,7 @@ import (
 )
 
 func TestSimNeedsRulesOfQueries(t *testing.T) {
+	found.By(t, "local/batch-queries-twice", TestGetManyQueriesOnceWhileNothingIsStored, "2 reads made 3 queries")
 	found.By(t, "local/keeps-given-up-result", TestOneWaiterTakesOver, "got 99")
 	found.By(t, "local/first-waiter-takes-over", TestWaiterWithTheMostTimeTakesOver, "want 98")
 	found.By(t, "local/patient-waiter-starves", TestPatientWaiterGetsItsTurn, "want 7")

@@ -27,9 +27,9 @@ type query[K comparable, V any] struct {
 	isProbe  bool       // it is for Options.Verify, so no read joins it, and it stores nothing
 
 	// begin sets these under Cache.mu, before the loader runs.
-	hasBegun bool
-	since    journal.Tick
-	began    time.Duration // on the node's clock
+	number uint64 // counts from 1
+	since  journal.Tick
+	began  time.Duration // on the node's clock
 
 	failed  sync.Once // guards failure until all flights have ended
 	failure error     // the first one
@@ -97,7 +97,7 @@ func (q *query[K, V]) begin() {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	q.hasBegun, q.since, q.began = true, c.parts.Journal.Tick(), c.parts.Clock.Uptime()
+	q.number, q.since, q.began = c.lastQuery.Add(1), c.parts.Journal.Tick(), c.parts.Clock.Uptime()
 }
 
 // watch runs the loader, and ends the flights without it if it is overdue.
@@ -311,7 +311,7 @@ func (q *query[K, V]) end(f *flight[K, V], conclude func()) {
 	if f.hasEnded() {
 		return
 	}
-	if q.hasBegun {
+	if q.number != 0 {
 		c.counts.LoadTime.Add(int64(c.parts.Clock.Uptime() - q.began))
 		c.ofKey.Free(f.key)
 	}
