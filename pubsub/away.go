@@ -33,6 +33,7 @@ type absence struct {
 	beganAt time.Duration // the earliest time at which its last absence may have begun
 	lastAt  time.Duration // when it last was away
 	since   time.Duration // its inquiries ask about the time from here on
+	askedAt time.Duration // of the last round of askForVisitors
 }
 
 func (a *absence) recent(now time.Duration) bool { return a.was && now < a.lastAt+returnFor }
@@ -170,6 +171,21 @@ func (b *Bus) loseAll(p *peer, why string) {
 		b.host.Log.Warn("pubsub: subscribers may have missed messages, because a member "+why, "member", p.String())
 	}
 	b.gapForAll(p, lossError(p, why))
+}
+
+// askForVisitors lets a client ask once a second which members have ended. A member cannot connect to a client, so it may
+// come, publish and leave unseen, within a pause that is too short to notice.
+func (b *Bus) askForVisitors(now time.Duration) {
+	if !b.host.Self.Client || now < b.absence.askedAt+time.Second {
+		return
+	}
+	for _, l := range b.links {
+		if len(b.subscriptions) > 0 && l.heard && !l.older && !l.peer.suspect { // reviewSuspect asks about a longer time
+			l.peer.rules.Inquire(b.absence.askedAt, now)
+			b.pump(l, now)
+		}
+	}
+	b.absence.askedAt = now
 }
 
 // onInquiry answers a node that was away.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -35,6 +36,41 @@ func TestPausedClientLearnsOfAMemberThatCameAndLeft(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// The visitor's RequestTimeout decides how long it waits for the client, and so how long the pause is.
+func TestBrieflyPausedClientLearnsOfAVisitor(t *testing.T) {
+	for _, timeout := range []time.Duration{100 * time.Millisecond, time.Second} {
+		for _, phase := range []time.Duration{0, 170 * time.Millisecond, 340 * time.Millisecond} {
+			simulate(t, func(t *testing.T, s *harness.Simulation) {
+				bus(s.Cluster(2)[0])
+				client := startClient(s, "c")
+				sub := subscribe(t, client, "news")
+				visit := func(name string, receivers int) {
+					visitor := s.JoinWith(s.Host(), name, func(c *cluster.Config) { c.RequestTimeout = timeout })
+					publish(t, visitor, "news", name, receivers)
+					s.Leave(visitor)
+				}
+				visit("seen", 1)
+				time.Sleep(3*time.Second + phase)
+				expect(t, sub, "seen")
+
+				client.Freeze()
+				begun := time.Now()
+				visit("unseen", 0)
+				pause := time.Since(begun)
+				client.Thaw()
+				time.Sleep(3 * time.Second)
+				if len(drain(sub)) == 0 {
+					t.Errorf("no gap after a pause of %v", pause)
+				}
+				time.Sleep(5 * time.Second)
+				drain(sub) // a pause that the client has noticed gives a doubt first, and the loss by now
+				time.Sleep(3 * time.Second)
+				expect(t, sub)
+			})
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 )
 
 // Without the rule, a message of an older node is lost, and no gap says so.
@@ -27,4 +28,8 @@ func TestSimNeedsStandInForPatterns(t *testing.T) {
 		publish(t, older, patterns[len(patterns)-1], "last", 0)
 		expect(t, sub, "first")
 	})
+}
+
+func TestSimNeedsInquiriesOfClients(t *testing.T) {
+	found.By(t, "pubsub/asks-only-after-long-pause", TestBrieflyPausedClientLearnsOfAVisitor, "no gap after a pause")
 }

@@ -124,6 +124,7 @@ func (b *Bus) review() (calm bool) {
 		}
 		calm = b.reviewPeer(p) && !p.suspect && calm
 	}
+	b.askForVisitors(now)
 	b.progress()
 	return calm
 }
