@@ -302,6 +302,17 @@ func (s *server) passTurn(k *key, l *load, now time.Duration, out *Out) {
 	}
 }
 
+func (k *key) dropWaiters(of Member, out *Out) {
+	for _, l := range k.loads {
+		l.waiters = slices.DeleteFunc(l.waiters, func(g Get) bool {
+			if g.From == of {
+				out.answer(Answer{Call: g.Call, Status: Unavailable})
+			}
+			return g.From == of
+		})
+	}
+}
+
 // dropLoads ends all loads of a key, because the slot is lost. The readers that wait ask its
 // new owner.
 func (k *key) dropLoads(out *Out) {

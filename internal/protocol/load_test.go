@@ -288,6 +288,38 @@ func TestSilentLoaderLosesItsTurn(t *testing.T) {
 	}
 }
 
+// Call 2 is from a member that goes, and call 3 from a client, which is in no table.
+func TestGoneMemberGetsNoTurn(t *testing.T) {
+	const leaver, client = 1, 7
+	for _, waitsFor := range []string{"its own loader", "a revocation", "the slot"} {
+		n := serving(t, nil)
+		var out Out
+		switch waitsFor {
+		case "its own loader":
+			n.slot.Get(loadBy(1, leaver), now, &out)
+		case "a revocation":
+			n.slot.Write(set(1, 1, never), now, &out)
+			n.slot.Get(read(1, 2, nearFor), now, &out)
+			n.mem.evict()
+		case "the slot":
+			n.slot.Switch(n.slot.table, true, now, &out)
+		}
+		out.Answers = nil
+		n.slot.Get(loadBy(2, leaver), now, &out)
+		n.slot.Get(loadBy(3, client), now, &out)
+		wantStatus(t, &Out{Answers: out.Answers}, nil)
+		n.slot.Gone(member(leaver), now, &out)
+		for _, e := range sent(&out, Take) {
+			n.slot.Handle(e.To, &Message{Kind: Grant, Nonce: e.Message.Nonce}, now, &out)
+		}
+		for _, e := range sent(&out, Revoke) {
+			n.slot.Handle(e.To, &Message{Kind: Revoked, Ref: ref, Nonce: e.Message.Nonce}, now, &out)
+		}
+		t.Log("the leaver has waited for", waitsFor)
+		wantStatus(t, &out, map[Call]Status{2: Unavailable, 3: YourTurn})
+	}
+}
+
 // A member declines only its own turn, and only one that it has neither received nor renewed.
 func TestDeclinedTurnPassesOn(t *testing.T) {
 	for _, state := range []string{"lost", "received", "renewed", "foreign"} {

@@ -64,8 +64,12 @@ func (s *server) replayParked(now time.Duration, out *Out) {
 }
 
 func (s *server) tickParked(now time.Duration, out *Out) {
+	s.endParked(func(p parked) bool { return now >= p.deadline }, out)
+}
+
+func (s *server) endParked(isOver func(parked) bool, out *Out) {
 	s.parked = slices.DeleteFunc(s.parked, func(p parked) bool {
-		over := now >= p.deadline
+		over := isOver(p)
 		if over {
 			s.shared.Writes.release(p.cost)
 			out.answer(Answer{Call: p.call, Status: Unavailable, HeldBack: s.Active()})

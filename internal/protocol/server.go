@@ -60,10 +60,12 @@ func (s *server) tickKeys(now time.Duration, out *Out) {
 	}
 }
 
-// forgetMember ends all waits for a member whose process has ended.
+// forgetMember ends all waits for a member whose process has ended. Its readers go first, or one of them could get a turn.
 func (s *server) forgetMember(m Member, now time.Duration, out *Out) {
 	s.stagers = without(s.stagers, m)
+	s.endParked(func(p parked) bool { return p.get != nil && p.get.Load && p.get.From == m }, out)
 	for k := range s.keys.all {
+		k.dropWaiters(m, out)
 		s.lender.dropLeases(k, func(l nearLease) bool { return l.holder == m })
 		if w := k.write; w != nil && !w.versioned() && w.confirm(m) {
 			s.writer.step(k, now, out)

@@ -76,6 +76,8 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 		a.Status = protocol.Missing
 	case g.Load && !s.cfg.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
 		a.Status = protocol.Unavailable
+	case g.Load && s.cfg.Members.View().HasLeft(from): // its goodbye has overtaken this read, so nobody would use the turn
+		a.Status = protocol.Unavailable
 	default:
 		now := s.cfg.Clock.Uptime()
 		s.cfg.Slots.Get(c, protocol.Get{

@@ -24,7 +24,6 @@ const (
 	rightTime                     // ages are right, such as that of a deletion
 	undelayed                     // copies travel quickly, so they expire with their original
 	served                        // calls succeed
-	leaseUsed                     // no reader waits for a load lease to expire
 	admitted                      // no queue is full
 	timely                        // calls keep their deadlines
 	upgraded                      // no feature waits for the end of an upgrade
@@ -93,8 +92,6 @@ func (w *world) exceptions() (list []exception) {
 			list = append(list, exception{Span: i.Span, lifts: served, only: i.of, why: "the caller is not in service"})
 		case pause:
 			list = append(list, exception{Span: i.Span, lifts: timely, only: i.of, why: "the caller is paused"})
-		case departure:
-			lift(leaseUsed, harness.Span{From: i.From, To: i.To + time.Second}, "the reference: a caller waits for another caller's loader")
 		case wrongClock:
 			lift(rightTime, ever, "Writes refused as a precaution: clock skew")
 		case tooManyFailed, failedLeave:

@@ -106,15 +106,9 @@ func (x *changes) read(s *story, p *process, key string) {
 	got, err := orAbsent(readRow(ctx, way, c, db, key))
 	if err == nil {
 		db.claimNotBehind(s, marked, way+" of the "+c.Name(), key, got)
+	} else if way != "Update" && way != "Edit" {
+		s.failed(way, err)
 	}
-	if way == "Update" || way == "Edit" {
-		return
-	}
-	if err != nil && s.now()-s.begun >= time.Second {
-		s.claim("calls succeed", served|leaseUsed, false, "%s: %v", way, err)
-		return
-	}
-	s.failed(way, err)
 }
 
 func readRow(ctx context.Context, way string, c *cluster.Cache[int], db *source, key string) (row int, err error) {
