@@ -182,3 +182,28 @@ func TestSafetyInvitesNoCrashWhileEntriesMove(t *testing.T) {
 		}
 	}
 }
+
+func TestSafetyInvitesNoCrashThatEndsTheQuorum(t *testing.T) {
+	for _, c := range []struct {
+		alive, fence, backups int
+		want                  string
+	}{
+		{2, 0, 1, "Any one node may crash now."},
+		{3, 2, 1, "Any one node may crash now."},
+		{2, 2, 1, "The quorum cannot spare a node"},
+		{5, 3, 2, "Any 2 nodes may crash at once now."},
+		{4, 3, 2, "Any one node may crash now."},
+		{3, 3, 2, "The quorum cannot spare a node"},
+		{2, 3, 1, "The quorum cannot spare a node"},
+	} {
+		s := &state{Slots: 1, Nodes: []nodeState{{State: "failed"}}}
+		for range c.alive {
+			s.Nodes = append(s.Nodes, nodeState{State: "alive"})
+		}
+		m := &member{report: report{Backups: c.backups, Fence: c.fence}}
+		m.Slots = slots{Served: 1, BackedUp: 1}
+		if v := s.safety([]*member{m}); v.Level != "good" || !strings.HasPrefix(v.Text, c.want) {
+			t.Errorf("%+v: it says %+v", c, v)
+		}
+	}
+}

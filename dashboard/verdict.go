@@ -24,13 +24,16 @@ type verdict struct {
 
 const unknownBackups = "So nobody knows whether all entries have a backup."
 
-// safety says whether a node may crash without a loss.
+const noSpareNode = "The quorum cannot spare a node: after a crash, the others would serve nothing."
+
+// safety says whether a node may crash without a loss of entries or of the quorum.
 func (s *state) safety(here []*member) verdict {
-	backedUp, served, copies, limitedBy := 0, 0, 0, ""
+	backedUp, served, copies, fence, limitedBy := 0, 0, 0, 0, ""
 	for _, m := range here {
 		backedUp += m.Slots.BackedUp
 		served += m.Slots.Served
 		copies = max(copies, m.Backups)
+		fence = max(fence, m.Fence)
 		limitedBy = max(limitedBy, m.LimitedBy)
 	}
 	serving, unknown := 0, ""
@@ -57,11 +60,17 @@ func (s *state) safety(here []*member) verdict {
 		return verdict{Level: "busy", Title: "Keys are changing owners", Text: fmt.Sprintf("%d %% of them are served.", 100*served/s.Slots), Part: part}
 	case backedUp < s.Slots:
 		return verdict{Level: "busy", Title: "Backups are being made", Text: fmt.Sprintf("%d %% of the entries have theirs.", 100*backedUp/s.Slots), Part: part}
-	case copies == 1:
-		return verdict{Level: "good", Title: "Every entry has a backup", Text: "Any one node may crash now."}
 	}
-	v := verdict{Level: "good", Title: fmt.Sprintf("Every entry has %d backups", copies), Text: fmt.Sprintf("Any %d nodes may crash at once now.", copies)}
-	if limitedBy != "" {
+	v := verdict{Level: "good", Title: "Every entry has a backup", Text: "Any one node may crash now."}
+	if copies > 1 {
+		v.Title = fmt.Sprintf("Every entry has %d backups", copies)
+	}
+	if spare := min(copies, serving-fence); spare < 1 {
+		v.Text = noSpareNode
+	} else if spare > 1 {
+		v.Text = fmt.Sprintf("Any %d nodes may crash at once now.", spare)
+	}
+	if copies > 1 && limitedBy != "" {
 		v.Text += " More backups are configured, but " + limitedBy + " runs an older version."
 	}
 	return v
