@@ -165,7 +165,7 @@ func describeFiles(x *facts, g group, c *Condition) {
 		steps = append(steps, "If entries are missing, stop all nodes and start them again, "+strings.Join(starts, ", and ")+
 			". Newer entries stay. Deletions since the stop, such as logouts, may be undone.")
 	}
-	c.Next = cmp.Or(strings.Join(steps, " "), "No file is kept. Remove the cause before the next stop.")
+	c.Next = cmp.Or(strings.Join(steps, " "), "No file is kept. Fix the cause before the next stop.")
 }
 
 // Waiting returns the verdict of a node that does not serve yet, because cluster.Start waits as Config.OnDataWait has said.

@@ -46,7 +46,7 @@ const changedType = "If the values' type or codec has changed, see docs/guide.md
 var table = []rule{
 	{
 		name: waitsAtStart, level: Red,
-		means: "A starting node waits for the nodes that stopped with it, or for its clock.",
+		means: "A starting node is waiting for the nodes that stopped with it, or for its clock.",
 		next:  "Start the nodes that it waits for, or set its clock.",
 	},
 	{
@@ -58,13 +58,13 @@ var table = []rule{
 	{
 		name: noQuorum, level: Red, after: 3 * time.Second, needsNodes: true,
 		title: "Nothing is served on {nodes}",
-		means: "Less than half of the members answer, so calls wait or fail.",
+		means: "Fewer than half of the members respond, so calls wait or fail.",
 		next:  "Check the CPU and the network of the silent members.",
 	},
 	{
 		name: entriesLost, level: Red, lasts: 5 * time.Minute, needsNodes: true, describe: describeCause,
 		title: "{share} of the entries were lost",
-		means: "More nodes ended without a handover than there are backups, or the network was partitioned.",
+		means: "More nodes exited without a handoff than there are backups, or the network was partitioned.",
 		next:  "Run the nodes on different machines, or with more backups. Stop old nodes only when the new ones are ready.",
 	},
 	{
@@ -76,7 +76,7 @@ var table = []rule{
 	{
 		name: entriesUnavailable, level: Red, about: aMember, needsNodes: true,
 		title: "Entries are missing until the return of {subjects}",
-		means: "After a stop of all nodes, more are missing than there are backups.",
+		means: "After a full restart, more nodes are missing than there are backups.",
 		next:  goneForGood,
 	},
 	{
@@ -88,7 +88,7 @@ var table = []rule{
 	{
 		name: protectedCacheEvicts, level: Red, noun: "eviction", about: aCache, lasts: 5 * time.Minute, describe: describeEvictions,
 		title: "{count} from {subjects}",
-		means: "A protected cache loses entries, which logs users out.",
+		means: "A protected cache is evicting entries, which logs users out.",
 		next:  "Raise -memory (Config.Memory).",
 	},
 	{
@@ -124,31 +124,31 @@ var table = []rule{
 	{
 		name: localChangesFail, level: Red, about: aMember,
 		title: "Changes of local caches fail on {nodes}, which cannot reach {subjects}",
-		means: "A replica cannot reach a member that others list, not even through a relay, so its changes of local caches fail.",
+		means: "A replica cannot reach a member that others list, not even through a relay, so it cannot invalidate local caches.",
 		next:  "Repair the network between the two, or stop one of them.",
 	},
 	{
 		name: changesKeepFailing, level: Red, lasts: 30 * time.Second, hiddenBy: localChangesFail, needsNodes: true,
 		title: "Changes of local caches keep failing on {nodes}",
-		means: "At least a quarter of a replica's changes of local caches have failed for 10 s.",
+		means: "At least a quarter of a replica's local cache invalidations have failed for 10 s.",
 		next:  "Read the errors in the application's log, and look for a slow member.",
 	},
 	{
 		name: overloaded, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second,
 		title: "{count} refused for overload",
-		means: "Overload refuses at least 1 % of the writes and remote reads.",
+		means: "At least 1 % of writes and remote reads are rejected because of overload.",
 		next:  "Lower the load, or give the nodes more CPU and bandwidth.",
 	},
 	{
 		name: deletesUnconfirmed, level: Red, noun: "delete", about: aCache, lasts: 2 * time.Minute, describe: describeCause,
 		title: "{count} not confirmed",
-		means: "A node may still serve what was deleted.",
-		next:  "Repeat the deletes, and end a node that hangs.",
+		means: "A node may still serve deleted values.",
+		next:  "Retry the deletes, and stop any hung node.",
 	},
 	{
 		name: manyRefusalsInDoubt, level: Red, noun: "write", about: aCache, lasts: 30 * time.Second, needsNodes: true,
 		title: "{count} refused in doubt",
-		means: "KeepDeleted refuses at least 5 % of the writes without a known deletion, so logins may fail.",
+		means: "KeepDeleted refuses at least 5 % of writes as a precaution, so logins may fail.",
 		next:  "If this lasts longer than KeepDeleted, look for frequent calls of Clear, or for full nodes.",
 	},
 	{
@@ -166,31 +166,31 @@ var table = []rule{
 	{
 		name: outboxIncomplete, level: Amber,
 		title: "The outbox cannot fully follow {subjects}",
-		means: "A partition has no triggers, or triggers are outdated or cannot name keys.",
+		means: "A table partition has no triggers, or triggers are outdated or cannot identify keys.",
 		next:  "Run the outbox's migration. If a column was renamed, migrate the new rule, deploy it, and run DropSQL with the old one.",
 	},
 	{
 		name: nodeRefused, level: Amber,
 		title: "A node at {subjects} is refused",
-		means: "A node at an address to join had another secret or cluster name in the last 6 minutes.",
+		means: "A node at a join address had a different secret or cluster name in the last 6 minutes.",
 		next:  "Give that node the secret and the name of this cluster, or take its address out of -join (Config.Join).",
 	},
 	{
 		name: nodeMissing, level: Amber, about: aMember, lasts: remembered, needsNodes: true, describe: describeMissing,
 		title: "{subjects} failed",
-		means: "A member was dropped, and is neither back nor replaced by a node of any name.",
+		means: "A member was dropped, and has not returned or been replaced.",
 		next:  goneForGood,
 	},
 	{
 		name: filesMissing, level: Amber, about: aMember, needsNodes: true, hiddenBy: entriesUnavailable,
 		title: "The saved entries of {subjects} are still missing",
-		means: "A node has not returned after all had stopped. Backups serve its entries.",
+		means: "A node has not returned after a full restart. Backups serve its entries.",
 		next:  goneForGood,
 	},
 	{
 		name: nodeAlone, level: Amber, needsNodes: true,
 		title: "{nodes} finds no other node",
-		means: "The addresses to join are missing, fail, or refuse this node.",
+		means: "The join addresses are missing, fail, or refuse this node.",
 		next:  "Check the address and port in -join (Config.Join), the secret, and that a node runs there.",
 	},
 	{
@@ -214,26 +214,26 @@ var table = []rule{
 	{
 		name: fileNotRestored, level: Amber, lasts: 5 * time.Minute, hiddenBy: restoreFailed, needsNodes: true, describe: describeFiles,
 		title: "Saved entries were not restored on {nodes}",
-		means: "A node has started without its file. Backups may have had every entry.",
-		next:  "Remove the cause before the next stop.",
+		means: "A node started without its snapshot. Backups may have had every entry.",
+		next:  "Fix the cause before the next stop.",
 	},
 	{
 		name: fileKept, level: Amber, hiddenBy: restoreFailed, needsNodes: true, describe: describeFiles,
 		title: "An unused file is kept on {nodes}",
-		means: "A saved file was not loaded, and can be restored until it expires.",
+		means: "A snapshot was not loaded, and can be restored until it expires.",
 		next:  "If entries are missing, restart the nodes with -data-override as the status says.",
 	},
 	{
 		name: entriesWithoutBackup, level: Amber, needsNodes: true, describe: describeLoneNode,
 		title: "{share} of the entries lack a backup",
 		means: "A node is alone, or has lacked backups for a minute.",
-		next:  "Stop no node until another one has the backups.",
+		next:  "Do not stop a node until another one has the backups.",
 	},
 	{
 		name: copiesMissing, level: Amber, about: aCache,
 		title: "A crash could lose entries of {subjects}",
 		means: "A node has no room for backups of a protected cache.",
-		next:  "Raise its -memory (Config.Memory), and stop no other node until then.",
+		next:  "Raise its -memory (Config.Memory), and do not stop another node until then.",
 	},
 	{
 		name: patternUnmatched, level: Amber,
@@ -256,13 +256,13 @@ var table = []rule{
 	{
 		name: writesWait, level: Amber, delays: true, after: 3 * time.Second,
 		title: "Many writes wait on {nodes}",
-		means: "Waiting writes take a tenth of the memory.",
+		means: "Pending writes use a tenth of the memory.",
 		next:  "Look for a slow member.",
 	},
 	{
 		name: memberDelaysChanges, level: Amber, delays: true, about: aMember,
 		title: "Changes of local caches wait for {subjects}",
-		means: "A member keeps taking over 25 ms to confirm changes of local caches, ten times as often as others.",
+		means: "A member keeps taking over 25 ms to confirm local cache invalidations, ten times as often as others.",
 		next:  "Check its CPU and its network, or stop it.",
 	},
 	{
@@ -286,7 +286,7 @@ var table = []rule{
 	{
 		name: refusalsInDoubt, level: Amber, noun: "write", about: aCache, lasts: 15 * time.Minute, hiddenBy: manyRefusalsInDoubt,
 		title: "{count} refused in doubt",
-		means: "KeepDeleted refused writes without a known deletion.",
+		means: "KeepDeleted refused writes because it could not rule out a deletion.",
 		next:  "Store keys that are certainly new with Update, which KeepDeleted does not refuse.",
 	},
 	{
@@ -317,7 +317,7 @@ var table = []rule{
 		name: droppedInDoubt, level: Amber, noun: "value", lasts: 15 * time.Minute,
 		title: "{count} dropped in doubt",
 		means: "After a pause, a partition or a restart, a node dropped entries that may have been deleted. Others may still have them. Full nodes drop loaded values that had no backup.",
-		next:  "Find out why nodes were away or crashed. If they were full, raise -memory (Config.Memory).",
+		next:  "Find out why nodes were unreachable or crashed. If they were full, raise -memory (Config.Memory).",
 	},
 	{
 		name: tagsForgotten, level: Amber, noun: "invalidated tag", about: aCache, lasts: 15 * time.Minute,
@@ -334,7 +334,7 @@ var table = []rule{
 	{
 		name: sessionsNotExtended, level: Amber, noun: "session", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} not extended",
-		means: "Background saves failed, so sessions end earlier.",
+		means: "Background saves failed, so sessions expire early.",
 		next:  "Look for a slow member.",
 	},
 	{
@@ -358,7 +358,7 @@ var table = []rule{
 	{
 		name: tooManyCaches, level: Amber,
 		title: "The cluster has too many caches",
-		means: "There are over 3,000 caches, of 4,096 at most.",
+		means: "There are over 3,000 caches, and the limit is 4,096.",
 		next:  "Use fewer cache names, and then restart one node at a time.",
 	},
 	{
@@ -394,19 +394,19 @@ var table = []rule{
 	{
 		name: rebalancing, level: Busy,
 		title: "Entries are moving",
-		means: "Nodes join or leave, or backups are being made.",
+		means: "Nodes are joining or leaving, or backups are being rebuilt.",
 		next:  "Wait before you stop another node.",
 	},
 	{
 		name: localCachesBypassed, level: Green, about: aMember, // an upgrade waits for green before it stops the next node
 		title: "Local caches send every read to their loaders until {subjects} is upgraded",
-		means: "Local caches keep no values beside a member or client of v0.8.0 or older. This is expected during an upgrade.",
-		next:  "Finish the upgrade, also of the clients, and watch the database's load until then.",
+		means: "Local caches store nothing while a member or client runs v0.8.0 or older. This is expected during an upgrade.",
+		next:  "Finish the upgrade, including the clients, and watch the database's load until then.",
 	},
 	{
 		name: changesSlow, level: Green, delays: true, hiddenBy: memberDelaysChanges, // replicas may just be far apart
 		title: "Changes of local caches are slow on {nodes}",
-		means: "A replica's changes keep taking over 25 ms, and no member stands out.",
+		means: "A replica's invalidations keep taking over 25 ms, and no member stands out.",
 		next:  "Check the CPU and the network of that replica, and then of the others.",
 	},
 }

@@ -11,7 +11,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A starting node waits for the nodes that stopped with it, or for its clock."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A starting node is waiting for the nodes that stopped with it, or for its clock."
           description: "Start the nodes that it waits for, or set its clock. The status and the log have the details."
 
       - alert: PeercacheStaleReads
@@ -27,7 +27,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Less than half of the members answer, so calls wait or fail."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Fewer than half of the members respond, so calls wait or fail."
           description: "Start the nodes that are missing, if any. Check the CPU and the network of the silent members. The status and the log have the details."
 
       - alert: PeercacheEntriesLost
@@ -35,7 +35,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: More nodes ended without a handover than there are backups, or the network was partitioned."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: More nodes exited without a handoff than there are backups, or the network was partitioned."
           description: "Start the nodes that are missing, if any. Run the nodes on different machines, or with more backups. Stop old nodes only when the new ones are ready. The status and the log have the details."
 
       - alert: PeercacheRestoreFailed
@@ -51,7 +51,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: After a stop of all nodes, more are missing than there are backups."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: After a full restart, more nodes are missing than there are backups."
           description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise this condition ends after a day. The status and the log have the details."
 
       - alert: PeercacheNotReady
@@ -67,7 +67,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A protected cache loses entries, which logs users out."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A protected cache is evicting entries, which logs users out."
           description: "Raise -memory (Config.Memory). The status and the log have the details."
 
       - alert: PeercacheUnprotectedKeysEvicted
@@ -115,7 +115,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A replica cannot reach a member that others list, not even through a relay, so its changes of local caches fail."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A replica cannot reach a member that others list, not even through a relay, so it cannot invalidate local caches."
           description: "Repair the network between the two, or stop one of them. The status and the log have the details."
 
       - alert: PeercacheChangesKeepFailing
@@ -123,7 +123,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least a quarter of a replica's changes of local caches have failed for 10 s."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least a quarter of a replica's local cache invalidations have failed for 10 s."
           description: "Start the nodes that are missing, if any. Read the errors in the application's log, and look for a slow member. The status and the log have the details."
 
       - alert: PeercacheOverloaded
@@ -131,7 +131,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Overload refuses at least 1 % of the writes and remote reads."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least 1 % of writes and remote reads are rejected because of overload."
           description: "Lower the load, or give the nodes more CPU and bandwidth. The status and the log have the details."
 
       - alert: PeercacheDeletesUnconfirmed
@@ -139,15 +139,15 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node may still serve what was deleted."
-          description: "Repeat the deletes, and end a node that hangs. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node may still serve deleted values."
+          description: "Retry the deletes, and stop any hung node. The status and the log have the details."
 
       - alert: PeercacheManyRefusalsInDoubt
         expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="many_refusals_in_doubt"}[1m]) or peercache_condition{condition="many_refusals_in_doubt"})
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: KeepDeleted refuses at least 5 % of the writes without a known deletion, so logins may fail."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: KeepDeleted refuses at least 5 % of writes as a precaution, so logins may fail."
           description: "Start the nodes that are missing, if any. If this lasts longer than KeepDeleted, look for frequent calls of Clear, or for full nodes. The status and the log have the details."
 
       - alert: PeercacheCallsFail
@@ -163,7 +163,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node at an address to join had another secret or cluster name in the last 6 minutes."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node at a join address had a different secret or cluster name in the last 6 minutes."
           description: "Give that node the secret and the name of this cluster, or take its address out of -join (Config.Join). The status and the log have the details."
 
       - alert: PeercacheNodeMissing
@@ -171,7 +171,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member was dropped, and is neither back nor replaced by a node of any name."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member was dropped, and has not returned or been replaced."
           description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise this condition ends after a day. The status and the log have the details."
 
       - alert: PeercacheFilesMissing
@@ -179,7 +179,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has not returned after all had stopped. Backups serve its entries."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has not returned after a full restart. Backups serve its entries."
           description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise this condition ends after a day. The status and the log have the details."
 
       - alert: PeercacheNodeAlone
@@ -187,7 +187,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The addresses to join are missing, fail, or refuse this node."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The join addresses are missing, fail, or refuse this node."
           description: "Start the nodes that are missing, if any. Check the address and port in -join (Config.Join), the secret, and that a node runs there. The status and the log have the details."
 
       - alert: PeercachePausesRecur
@@ -219,15 +219,15 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has started without its file. Backups may have had every entry."
-          description: "Start the nodes that are missing, if any. Remove the cause before the next stop. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node started without its snapshot. Backups may have had every entry."
+          description: "Start the nodes that are missing, if any. Fix the cause before the next stop. The status and the log have the details."
 
       - alert: PeercacheFileKept
         expr: max by (job, cache, member) (peercache_condition{condition="file_kept"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A saved file was not loaded, and can be restored until it expires."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A snapshot was not loaded, and can be restored until it expires."
           description: "Start the nodes that are missing, if any. If entries are missing, restart the nodes with -data-override as the status says. The status and the log have the details."
 
       - alert: PeercacheEntriesWithoutBackup
@@ -236,7 +236,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node is alone, or has lacked backups for a minute."
-          description: "Start the nodes that are missing, if any. Stop no node until another one has the backups. The status and the log have the details."
+          description: "Start the nodes that are missing, if any. Do not stop a node until another one has the backups. The status and the log have the details."
 
       - alert: PeercacheCopiesMissing
         expr: max by (job, cache, member) (peercache_condition{condition="copies_missing"})
@@ -244,7 +244,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has no room for backups of a protected cache."
-          description: "Raise its -memory (Config.Memory), and stop no other node until then. The status and the log have the details."
+          description: "Raise its -memory (Config.Memory), and do not stop another node until then. The status and the log have the details."
 
       - alert: PeercachePatternUnmatched
         expr: max by (job, cache, member) (peercache_condition{condition="pattern_unmatched"})
@@ -275,7 +275,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Waiting writes take a tenth of the memory."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Pending writes use a tenth of the memory."
           description: "Look for a slow member. The status and the log have the details."
 
       - alert: PeercacheMemberDelaysChanges
@@ -283,7 +283,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member keeps taking over 25 ms to confirm changes of local caches, ten times as often as others."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member keeps taking over 25 ms to confirm local cache invalidations, ten times as often as others."
           description: "Check its CPU and its network, or stop it. The status and the log have the details."
 
       - alert: PeercachePeerSlow
@@ -315,7 +315,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: KeepDeleted refused writes without a known deletion."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: KeepDeleted refused writes because it could not rule out a deletion."
           description: "Store keys that are certainly new with Update, which KeepDeleted does not refuse. The status and the log have the details."
 
       - alert: PeercacheValuesDiffer
@@ -356,7 +356,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: After a pause, a partition or a restart, a node dropped entries that may have been deleted. Others may still have them. Full nodes drop loaded values that had no backup."
-          description: "Find out why nodes were away or crashed. If they were full, raise -memory (Config.Memory). The status and the log have the details."
+          description: "Find out why nodes were unreachable or crashed. If they were full, raise -memory (Config.Memory). The status and the log have the details."
 
       - alert: PeercacheTagsForgotten
         expr: max by (job, cache, member) (peercache_condition{condition="tags_forgotten"})
@@ -379,7 +379,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Background saves failed, so sessions end earlier."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Background saves failed, so sessions expire early."
           description: "Look for a slow member. The status and the log have the details."
 
       - alert: PeercacheDeletedKeyRewritten
@@ -411,7 +411,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: There are over 3,000 caches, of 4,096 at most."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: There are over 3,000 caches, and the limit is 4,096."
           description: "Use fewer cache names, and then restart one node at a time. The status and the log have the details."
 
       - alert: PeercacheMalformedMessages
