@@ -61,7 +61,7 @@ func TestManifestsStayOutOfAMesh(t *testing.T) {
 			`config.linkerd.io/skip-inbound-ports: "7946,7947"`, `config.linkerd.io/skip-outbound-ports: "7946,7947"`,
 		},
 	}
-	for _, file := range append(files, "../../docs/operations.md") {
+	for _, file := range append(files, serviceManifest) {
 		for object := range strings.SplitSeq(readText(t, file), "\n---\n") {
 			for kind, lines := range needs {
 				for _, line := range lines {
@@ -81,12 +81,13 @@ func TestImageIsBuiltWithTheCurrentGo(t *testing.T) {
 	}
 }
 
+const serviceManifest = "../../deploy/go-service.yaml"
+
 // quorumManifest applies the diffs of the operations page to its manifest, as a reader does.
 func quorumManifest(t *testing.T) string {
 	t.Helper()
 	page := readText(t, "../../docs/operations.md")
-	_, rest, _ := strings.Cut(page, "```yaml\n")
-	manifest, _, _ := strings.Cut(rest, "```")
+	manifest := readText(t, serviceManifest)
 	for _, diff := range regexp.MustCompile("(?s)```diff\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		before, after := "\n", "\n"
 		for line := range strings.Lines(diff[1]) {

@@ -25,8 +25,7 @@ import (
 func TestOperationsManifest(t *testing.T) {
 	_, rest, _ := strings.Cut(readText(t, "../../docs/sessions.md"), "```go\n")
 	program, _, _ := strings.Cut(rest, "```")
-	_, rest, _ = strings.Cut(readText(t, "../../docs/operations.md"), "```yaml\n")
-	manifest, _, _ := strings.Cut(rest, "```")
+	manifest := readText(t, serviceManifest)
 	names := func(pattern, text string) (all []string) {
 		for _, found := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 			all = append(all, found[1])
