@@ -114,7 +114,11 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 		s.Safety.Text = "That holds for those that are left: others were lost."
 	}
 	if s.OnlyLocal && s.Safety.Text != unknownBackups {
-		s.Safety = verdict{Level: "good", Title: "Local caches need no backups", Text: "Each replica loads its own values, so a crash only costs loads."}
+		text := "Each replica loads its own values, so a crash only costs loads."
+		if s.Safety.Text == noSpareNode {
+			text = noSpareNode
+		}
+		s.Safety = verdict{Level: "good", Title: "Local caches need no backups", Text: text}
 	}
 	s.Zones = s.zones(here)
 	s.judgeLocal(here)

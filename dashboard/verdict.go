@@ -24,7 +24,7 @@ type verdict struct {
 
 const unknownBackups = "So nobody knows whether all entries have a backup."
 
-const noSpareNode = "The quorum cannot spare a node: after a crash, the others would serve nothing."
+const noSpareNode = "The quorum cannot spare a node: if one crashes, calls fail on the others."
 
 // safety says whether a node may crash without a loss of entries or of the quorum.
 func (s *state) safety(here []*member) verdict {
