@@ -222,4 +222,9 @@ func (p *Pause) noteListed(id protocol.Member) {
 	if p.isAbsent() && !slices.Contains(p.listed, id) {
 		p.listed = append(slices.Clip(p.listed), id)
 	}
+	if p.isAbsent() && !slices.Contains(p.stillListed, id) {
+		p.stillListed = append(slices.Clip(p.stillListed), id)
+	}
 }
+
+func (p *Pause) noteRound() { p.stillListed = nil }

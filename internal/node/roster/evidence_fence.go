@@ -13,11 +13,13 @@ import (
 // quorum together with new nodes, even if they were leaving. That is ruled out only if each quorum has a member that is here,
 // or if their processes ended before they could drop this node.
 func (e evidence) withFence(f facts, away []protocol.Member) facts {
-	hadNoQuorum := e.hasWitnessInEachQuorum() || e.allEndedInTouch(away)
+	seemEnded := e.allEndedInTouch(away)
+	isDisputed := seemEnded && slices.ContainsFunc(away, e.isStillListed)
+	hadNoQuorum := e.hasWitnessInEachQuorum() || seemEnded && !isDisputed
 	f.belowFence = e.members.isBelowFence()
 	f.wereLeaving = len(away) == 0
 	f.servedAlone = !hadNoQuorum
-	f.mayReturn = slices.ContainsFunc(away, e.isExpected) || slices.ContainsFunc(away, e.mayStillHeal)
+	f.mayReturn = isDisputed || slices.ContainsFunc(away, e.isExpected) || slices.ContainsFunc(away, e.mayStillHeal)
 	return f
 }
 
@@ -64,6 +66,10 @@ func (e evidence) allEndedInTouch(away []protocol.Member) bool {
 	}
 	return !e.wentOn && !slices.ContainsFunc(away, mayHaveServed)
 }
+
+// isStillListed reports whether another node has listed a member in the last round of questions. That node may be a joiner
+// from behind the firewall, which has gone on without nobody. Or it has yet to notice a crash, so it is asked again.
+func (e evidence) isStillListed(id protocol.Member) bool { return slices.Contains(e.stillListed, id) }
 
 // mayStillHeal reports whether a member is worth waiting for, although its patience has ended while this node was away.
 // Below the fence that costs nothing. And when one member is back from a partition, the others are likely to follow.

@@ -60,6 +60,7 @@ func (q *Inquiry) isNeeded(now, lastBeat time.Duration, o *other, goodbye bool) 
 func (q *Inquiry) begin(lastKnown time.Duration, goodbye bool) {
 	if !q.open || !goodbye {
 		q.round++
+		q.pause.noteRound()
 	}
 	if !q.open {
 		q.open, q.timeLeft, q.awayFrom = true, q.members.longestWait(), lastKnown

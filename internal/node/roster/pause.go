@@ -43,10 +43,11 @@ type ownAbsence struct {
 	reports       map[protocol.Member][]Loss // see Reported
 
 	// These are for the fence.
-	wentOn   bool              // a member may have served without this node
-	listed   []protocol.Member // see noteListed
-	askedAt  time.Duration     // when an inquiry was last open
-	healedAt time.Duration     // when it last met a member from the other side of a partition
+	wentOn      bool              // a member may have served without this node
+	listed      []protocol.Member // see noteListed
+	stillListed []protocol.Member // the same, since the last round of questions began
+	askedAt     time.Duration     // when an inquiry was last open
+	healedAt    time.Duration     // when it last met a member from the other side of a partition
 
 	// These are from its beginning.
 	before     []*other          // inTable

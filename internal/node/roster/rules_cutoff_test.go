@@ -41,6 +41,15 @@ var cutOffRules = map[string]func(*Roster) bool{
 		r.meetB(Terms{Drops: 1})
 		return looksLikeCrashes && !r.Pause.evidence().allEndedInTouch(refusing)
 	},
+	"joiner-hides-firewall": func(r *Roster) bool {
+		r.meetJoinerOfRefusing()
+		return judge(r.Pause.facts(false)).verdict == holdCopies
+	},
+	"old-list-disputes-crash": func(r *Roster) bool {
+		r.meetJoinerOfRefusing()
+		r.Inquiry.begin(t0, false)
+		return judge(r.Pause.facts(false)).verdict == keepCopies
+	},
 	"alibi-outlasts-drop": func(r *Roster) bool {
 		r.loseQuorum()
 		r.meetB(Terms{Drops: 1, CutOffFor: resumedAt - t0})
@@ -119,6 +128,19 @@ func (r *Roster) returnToB() {
 func (r *Roster) meetB(theirs Terms) {
 	theirs.Known, theirs.Served = true, true
 	r.Met(resumedAt, r.Members.others['b'].Record, theirs, true, false)
+}
+
+// meetJoinerOfRefusing lets c, d and e refuse connections. Then f would give this node its quorum, and lists c.
+func (r *Roster) meetJoinerOfRefusing() {
+	r.setFence(3)
+	for _, id := range []protocol.Member{'c', 'd', 'e'} {
+		r.Refused(t0+beat, id)
+	}
+	r.Effects(false)
+	joiner := recordOf('f', Active)
+	joiner.Fence = 3
+	r.Met(resumedAt, joiner, Terms{}, true, false)
+	r.Heard(resumedAt, FromOthers, recordOf('c', Active))
 }
 
 // joinBelowFence makes this node the heir of b, which is alone and has had no quorum since t0.
