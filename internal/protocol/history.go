@@ -41,6 +41,9 @@ func (s *history) mayLackUpTo(version uint64) { s.unseenUpTo = max(s.unseenUpTo,
 // expectMerge notes that a member has served without this node.
 func (s *history) expectMerge() { s.merging = true }
 
+// expectNoMerge notes that all members serve their slots, and have sent their clears. An owner that has spared the slot sends no Done.
+func (s *history) expectNoMerge() { s.merging = false }
+
 // forgetGaps lets the copy count as one that has no gaps.
 func (s *history) forgetGaps() { s.gaps = s.shared.Memory.Gaps(s.num) }
 

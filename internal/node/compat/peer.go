@@ -8,7 +8,7 @@ import (
 )
 
 // Minor is the newest minor version of the protocol.
-const Minor = 10
+const Minor = 11
 
 // Peer says which features a member knows. A node uses a feature only with members that know it.
 type Peer struct{ minor uint8 }
@@ -99,3 +99,7 @@ func (p Peer) HasAnnouncements() bool { return p.minor >= 9 } // KindChanges; ol
 
 func (p Peer) HasCompanions() bool { return p.minor >= 10 } // a node's terms name members that it has never dropped
 func (p Peer) HasLocalNames() bool { return p.minor >= 10 } // the service of KindAsk that lists local caches
+
+// Protocol 5.11.
+
+func (p Peer) HasReturns() bool { return p.minor >= 11 } // terms say whether the other is admitted, and they and records count removals

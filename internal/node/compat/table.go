@@ -64,6 +64,7 @@ func (t *Table) Ends() bool          { return t.all.HasEnds() }          // a li
 func (t *Table) Removals() bool      { return t.all.HasRemovals() }      // a retried removal can tell a loader's write from a Set
 func (t *Table) Waves() bool         { return t.all.HasWaves() }         // nodes join and leave together
 func (t *Table) CacheFloors() bool   { return t.all.HasCacheFloors() }   // a full node evicts backups of loaded values first
+func (t *Table) Returns() bool       { return t.all.HasReturns() }       // the return of a member may spare slots
 
 // CacheMarks reports whether a Change may mark a whole cache in place of its keys.
 func (t *Table) CacheMarks() bool { return t.all.HasCacheMarks() }

@@ -37,6 +37,12 @@ func (mt *Meetings) expectsReturns(v *View) bool {
 	return len(v.Table.Members) > timing.FewNodes && (lacksSome || slices.ContainsFunc(v.Records(), isBehind))
 }
 
+// expectsDrops reports whether this node is back in a crowd from which it was cut off. The members tell it one by one that
+// they had dropped it, and each makes a table.
+func (mt *Meetings) expectsDrops(t *roster.Table) bool {
+	return t.Resume.Bypassed && !mt.m.cfg.Authority.Behind() && len(t.Members) > timing.FewNodes
+}
+
 // terms returns this node's record and what it tells a member.
 func (mt *Meetings) terms(id protocol.Member) (roster.Record, roster.Terms) {
 	mt.m.mu.Lock()
@@ -148,6 +154,7 @@ func (mt *Meetings) OnState(from protocol.Member, b []byte) {
 			mt.meetSoon(from)
 		}
 	default:
-		mt.m.Heard(roster.FromItself, rec)
+		mt.m.news.add(func(r *roster.Roster, now time.Duration) { r.HeardState(now, rec, theirs) })
+		mt.m.Update(mt.m.news.tell)
 	}
 }

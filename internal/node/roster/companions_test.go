@@ -80,6 +80,7 @@ var companionRules = map[string]func(*Roster) bool{
 	"older-member-gets-companions": func(r *Roster) bool {
 		r.Quorum.Answered('b', t0)
 		r.Members.others['c'].Speaks.Minor = 9
+		r.Members.others['d'].Speaks.Minor = 10
 		return r.Terms('c', true, false) == Terms{Served: true} && r.Terms('d', true, false) == joinedByB
 	},
 }

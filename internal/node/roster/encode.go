@@ -86,12 +86,17 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.Age.Rank != 0 {
 		b = appendAge(b, r.Age)
 	}
+	if r.tellsRemovals() {
+		b = binary.AppendUvarint(b, r.Removals)
+	}
 	if signer != nil {
 		b = appendProof(b, start+recordHead, signer)
 	}
 	binary.BigEndian.PutUint16(b[start:], uint16(len(b)-start-recordHead))
 	return b
 }
+
+func (r *Record) tellsRemovals() bool { return r.Resets > 0 && compat.ForPeer(r.Speaks).HasReturns() }
 
 // DecodeRecord reads a record. For another major version it decodes only Speaks.
 func DecodeRecord(d *codec.Decoder) Record {
@@ -142,6 +147,9 @@ func decodeFields(d *codec.Decoder) Record {
 	if flags&flagAge != 0 && r.tellsAge() {
 		r.Age = decodeAge(d)
 	}
+	if r.tellsRemovals() {
+		r.Removals = d.Uvarint()
+	}
 	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL || r.Backups > MaxBackups {
 		d.Fail()
 	}
@@ -151,7 +159,7 @@ func decodeFields(d *codec.Decoder) Record {
 // Append encodes terms.
 func (t Terms) Append(b []byte) []byte {
 	hasCompanions := t.companions != companions{}
-	b = append(b, codec.Flags(t.Known, t.Served, t.Behind, t.CutOffFor > 0, t.Unlisted, hasCompanions))
+	b = append(b, codec.Flags(t.Known, t.Served, t.Behind, t.CutOffFor > 0, t.Unlisted, hasCompanions, t.Admitted))
 	b = binary.AppendUvarint(b, t.Drops)
 	if t.CutOffFor > 0 {
 		b = codec.AppendDuration(b, t.CutOffFor)
@@ -162,6 +170,9 @@ func (t Terms) Append(b []byte) []byte {
 			b = codec.AppendMember(b, t.companions.known[i])
 			b = codec.AppendMember(b, t.companions.later[i])
 		}
+	}
+	if t.Admitted {
+		b = binary.AppendUvarint(b, t.Removals)
 	}
 	return b
 }
@@ -179,6 +190,9 @@ func DecodeTerms(d *codec.Decoder) Terms {
 			t.companions.known[i] = d.Member()
 			t.companions.later[i] = d.Member()
 		}
+	}
+	if flags&64 != 0 {
+		t.Admitted, t.Removals = true, d.Uvarint()
 	}
 	return t
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestRecordThereAndBack(t *testing.T) {
-	want := Record{Speaks: codec.Protocol, ID: 5, State: Leaving, Name: "n", Gossip: "10.0.0.1:7946", Peer: "10.0.0.1:7947", Near: 5 * time.Second, Seeks: true, Zone: "z", Settings: Settings{Backups: 2, Fence: 3, MaxValue: 4, Failover: 1234 * time.Millisecond}}
+	want := Record{Speaks: codec.Protocol, ID: 5, State: Leaving, Resets: 2, Removals: 300, Name: "n", Gossip: "10.0.0.1:7946", Peer: "10.0.0.1:7947", Near: 5 * time.Second, Seeks: true, Zone: "z", Settings: Settings{Backups: 2, Fence: 3, MaxValue: 4, Failover: 1234 * time.Millisecond}}
 	b := want.Append(nil, nil)
 	d := codec.NewDecoder(b)
 	got := DecodeRecord(&d)
@@ -25,7 +25,7 @@ func TestRecordThereAndBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	longest := Record{Speaks: codec.Protocol, ID: 1, State: Active, Resets: 1 << 20, Name: string(make([]byte, MaxName)), Zone: string(make([]byte, MaxZone)), Gossip: longestAddr, Peer: longestAddr, Near: MaxNearTTL, Settings: Settings{Backups: MaxBackups, Fence: MaxFence, MaxValue: MaxMaxValue, Failover: timing.Max}}
+	longest := Record{Speaks: codec.Protocol, ID: 1, State: Active, Resets: 1 << 20, Removals: 1 << 20, Name: string(make([]byte, MaxName)), Zone: string(make([]byte, MaxZone)), Gossip: longestAddr, Peer: longestAddr, Near: MaxNearTTL, Settings: Settings{Backups: MaxBackups, Fence: MaxFence, MaxValue: MaxMaxValue, Failover: timing.Max}}
 	if n := len(longest.Append(nil, signer)); n > MaxRecord {
 		t.Errorf("a record may have %d bytes, which is over gossip's %d", n, MaxRecord)
 	}
@@ -84,6 +84,7 @@ func FuzzDecodeRecord(f *testing.F) {
 func TestTermsAreEncoded(t *testing.T) {
 	for _, want := range []Terms{
 		{Known: true, Served: true, Behind: true, Unlisted: true, Drops: 3},
+		{CutOffFor: time.Minute, Admitted: true, Removals: 300},
 		{Behind: true, CutOffFor: time.Minute, OlderBy: time.Hour},
 		{CutOffFor: time.Minute, companions: companions{known: fewMembers{'b'}, later: fewMembers{'c', 'd', 'e'}}},
 	} {

@@ -109,6 +109,12 @@ func TestRulesNeededForRosters(t *testing.T) {
 			t.Errorf("found nothing wrong with the mistake %s", name)
 		}
 	}
+	for name := range doubtfulReturns {
+		mistakes.Make("roster/" + name)
+		if wrong := playReturn(name); wrong != sparedCopy {
+			t.Errorf("with the mistake %s, the return breaks %q", name, wrong)
+		}
+	}
 	mistakes.Make("")
 	for _, s := range shows {
 		t.Run(s.mistake, func(t *testing.T) {

@@ -26,10 +26,12 @@ type Record struct {
 	State  State
 	// Resets is how often the member has found its copies outdated, see Pause.
 	Resets uint64
-	Name   string
-	Gossip string // host:port
-	Peer   string // host:port
-	Near   time.Duration
+	// Removals is Terms.Removals at the last reset. So a removal changes no record.
+	Removals uint64
+	Name     string
+	Gossip   string // host:port
+	Peer     string // host:port
+	Near     time.Duration
 	// Seeks: the member's Join names others that were never found, see missing.go.
 	Seeks bool
 	Settings

@@ -33,6 +33,7 @@ func allRules() map[string]func() bool {
 	addRules(all, recordRules, newRoster)
 	addRules(all, meetRules, newRoster)
 	addRules(all, companionRules, newRoster)
+	addRules(all, returnRules, newOldRoster)
 	addRules(all, cutOffRules, newRoster)
 	addRules(all, ageRules, newRoster)
 	return all

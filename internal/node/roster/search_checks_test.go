@@ -19,6 +19,7 @@ const (
 	needlessWait = "a node awaits a member after the faults"
 	hastyDrop    = "a living member is dropped within the patience, and less than half of the nodes are healthy"
 	missedSplit  = "two nodes have confirmed changes apart, and take each other for one side"
+	sparedCopy   = "a slot is spared, and a member that returns has a copy of it"
 	noAgreement  = "the nodes do not agree and serve after the faults"
 
 	failoverBeats = int(timing.Default / beat)

@@ -18,6 +18,7 @@ import (
 //
 //	search_world_test.go   the nodes around the rosters: pings, meetings, the quorum lease
 //	search_deploys_test.go nodes that join and leave
+//	search_returns_test.go returns that must spare no slot
 //	search_slots_test.go   the data
 //	search_checks_test.go  the invariants of the cluster
 //	invariants_test.go     those of each part of a roster

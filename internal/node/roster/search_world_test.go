@@ -363,7 +363,7 @@ func (w *world) tellState(i, j int) {
 			to.toMeet.add(i)
 		}
 	} else {
-		to.Heard(w.now, FromItself, from.Self())
+		to.HeardState(w.now, from.Self(), terms)
 	}
 	w.apply(j)
 }

@@ -130,6 +130,7 @@ var findings = []struct{ mistakes, breaks, plan string }{
 	{"release/ignores-loss-reports", lost, "returns/release-crashes-early"},
 	{"release/tells-no-last-heard", lost, "returns/release-vanishes-early"},
 	{"roster/dial-brings-old-state", heals, "quorum/refused-while-joining"},
+	{"roster/joiner-hides-firewall", stale, "quorum/joiner-as-the-firewall-opens"},
 	{"roster/late-failure-is-early", stale, "returns/release-crashes-late"},
 	{"patience/merged-at-once", stale, "returns/writer-dies-in-the-merge"},
 	{"patience/ignores-silent-clock", stale, "returns/fast-clocks"},
