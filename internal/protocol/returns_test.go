@@ -3,10 +3,15 @@ package protocol
 import "testing"
 
 func TestReturnStopsOnlyTheSlotsThatItConcerns(t *testing.T) {
-	for returns, serves := range map[*Returns]bool{nil: false, {Members: membersOf(inC)}: true} {
+	for returns, serves := range map[*Returns]bool{
+		nil:                                 false,
+		{Members: membersOf(inC), Since: 1}: false,
+		{Members: membersOf(inC), Since: 2}: true,
+	} {
 		n := serving(t, nil)
+		n.slot.movedIn = 2
 		next := *n.slot.table
-		next.Number, next.Returns = 1, returns
+		next.Number, next.Returns = 4, returns
 		var out Out
 		n.slot.Switch(&next, true, now, &out)
 		if asks := len(sent(&out, Take)) > 0; n.slot.Active() != serves || asks == serves {
@@ -15,8 +20,8 @@ func TestReturnStopsOnlyTheSlotsThatItConcerns(t *testing.T) {
 	}
 }
 
-// Otherwise listings would wait for the whole of the slot's next handoff.
-func TestLeaseEndsTheMergeOfASparedSlot(t *testing.T) {
+// A spared slot gets no Done, and listings would wait for the whole of its next handoff.
+func TestLeaseEndsAnExpectedMerge(t *testing.T) {
 	n := serving(t, nil)
 	n.slot.history.expectMerge()
 	n.slot.Leased(now)

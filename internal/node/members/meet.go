@@ -24,7 +24,7 @@ type Meetings struct {
 	behind map[protocol.Member]uint64
 }
 
-// expectsReturns reports whether further members of a crowd are back, and will each make a table that takes all slots anew.
+// expectsReturns reports whether further members of a crowd are back, and will each make a table that takes slots anew.
 // Either they are not admitted yet, or they have yet to offer their copies. It is called with Members.mu held.
 func (mt *Meetings) expectsReturns(v *View) bool {
 	others := mt.m.cfg.Peers.All()

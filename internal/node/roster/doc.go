@@ -46,7 +46,7 @@
 //
 //   - Two members have served apart. So members exchange Terms before they admit each other to their tables (meet.go).
 //   - A node that returns takes one that has joined meanwhile for another side. So they compare companions (companions.go).
-//   - Each return stops all slots. So a member that has dropped nobody says so, and costs only its own (returns.go).
+//   - Each return stops all slots. So a member that has kept this node says so, and costs only its own (returns.go).
 //   - A minority becomes a half step by step. So a dropped member is awaited for the patience, and still counts (Losses).
 //   - A node that was away takes a graceful leave for a crash. So it asks the others before it goes on (Inquiry).
 //   - A dropped member returns with deleted entries. So it is missing for a day, and deletions are kept (Missing).

@@ -31,8 +31,10 @@ const (
 	moreBackupsShift = 2
 	moreBackupsMask  = 3
 	flagFailover     = 16 // the record has a Failover
-	flagAge          = 32 // the record ends with an Age
+	flagAge          = 32 // the record has an Age
 	flagGaveUp       = 64
+	// The version does not tell whether a record has Removals, because an older member encodes it anew for clients.
+	flagRemovals = 128
 )
 
 // Append encodes a record with its length before it, so that later versions may add to it. signer
@@ -68,6 +70,9 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.Age.Rank != 0 {
 		flags |= flagAge
 	}
+	if r.Removals != 0 && compat.ForPeer(r.Speaks).HasReturns() {
+		flags |= flagRemovals
+	}
 	backups := min(r.Backups, compat.OldMaxBackups)
 	flags |= byte(r.Backups-backups) << moreBackupsShift
 	b = append(b, flags)
@@ -86,7 +91,7 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.Age.Rank != 0 {
 		b = appendAge(b, r.Age)
 	}
-	if r.tellsRemovals() {
+	if flags&flagRemovals != 0 {
 		b = binary.AppendUvarint(b, r.Removals)
 	}
 	if signer != nil {
@@ -95,8 +100,6 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	binary.BigEndian.PutUint16(b[start:], uint16(len(b)-start-recordHead))
 	return b
 }
-
-func (r *Record) tellsRemovals() bool { return r.Resets > 0 && compat.ForPeer(r.Speaks).HasReturns() }
 
 // DecodeRecord reads a record. For another major version it decodes only Speaks.
 func DecodeRecord(d *codec.Decoder) Record {
@@ -147,7 +150,7 @@ func decodeFields(d *codec.Decoder) Record {
 	if flags&flagAge != 0 && r.tellsAge() {
 		r.Age = decodeAge(d)
 	}
-	if r.tellsRemovals() {
+	if flags&flagRemovals != 0 {
 		r.Removals = d.Uvarint()
 	}
 	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL || r.Backups > MaxBackups {

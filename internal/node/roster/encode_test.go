@@ -54,6 +54,17 @@ func TestRecordsOfOtherVersions(t *testing.T) {
 	}
 }
 
+// A member of protocol 5.10 encodes the records of newer members for its clients, without the fields that it lacks.
+func TestRecordEncodedByAnOlderMember(t *testing.T) {
+	rec := Record{Speaks: wire.Version{Major: 5, Minor: 10}, ID: 5, State: Active, Name: "n", Resets: 1, Removals: 2}
+	b := rec.Append(nil, nil)
+	b[recordHead+1] = 11
+	d := codec.NewDecoder(b)
+	if got := DecodeRecord(&d); d.Failed() || got.Speaks.Minor != 11 || got.Resets != 1 || got.Removals != 0 {
+		t.Errorf("%+v, %v", got, d.Err())
+	}
+}
+
 func TestMissingThereAndBack(t *testing.T) {
 	rec := Record{Speaks: codec.Protocol, ID: 2, State: Active, Name: "n2", Peer: "10.0.0.1:2"}
 	b := AppendMissing(nil, []Absence{{Record: rec, Until: time.Hour}}, time.Minute)

@@ -68,7 +68,7 @@ func (e evidence) allEndedInTouch(away []protocol.Member) bool {
 }
 
 // isStillListed reports whether another node has listed a member in the last round of questions. That node may be a joiner
-// from behind the firewall, which has gone on without nobody. Or it has yet to notice a crash, so it is asked again.
+// from behind the firewall, which has dropped nobody. Or it has yet to notice a crash, so it is asked again.
 func (e evidence) isStillListed(id protocol.Member) bool { return slices.Contains(e.stillListed, id) }
 
 // mayStillHeal reports whether a member is worth waiting for, although its patience has ended while this node was away.

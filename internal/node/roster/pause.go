@@ -180,7 +180,7 @@ func (p *Pause) CaughtUp(number uint64) {
 
 type decision struct {
 	rule
-	retake bool // all members have to take their slots anew
+	retake bool // all members have to take anew the slots that this node may hold
 }
 
 // decide moves the absence on. Unless the verdict is holdCopies, the next table has to follow at once.

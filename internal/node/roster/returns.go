@@ -6,7 +6,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// When a member returns that has never dropped this node, most slots need not be taken anew (protocol.Returns). Only the
+// When a member returns that has not dropped this node since their last merge, most slots are spared (protocol.Returns). Only the
 // member knows that, and a refused connection can make it drop this node at any moment. So its terms have to say it.
 //
 // A higher Record.Resets may also come by gossip or from other members, without terms. So both count the member's removals
@@ -47,7 +47,8 @@ func (r *Roster) takeAllAnew() { r.next.wanted, r.next.anew, r.next.sparesNone =
 // that is all of them: otherwise it would serve as soon as the member gives it a quorum.
 func (r *Roster) takeAnewFor(o *other) {
 	r.next.wanted, r.next.anew, o.hasReturned = true, true, true
-	if r.Pause.isAbsent() || !r.Detector.hearsQuorum() {
+	hasStayed := func(o *other) bool { return !o.hasReturned }
+	if r.Pause.isAbsent() || !r.Detector.hearsQuorumOf(hasStayed) {
 		r.takeAllAnew()
 	}
 }

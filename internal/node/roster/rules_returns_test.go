@@ -60,10 +60,25 @@ var returnRules = map[string]func(*Roster) bool{
 		return r.dropAndMeet('b', keptUs) == nil
 	},
 	"spares-in-minority": func(r *Roster) bool {
-		for _, o := range r.Members.others {
-			o.watch.silent = 3 * time.Second
-		}
+		r.Members.others['d'].watch.silent = 3 * time.Second
+		r.Members.others['e'].watch.silent = 3 * time.Second
 		return r.dropAndMeet('b', keptUs) == nil
+	},
+	"spares-forgotten-leases": func(r *Roster) bool {
+		r.Refused(t0, 'b')
+		r.Effects(false)
+		r.Heard(t0, FromDial, recordOf('b', Active))
+		r.Met(t0, recordOf('b', Active), keptUs, true, false)
+		return r.nextReturns().Since == 0
+	},
+	"spares-for-other-side": func(r *Roster) bool {
+		r.dropSilent(t0, r.Members.others['b'])
+		theirs := keptUs
+		theirs.Drops = 1
+		for range 2 { // the second terms tell of no further drop
+			r.Met(t0, recordOf('b', Active), theirs, true, false)
+		}
+		return r.nextReturns() == nil
 	},
 	"spares-while-absent": func(r *Roster) bool {
 		r.meetB(Terms{Drops: 1})
