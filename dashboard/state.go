@@ -115,7 +115,7 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 	}
 	if s.OnlyLocal && s.Safety.Text != unknownBackups {
 		text := "Each replica loads its own values, so a crash only costs loads."
-		if s.Safety.Text == noSpareNode {
+		if len(here) > 1 && len(here) <= here[0].Fence {
 			text = noSpareNode
 		}
 		s.Safety = verdict{Level: "good", Title: "Local caches need no backups", Text: text}

@@ -141,11 +141,11 @@ func (c *Cache[K, V]) awaitUnusable(ctx context.Context, reads []read[K, V], vie
 // isUnusable reports whether the flight of a read began earlier, and a running change may name it. The caller holds mu.
 func (c *Cache[K, V]) isUnusable(r *read[K, V], view journal.View) bool {
 	f := r.flight
-	if f == nil || f.query.number == 0 || f.query.number > r.earlier {
+	if f == nil || f.query.number == 0 || f.query.number > r.earlier || c.isOutdated(f) {
 		return false
 	}
 	names := f.names.Load()
-	return view.Tick == 0 || names != nil && !c.isOutdated(f) && c.parts.Journal.Confirm(f.query.since, *names) == 0
+	return view.Tick == 0 || names != nil && c.parts.Journal.Confirm(f.query.since, *names) == 0
 }
 
 // loadRound lets each read that is not over wait for one query, and reports whether all are over then.

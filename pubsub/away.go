@@ -44,6 +44,7 @@ type whereabouts struct {
 	missedAt time.Duration // when that last happened
 	silent   bool          // its last link has ended in a silence that nothing else explains, so it may only hang
 	suspect  bool          // it may have messages that this node missed while it was away
+	reported bool          // it has left, and the subscribers were told of that loss
 	askAt    time.Duration // when the next inquiry is due
 }
 
@@ -140,6 +141,7 @@ func (b *Bus) cutOff(now time.Duration) bool {
 func (b *Bus) onMissedGoodbye(p *peer, now time.Duration) {
 	if p.state == present || p.state == unknown && p.suspect {
 		b.loseAll(p, "has left while it had no link to this node")
+		p.reported = true
 	}
 	p.state, p.unlistedAt = left, now
 }
@@ -211,7 +213,7 @@ func (b *Bus) onInquiryAnswer(from *peer, askedAt time.Duration, result string) 
 		if d.failed {
 			break
 		}
-		if p := b.peer(member); !p.hadLink && p.link == nil {
+		if p := b.peer(member); !p.hadLink && p.link == nil && !p.reported {
 			p.suspect = true
 			if p.idle() { // it has had a bus after all
 				p.state = unknown

@@ -61,14 +61,9 @@ func TestBrieflyPausedClientLearnsOfAVisitor(t *testing.T) {
 				visit("unseen", 0)
 				pause := time.Since(begun)
 				client.Thaw()
-				time.Sleep(3 * time.Second)
-				if len(drain(sub)) == 0 {
-					t.Errorf("no gap after a pause of %v", pause)
+				if count := losses(sub); count != 1 {
+					t.Errorf("%d losses are reported after a pause of %v, want 1", count, pause)
 				}
-				time.Sleep(5 * time.Second)
-				drain(sub) // a pause that the client has noticed gives a doubt first, and the loss by now
-				time.Sleep(3 * time.Second)
-				expect(t, sub)
 			})
 		}
 	}

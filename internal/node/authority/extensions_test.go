@@ -37,6 +37,7 @@ type extensionState struct {
 func cloneExtensions(e *Extensions) *Extensions {
 	c := &Extensions{epochs: maps.Clone(e.epochs), given: maps.Clone(e.given)}
 	c.held.givers = maps.Clone(e.held.givers)
+	c.held.ends = slices.Clone(e.held.ends)
 	c.held.until.Store(e.held.until.Load())
 	c.held.since.Store(e.held.since.Load())
 	return c

@@ -127,16 +127,23 @@ func (dt *detector) awaitReturn(rec roster.Record) {
 	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
 		askedAt := dt.m.cfg.Clock.Uptime()
 		for pause := backoff.New(firstReturn, lastReturn); ctx.Err() == nil; {
-			if Query(dt.m, func(r *roster.Roster) bool { return r.Losses.IsAwaited(rec.ID) }) {
+			isAwaited := Query(dt.m, func(r *roster.Roster) bool { return r.Losses.IsAwaited(rec.ID) })
+			if isAwaited {
 				pause.Shorten(awaitedReturn)
 			}
 			tasks.Sleep(ctx, pause.Next())
-			reach, now := dt.m.cfg.Peers.ReachDirectly, dt.m.cfg.Clock.Uptime()
+			now := dt.m.cfg.Clock.Uptime()
 			seemsAlive := Query(dt.m, func(r *roster.Roster) bool { return r.TakeSignOfLife(rec.ID) })
-			if seemsAlive || now >= askedAt+relayPause || len(dt.m.cfg.Peers.All()) < timing.FewNodes {
-				reach, askedAt = dt.m.cfg.Peers.Reach, now
+			asksAll := seemsAlive || now >= askedAt+relayPause || len(dt.m.cfg.Peers.All()) < timing.FewNodes
+			var err error
+			if !asksAll {
+				err = dt.m.cfg.Peers.ReachDirectly(ctx, rec.ID, rec.Peer, peers.DialFor)
 			}
-			switch err := reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
+			if asksAll || isAwaited && peers.Refused(err) { // a firewall must not end the patience
+				askedAt = now
+				err = dt.m.cfg.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor)
+			}
+			switch {
 			case err == nil:
 				dt.m.Heard(roster.FromDial, rec)
 			case errors.Is(err, peers.ErrReplaced):
