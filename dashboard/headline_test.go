@@ -209,10 +209,10 @@ func TestSafetyInvitesNoCrashThatEndsTheQuorum(t *testing.T) {
 }
 
 func TestLocalCachesNeedTheirQuorumToo(t *testing.T) {
-	m := &member{report: report{Backups: 1, Fence: 2, Health: &history{Caches: rows{"users": {Local: true, Entries: 1}}}}}
+	m := &member{report: report{Fence: 2, Health: &history{Caches: rows{"users": {Local: true, Entries: 1}}}}}
 	m.Slots = slots{Served: 1, BackedUp: 1}
 	s := &state{Slots: 1, Nodes: []nodeState{{State: "alive"}, {State: "alive"}, {State: "failed"}}}
-	s.judge(health.Verdict{}, time.Now(), map[string]*member{"n1": m}, []*member{m})
+	s.judge(health.Verdict{}, time.Now(), map[string]*member{"n1": m, "n2": m}, []*member{m, m})
 	if !s.OnlyLocal || s.Safety.Text != noSpareNode {
 		t.Errorf("only local: %t; it says %+v", s.OnlyLocal, s.Safety)
 	}
