@@ -66,6 +66,7 @@
 //   - frozen.go: In an orderly move, the last owner answers reads until its copy is freed.
 //   - freed.go: A member that has dropped its copy keeps the floor apart, for later merges.
 //   - resume.go: A member that was paused keeps its copy for the next take.
+//   - returns.go: Its return spares the slots that it cannot hold.
 //   - idle.go: Takes below the fence do not change what a dropped copy's floor counts against.
 //   - ended.go, login.go: A take deletes the sessions that were ended while their holder was missing,
 //     also if that holder has saved them since.

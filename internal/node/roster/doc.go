@@ -29,7 +29,7 @@
 //
 // # What becomes of the copies of a node that was paused or cut off?
 //
-// If nobody has gone on without the node, they stay as they are. Otherwise all members take their slots anew, which means
+// If nobody has gone on without the node, they stay as they are. Otherwise the slots that it may hold are taken anew, which means
 // that each owner repeats the take, and the newer writes win that merge. But a newer write may be on no member that
 // the node can reach. That is so if more members are gone than a slot has backups, or if those may have served alone. The
 // node then waits for them during the patience, and drops its copies after that. verdict.go has all rules for that.
