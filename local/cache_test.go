@@ -261,6 +261,32 @@ func TestGetManyQueriesOnceWhileNothingIsStored(t *testing.T) {
 	}
 }
 
+func TestGetManyDoesNotWaitForAnOutdatedQuery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.Fence = 2 })
+		var queries atomic.Int64
+		c := open(t, nodes[0], options{LoadTimeout: time.Minute, LoadMany: func(ctx context.Context, _ []int) (map[int]int, error) {
+			if queries.Add(1) == 1 {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return map[int]int{1: 1, 2: 2}, nil
+		}})
+		go c.Get(t.Context(), 1)
+		time.Sleep(time.Second)
+		if err := c.Delete(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+		_ = nodes[1].Close()
+		time.Sleep(10 * time.Second)
+		began := time.Now()
+		got, err := c.GetMany(t.Context(), []int{1, 2})
+		if took := time.Since(began); err != nil || len(got) != 2 || took > time.Second {
+			t.Errorf("without a quorum, GetMany returns %v, %v after %v", got, err, took)
+		}
+	})
+}
+
 func TestGetManyQueriesWhatIsLacking(t *testing.T) {
 	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
 		var batches []int
