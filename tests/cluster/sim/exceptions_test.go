@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -106,7 +107,8 @@ func (w *world) exceptions() (list []exception) {
 				lift(kept|mostKept|announced, i.Span, "all nodes stop")
 			}
 		case droppedInDoubt:
-			if beside(networkFault|pause|powerLoss) && (!w.isBriefAbsence(i) || w.movesKeysOfAbsent(i)) {
+			afterAbsence := beside(networkFault|pause|powerLoss) && (!w.isBriefAbsence(i) || w.movesKeysOfAbsent(i))
+			if afterAbsence || beside(noQuorum) && w.awaitsHostWithoutPower(i) {
 				lift(kept|mostKept, harness.Span{From: i.From - monitorEvery, To: i.To}, "With a quorum; Lost entries: dropped_in_doubt")
 			}
 		case split:
@@ -212,6 +214,22 @@ func (w *world) movesKeysOfAbsent(i *incident) bool {
 		}
 	}
 	return false
+}
+
+// awaitsHostWithoutPower reports whether a node may have waited for such a host until i began. The other members may have
+// repaired the cluster long before. A node's own pause does not count towards its Patience.
+func (w *world) awaitsHostWithoutPower(i *incident) bool {
+	var until time.Duration
+	for _, o := range w.incidents {
+		switch {
+		case o.From > i.From:
+		case o.kind == powerLoss:
+			until = max(until, o.From+cluster.DefaultPatience+noticedWithin)
+		case o.kind == pause && o.From < until:
+			until += min(o.To, i.From) - o.From
+		}
+	}
+	return i.From < until
 }
 
 // givesUpOnCopies returns from when the members may no longer wait, if all copies of some entries are away during i.
