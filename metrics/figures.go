@@ -75,7 +75,7 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.NotStored) }),
 	ofCache(counter, "tags_forgotten_total", "Invalidated tags that did not fit into memory. Older tagged entries of the cache are removed with them.",
 		func(s *cluster.CacheStats) float64 { return float64(s.TagsForgotten) }),
-	ofCache(counter, "tag_listings_total", "Listings of the keys with a tag, such as the sessions of a user. Each scans the entries of all members.",
+	ofCache(counter, "tag_listings_total", "Listings of the keys with a tag, such as the sessions of a user. Each asks all members.",
 		func(s *cluster.CacheStats) float64 { return float64(s.TagListings) }),
 	ofCache(counter, "tags_backfilled_total", "Untagged values that were tagged during a listing by tag.",
 		func(s *cluster.CacheStats) float64 { return float64(s.TagsBackfilled) }),
