@@ -23,7 +23,7 @@ spec:
         config.linkerd.io/skip-inbound-ports: "7946,7947"
         config.linkerd.io/skip-outbound-ports: "7946,7947"
     spec:
-      # 5 s for preStop, 45 s for -leave-timeout, and the rest for saving the entries.
+      # 5 s for preStop, 30 s for -leave-timeout, and the rest for saving the entries.
       terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false
       enableServiceLinks: false # Kubernetes would add variables that begin with PEERCACHE_ too
@@ -72,7 +72,7 @@ spec:
             - -backups=1 # replicas minus -fence, up to 4, so that every majority has a copy of each entry
             - -memory=256MiB
             # - -max-value=8MiB # the default is 1MiB; once raised, nodes with a lower limit cannot join
-            - -leave-timeout=45s
+            - -leave-timeout=30s
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

@@ -23,7 +23,7 @@ func (c *config) options() []settings.Option {
 		settings.New("http", defaultHTTP, "host:port for HTTP, or a port on loopback; any address but loopback needs a token", httpAddr(&c.http)),
 		settings.New(tokenFlag, "", "file with the token that HTTP clients must send, made with: openssl rand -base64 32 (or set "+tokenVariable+" to the token)", settings.FileName(&c.tokenFile)),
 		settings.New(settings.SecretFlag, "", "file with the secret that all nodes share, made with: openssl rand -base64 32; the lines below are old secrets that still work; read again when it changes (or set "+settings.SecretVariable+" to the secret)", settings.FileName(&c.secretFile)),
-		settings.New("leave-timeout", "10s", "how long the node may take to hand its entries over and leave; a save into -data-dir may take longer", settings.Duration(&c.leaveTimeout, time.Millisecond, time.Hour)),
+		settings.New("leave-timeout", "10s", "how long the node may take to hand its entries over and leave, of which it uses 30s at most; a save into -data-dir may take longer", settings.Duration(&c.leaveTimeout, time.Millisecond, time.Hour)),
 		settings.New("sampler", "off", "on or off: look for stale reads all the time, see the web page at /", settings.Switch(&c.sampler)),
 		settings.New("show-keys", "", "caches whose hot keys the web page and status show in full, separated by commas; never name a cache of sessions", settings.Text(&c.showKeys)),
 		settings.New("log-level", "info", "debug, info, warn or error", level(&c.logLevel)),
