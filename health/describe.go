@@ -17,17 +17,18 @@ const (
 	wentSilent     = "silent"  // it may be paused or cut off
 )
 
-// describeCause names the members that were dropped at about the same time, or that are silent now.
+// describeCause names the members that were dropped or silent at the time of the latest sighting.
 func describeCause(x *facts, g group, c *Condition) {
-	age := g.age()
-	dropped := x.findings[nodeMissing].where(func(s sighting) bool {
-		return !s.OnWaking && s.Cause != stoppedInOrder && (s.age-age).Abs() < time.Minute
-	})
-	silent := x.findings[memberSilent].where(func(sighting) bool { return age < time.Minute })
-	away := dropped.where(x.isAway)
-	if c.Name != string(entriesLost) && len(silent)+len(away) > 0 { // a member that is back or replaced makes no call fail
-		dropped = away
+	age, within := g.age(), 5*time.Second // calls fail before a silent member is dropped, and are counted late
+	if c.Name == string(entriesLost) {
+		within = time.Minute // a loss takes several failures
 	}
+	coincides := func(s sighting) bool { return (s.age - age).Abs() < within }
+	dropped := x.findings[nodeMissing].where(func(s sighting) bool {
+		crashedLater := s.Cause != wentSilent && s.age+together <= age
+		return coincides(s) && !crashedLater && !s.OnWaking && s.Cause != stoppedInOrder
+	})
+	silent := x.findings[memberSilent].where(coincides)
 	if len(dropped) > 0 {
 		c.Title += " when " + x.fates(dropped.subjects())
 	} else if len(silent) > 0 {

@@ -220,6 +220,9 @@ func (x *facts) condition(r *rule, g group) Condition {
 	}
 	if !slices.ContainsFunc(g, func(s sighting) bool { return s.Holds }) {
 		c.Evidence += fmt.Sprintf(" Noticed %s, last %s.", where, words.Ago(g.age()))
+		if left := r.lasts - g.age(); left > 0 && r.name != nodeMissing { // that one ends with the return of the node
+			c.Evidence += fmt.Sprintf(" Unless it recurs, this clears within %v.", max(left.Round(time.Second), time.Second))
+		}
 	}
 	if r.describe != nil {
 		r.describe(x, g, &c)
