@@ -11,7 +11,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/typed"
@@ -22,18 +21,13 @@ import (
 const fromHeader = "Peercache-From"
 
 // cache opens a cache for reading. That does not create it in the cluster. Unlike cluster.NewCache, it does not make the name count as shared.
-func (a *api) cache(name string, keys ...string) (*typedcache.Cache[[]byte], error) {
-	for _, key := range keys { // the cache would count a client's bad key as a failed call
-		if err := gate.CheckKey(key); err != nil {
-			return nil, err
-		}
-	}
+func (a *api) cache(name string) (*typedcache.Cache[[]byte], error) {
 	return typedcache.NewCache(node.Of(a.node).Typed, name, typedcache.Options[[]byte]{LoadTimeout: cluster.DefaultLoadTimeout})
 }
 
 // change lets f change a shared cache.
-func (a *api) change(name string, keys []string, f func(*typedcache.Cache[[]byte]) error) error {
-	c, err := a.cache(name, keys...)
+func (a *api) change(name string, f func(*typedcache.Cache[[]byte]) error) error {
+	c, err := a.cache(name)
 	if err == nil {
 		err = a.names.add(name)
 	}
@@ -52,7 +46,7 @@ func (a *api) remove(w http.ResponseWriter, r *request, f func(*typedcache.Cache
 		r.Request = r.WithContext(context.WithoutCancel(r.Context())) // a logout must run even if its caller gives up during the question
 		kind = n.Listings.QuickKindOf(r.Context(), name)
 	}
-	return done(w, remove(r.Context(), n, kind, keys, nil, func() error { return a.change(name, keys, f) }))
+	return done(w, remove(r.Context(), n, kind, keys, nil, func() error { return a.change(name, f) }))
 }
 
 // done answers 204, or returns the error.
@@ -75,7 +69,7 @@ func (a *api) put(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return done(w, a.change(r.args[0], r.args[1:], func(c *typedcache.Cache[[]byte]) error {
+	return done(w, a.change(r.args[0], func(c *typedcache.Cache[[]byte]) error {
 		err := c.Set(r.Context(), r.args[1], body, ttl...)
 		if err == nil {
 			c.Namespace().NoteValue()
@@ -115,7 +109,7 @@ func parameter(u *url.URL, name string) (value string, given bool, err error) {
 }
 
 func (a *api) get(w http.ResponseWriter, r *request) error {
-	c, err := a.cache(r.args[0], r.args[1])
+	c, err := a.cache(r.args[0])
 	if err != nil {
 		return err
 	}

@@ -76,10 +76,10 @@ func problemOf(err error) *problem {
 	return &problem{status: http.StatusInternalServerError, Code: "internal", Message: err.Error()}
 }
 
-// fail answers with an error, and logs it if the node or one of its limits is the cause.
+// fail answers with an error, and logs it if the node is to blame.
 func (a *api) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := problemOf(err)
-	if (p.status >= http.StatusInternalServerError || p.status == http.StatusRequestEntityTooLarge) && r.Context().Err() == nil {
+	if p.status >= http.StatusInternalServerError && r.Context().Err() == nil {
 		a.log.Warn(a.program.says("a request failed"), "method", r.Method, "status", p.status, "code", p.Code, "err", p.Message)
 	}
 	refuse(w, p)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -14,8 +13,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/dashboard"
-	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/session"
 )
 
@@ -189,34 +186,5 @@ func TestProblemOf(t *testing.T) {
 	const want = `{"code":"partial","error":"cluster: not yet confirmed by n2, n3","members":["n2","n3"]}` + "\n"
 	if w.Body.String() != want {
 		t.Errorf("partial: %s", w.Body.String())
-	}
-}
-
-func TestOversizedRequestsAreLoggedAndLeaveTheClusterHealthy(t *testing.T) {
-	n := startTestNode(t, "n1")
-	var log strings.Builder
-	a, err := DemoNode.newAPI(n.node, "", dashboard.Options{}, slog.New(slog.NewTextHandler(&log, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	key := strings.Repeat("k", cluster.MaxKey+1)
-	for _, c := range []struct{ method, path, body string }{
-		{"PUT", "/v1/caches/c/" + key, "v"},
-		{"GET", "/v1/caches/c/" + key, ""},
-		{"DELETE", "/v1/caches/c/" + key, ""},
-		{"GET", "/v1/sessions/" + key, ""},
-		{"DELETE", "/v1/sessions/" + key, ""},
-		{"PUT", "/v1/sessions", `{"token":"` + key + `"}`},
-		{"PUT", "/v1/sessions", strings.Repeat(" ", cluster.DefaultMaxValue+1)},
-	} {
-		log.Reset()
-		w := httptest.NewRecorder()
-		a.ServeHTTP(w, httptest.NewRequest(c.method, "http://localhost"+c.path, strings.NewReader(c.body)))
-		if got := log.String(); w.Code != 413 || !strings.Contains(got, "over the limit") || strings.Contains(got, "kkk") {
-			t.Errorf("%s %.16s: status %d, and the log has %q", c.method, c.path, w.Code, got)
-		}
-	}
-	if v := health.Watch(n.node).Verdict(t.Context()); strings.Contains(fmt.Sprint(v), "calls_fail") {
-		t.Errorf("the verdict is %v", v)
 	}
 }

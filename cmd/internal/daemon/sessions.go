@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/session"
 )
 
@@ -23,9 +22,6 @@ func (a *api) putSession(w http.ResponseWriter, r *request) error {
 	}
 	var s session.CachedSession
 	if err := s.UnmarshalJSON(body); err != nil {
-		return err
-	}
-	if err := gate.CheckKey(s.Token); err != nil && s.Token != "" { // Store has a better error for a missing token
 		return err
 	}
 	return done(w, a.sessions.Store(r.Context(), s)) // not Set, which hides failures of the cache
@@ -52,9 +48,6 @@ func sessionCost(doc []byte) (int, error) {
 }
 
 func (a *api) getSession(w http.ResponseWriter, r *request) error {
-	if err := gate.CheckKey(r.args[0]); err != nil {
-		return err
-	}
 	// Lookup decodes the session before its size is known, unless this node has a copy.
 	room := a.node.MaxValue()
 	if held := a.node.Where(session.DefaultName, r.args[0]).Held; held != nil {
@@ -74,9 +67,6 @@ func (a *api) getSession(w http.ResponseWriter, r *request) error {
 }
 
 func (a *api) deleteSession(w http.ResponseWriter, r *request) error {
-	if err := gate.CheckKey(r.args[0]); err != nil {
-		return err
-	}
 	return done(w, a.sessions.Delete(r.Context(), r.args[0]))
 }
 

@@ -1,9 +1,10 @@
 package daemon
 
 import (
+	"fmt"
 	"net/http"
 
-	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/cluster"
 )
 
 // show returns a handler that answers with what f returns: with its JSON, or as it answers itself.
@@ -40,8 +41,8 @@ func (a *api) where(w http.ResponseWriter, r *request) error {
 		}
 		args[i] = value
 	}
-	if err := gate.CheckKey(args[1]); err != nil {
-		return err
+	if len(args[1]) > cluster.MaxKey {
+		return tooLarge(fmt.Sprintf("a key of %d bytes is over the limit of %d", len(args[1]), cluster.MaxKey))
 	}
 	answer(w, http.StatusOK, a.node.Where(args[0], args[1]))
 	return nil
