@@ -69,6 +69,24 @@ func TestBrieflyPausedClientLearnsOfAVisitor(t *testing.T) {
 	}
 }
 
+// A client asks only about the visitors that its present subscribers may have missed.
+func TestVisitorBeforeASubscriptionIsNoLoss(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		bus(s.Cluster(2)[0])
+		client := startClient(s, "c")
+		subscribe(t, client, "news").Close() // no inquiry reaches back before the node's very first subscription
+		client.Freeze()
+		visitor := s.JoinWith(s.Host(), "visitor", func(c *cluster.Config) { c.RequestTimeout = 100 * time.Millisecond })
+		publish(t, visitor, "news", "1", 0)
+		s.Leave(visitor)
+		time.Sleep(50 * time.Millisecond) // the client knows a member's clock only roughly
+		client.Thaw()
+		if count := losses(subscribe(t, client, "news")); count > 0 {
+			t.Errorf("%d losses are reported from before the subscription", count)
+		}
+	})
+}
+
 // losses counts the gaps that would close a Redis connection, after all have had the time to come.
 func losses(sub *pubsub.Subscription) (count int) {
 	time.Sleep(time.Minute)

@@ -1,0 +1,79 @@
+package failures
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// Each member tells the node that it had dropped it, which makes a new table and voids the handoffs that have begun.
+func TestSimReturnFromAPartitionDelaysHandoffs(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(smallCrowd)
+		s.Settled()
+		returning, rest := nodes[0], nodes[1:]
+		s.Isolate(returning)
+		s.Apart(rest)
+		peers := node.Of(returning).Parts().Peers
+		before := peers.Messages(protocol.Take)
+		replaced := harness.TableReplaced(returning.Node)
+		s.Net.Heal()
+		select {
+		case <-replaced:
+		case <-time.After(time.Minute):
+			s.T.Fatal("the node gets no new table")
+		}
+		synctest.Wait()
+		if count := peers.Messages(protocol.Take) - before; count > 0 {
+			s.Errorf("the first table has caused %d requests for a handoff, want none yet", count)
+		}
+		s.Agreed()
+		if peers.Messages(protocol.Take) == before {
+			s.Errorf("the node serves again without a handoff")
+		}
+	})
+}
+
+// A refusal may come from a firewall. So it must not end the wait for a member until all others were asked for a relay.
+func TestSimRefusalEndsPatienceOnlyAfterARelaySearch(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.Patience = time.Hour }
+		nodes := s.Cluster(smallCrowd)
+		s.Settled()
+		paused, seeker, relays := nodes[0], nodes[1], nodes[2:]
+		requests := func() int { return int(node.Of(seeker).Parts().Peers.Requests(codec.KindRelay)) }
+		id := node.Of(paused).Parts().ID
+		isAwaited := func() bool {
+			return members.Query(node.Of(seeker).Parts().Members, func(r *roster.Roster) bool { return r.Losses.IsAwaited(id) })
+		}
+		paused.Freeze()
+		defer paused.Thaw()
+		s.Apart(nodes[1:])
+		time.Sleep(4 * time.Second) // by then nobody lists the member, which would cause a search too
+
+		before := requests()
+		harness.Eventually(s.T, "a regular search, so that the next one is far off", func() bool { return requests() > before })
+		time.Sleep(100 * time.Millisecond)
+		if !isAwaited() {
+			s.T.Fatal("the paused member is not awaited")
+		}
+		before = requests()
+		s.Net.Split([]string{seeker.Host.Name()}, []string{paused.Host.Name()}, sim.Refuse)
+		harness.Eventually(s.T, "the refusal ends the wait", func() bool { return !isAwaited() })
+		if count := requests() - before; count < len(relays) {
+			s.Errorf("the wait has ended after %d requests for a relay, want %d", count, len(relays))
+		}
+	})
+}
