@@ -34,6 +34,7 @@ type absence struct {
 	lastAt  time.Duration // when it last was away
 	since   time.Duration // its inquiries ask about the time from here on
 	askedAt time.Duration // of the last round of askForVisitors
+	knownAt time.Duration // the members have named all visitors that ended before this time
 }
 
 func (a *absence) recent(now time.Duration) bool { return a.was && now < a.lastAt+returnFor }
@@ -183,7 +184,7 @@ func (b *Bus) askForVisitors(now time.Duration) {
 	}
 	for _, l := range b.links {
 		if len(b.subscriptions) > 0 && l.heard && !l.older && !l.peer.suspect { // reviewSuspect asks about a longer time
-			l.peer.rules.Inquire(b.absence.askedAt, now)
+			l.peer.rules.Inquire(b.absence.knownAt, now)
 			b.pump(l, now)
 		}
 	}
@@ -219,6 +220,9 @@ func (b *Bus) onInquiryAnswer(from *peer, askedAt time.Duration, result string) 
 				p.state = unknown
 			}
 		}
+	}
+	if !d.failed {
+		b.absence.knownAt = max(b.absence.knownAt, askedAt)
 	}
 	if !owes && !d.failed && askedAt > b.absence.lastAt {
 		from.suspect = false

@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -66,6 +67,28 @@ func TestBrieflyPausedClientLearnsOfAVisitor(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// A client that has lost its only member cannot tell which of the two is away.
+func TestCutOffClientLearnsOfAVisitor(t *testing.T) {
+	for _, cut := range []sim.Cut{sim.Refuse, sim.BlackHole} {
+		simulate(t, func(t *testing.T, s *harness.Simulation) {
+			member := s.Cluster(1)[0]
+			bus(member)
+			client := startClient(s, "c")
+			sub := subscribe(t, client, "news")
+			host := s.Host()
+			s.Net.Split([]string{client.Host.Name()}, []string{member.Host.Name(), host.Name()}, cut)
+			visitor := s.JoinWith(host, "visitor", func(c *cluster.Config) { c.RequestTimeout = 100 * time.Millisecond })
+			publish(t, visitor, "news", "1", 0)
+			s.Leave(visitor)
+			time.Sleep(8 * time.Second)
+			s.Net.Heal()
+			if count := losses(sub); count != 1 {
+				t.Errorf("cut %v: %d losses are reported, want 1", cut, count)
+			}
+		})
 	}
 }
 
