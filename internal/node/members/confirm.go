@@ -125,10 +125,10 @@ func (dt *detector) confirmDead(id protocol.Member) {
 // All members do this at once. So in a crowd they seldom ask each other for a relay, unless the member seems to be alive.
 func (dt *detector) awaitReturn(rec roster.Record) {
 	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
+		isAwaited := func(r *roster.Roster) bool { return r.Losses.IsAwaited(rec.ID) }
 		askedAt := dt.m.cfg.Clock.Uptime()
 		for pause := backoff.New(firstReturn, lastReturn); ctx.Err() == nil; {
-			isAwaited := Query(dt.m, func(r *roster.Roster) bool { return r.Losses.IsAwaited(rec.ID) })
-			if isAwaited {
+			if Query(dt.m, isAwaited) {
 				pause.Shorten(awaitedReturn)
 			}
 			tasks.Sleep(ctx, pause.Next())
@@ -139,7 +139,7 @@ func (dt *detector) awaitReturn(rec roster.Record) {
 			if !asksAll {
 				err = dt.m.cfg.Peers.ReachDirectly(ctx, rec.ID, rec.Peer, peers.DialFor)
 			}
-			if asksAll || isAwaited && peers.Refused(err) { // a firewall must not end the patience
+			if asksAll || peers.Refused(err) && Query(dt.m, isAwaited) { // a firewall must not end the patience
 				askedAt = now
 				err = dt.m.cfg.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor)
 			}
