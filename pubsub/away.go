@@ -34,7 +34,7 @@ type absence struct {
 	lastAt  time.Duration // when it last was away
 	since   time.Duration // its inquiries ask about the time from here on
 	askedAt time.Duration // of the last round of askForVisitors
-	knownAt time.Duration // the members have named all visitors that ended before this time
+	firstAt time.Duration // since when it has had subscribers
 }
 
 func (a *absence) recent(now time.Duration) bool { return a.was && now < a.lastAt+returnFor }
@@ -47,6 +47,7 @@ type whereabouts struct {
 	suspect  bool          // it may have messages that this node missed while it was away
 	reported bool          // it has left, and the subscribers were told of that loss
 	askAt    time.Duration // when the next inquiry is due
+	knownAt  time.Duration // it has named all visitors that it saw end before this time
 }
 
 func (p *peer) miss(now time.Duration) { p.missing, p.missedAt = true, now }
@@ -184,7 +185,7 @@ func (b *Bus) askForVisitors(now time.Duration) {
 	}
 	for _, l := range b.links {
 		if len(b.subscriptions) > 0 && l.heard && !l.older && !l.peer.suspect { // reviewSuspect asks about a longer time
-			l.peer.rules.Inquire(b.absence.knownAt, now)
+			l.peer.rules.Inquire(max(b.absence.firstAt, l.peer.knownAt), now)
 			b.pump(l, now)
 		}
 	}
@@ -222,7 +223,7 @@ func (b *Bus) onInquiryAnswer(from *peer, askedAt time.Duration, result string) 
 		}
 	}
 	if !d.failed {
-		b.absence.knownAt = max(b.absence.knownAt, askedAt)
+		from.knownAt = max(from.knownAt, askedAt)
 	}
 	if !owes && !d.failed && askedAt > b.absence.lastAt {
 		from.suspect = false

@@ -92,6 +92,31 @@ func TestCutOffClientLearnsOfAVisitor(t *testing.T) {
 	}
 }
 
+// The first member to answer had no bus during the visit, so its answer must not count for the other.
+func TestClientAsksEachMemberForVisitors(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		witness := nodes[0]
+		bus(witness)
+		client := startClient(s, "c")
+		sub := subscribe(t, client, "news")
+		client.Freeze()
+		visitor := s.JoinWith(s.Host(), "visitor", func(c *cluster.Config) { c.RequestTimeout = 100 * time.Millisecond })
+		publish(t, visitor, "news", "1", 0)
+		s.Leave(visitor)
+		witness.Freeze()
+		s.Net.Split([]string{client.Host.Name()}, []string{witness.Host.Name()}, sim.Refuse)
+		client.Thaw()
+		bus(nodes[1])
+		time.Sleep(4 * time.Second)
+		s.Net.Heal()
+		witness.Thaw()
+		if count := losses(sub); count != 1 {
+			t.Errorf("%d losses are reported, want 1", count)
+		}
+	})
+}
+
 // A client asks only about the visitors that its present subscribers may have missed.
 func TestVisitorBeforeASubscriptionIsNoLoss(t *testing.T) {
 	simulate(t, func(t *testing.T, s *harness.Simulation) {

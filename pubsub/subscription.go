@@ -87,7 +87,7 @@ func (b *Bus) admit(ctx context.Context, s *Subscription) error {
 	}
 	if len(b.subscriptions) == 0 {
 		tasks.Signal(b.changed) // run begins to watch for pauses
-		b.absence.knownAt = b.now()
+		b.absence.firstAt = b.now()
 	}
 	b.subscriptions[s] = struct{}{}
 	s.stop = context.AfterFunc(ctx, s.Close)
