@@ -216,20 +216,20 @@ func (w *world) movesKeysOfAbsent(i *incident) bool {
 	return false
 }
 
-// awaitsHostWithoutPower reports whether a node may have waited for such a host until i began. The other members may have
-// repaired the cluster long before. A node's own pause does not count towards its Patience.
+// awaitsHostWithoutPower reports whether the node of i may have waited for such a host until i began. The members may have
+// rebuilt the backups long before. A node's own pause does not count towards its Patience.
 func (w *world) awaitsHostWithoutPower(i *incident) bool {
 	var until time.Duration
 	for _, o := range w.incidents {
 		switch {
 		case o.From > i.From:
-		case o.kind == powerLoss:
+		case o.kind == silentAddress && o.To > i.From:
 			until = max(until, o.From+cluster.DefaultPatience+noticedWithin)
-		case o.kind == pause && o.From < until:
+		case o.kind == pause && o.of == i.of && o.From < until:
 			until += min(o.To, i.From) - o.From
 		}
 	}
-	return i.From < until
+	return i.From < until && !w.isImpatient()
 }
 
 // givesUpOnCopies returns from when the members may no longer wait, if all copies of some entries are away during i.

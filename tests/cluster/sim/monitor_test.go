@@ -47,6 +47,7 @@ const (
 	tooManyFailed  // more members have failed than there were backups
 	noMember       // none serves
 	noQuorum       // too few run
+	silentAddress  // a host has lost power, and is not back at that address
 	droppedInDoubt // a node has reported that
 	outOfService   // a process joins or leaves, so a load balancer would send it nothing
 	dead           // a process is killed, although its goroutines run on here
@@ -158,7 +159,7 @@ func (w *world) monitor() {
 			if count := p.parts.Slots.DroppedInDoubt(); count > drops[p] {
 				drops[p] = count
 				w.say("%v drops entries in doubt", p)
-				w.begin(incident{kind: droppedInDoubt, untilWhole: true})
+				w.begin(incident{kind: droppedInDoubt, of: p, untilWhole: true})
 			}
 			w.noteArrival(p)
 		}

@@ -28,7 +28,7 @@ type host struct {
 
 	// world.mu guards what follows.
 	last      *process
-	unpowered bool
+	unpowered *incident // nil while it has power
 }
 
 type state uint8
@@ -160,10 +160,11 @@ func (w *world) start(h *host, moves bool) *process {
 		w.locked(func() {
 			if moves {
 				h.Restart(w.newAddress())
-			} else if h.unpowered {
+			} else if h.unpowered != nil {
+				h.unpowered.To = w.now()
 				h.Restart("")
 			}
-			h.unpowered = false
+			h.unpowered = nil
 		})
 		s := w.newStory()
 		err := w.boot(p)
@@ -312,7 +313,11 @@ func (w *world) kill(p *process, how kind) {
 }
 
 func (w *world) unplug(h *host) {
-	w.locked(func() { h.unpowered = true })
+	w.locked(func() {
+		if h.unpowered == nil {
+			h.unpowered = w.note(incident{kind: silentAddress})
+		}
+	})
 	h.Crash()
 }
 
