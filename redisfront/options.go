@@ -31,6 +31,9 @@ type Options struct {
 	MaxConnections int
 	// MaxCommand limits the bytes of one command, of one MULTI block and of one reply. A connection
 	// also queues this many bytes that its client has not read. Default 64 MiB, at least 64 KiB.
+	//
+	// Each argument in a block costs 128 extra bytes, and each item in a reply 64. An MSET that exceeds
+	// the limit drops the old values of only its first 1,024 keys.
 	MaxCommand int
 	// MaxBuffers limits the bytes of commands and replies that all connections hold together. One
 	// connection gets half of it at most. Its first 32 KiB do not count. Default: 8 times

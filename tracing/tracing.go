@@ -8,8 +8,13 @@
 // that it sends to another node, the work of that node, and the run of a loader. All are in the trace
 // of the caller's context, if all nodes have an Observer.
 //
-// Spans name the cache and the other node. They never have a key or a value, nor the text of an
-// error, which may have one.
+// Spans have the attributes peercache.cache and peercache.peer. After an error they also have peercache.outcome, and
+// peercache.unconfirmed lists the members of a [cluster.PartialError]. Spans never have a key or a value, nor the
+// text of an error, which may have one.
+//
+// A failed span has the status Error, and its error.type is timeout, unavailable, overloaded, closed, too_large, full,
+// too_many_caches, maybe_deleted, unconfirmed (a PartialError) or _OTHER. A plain miss, ErrChanged, ErrDeleted for a
+// known deletion, and a canceled call are not failures.
 package tracing
 
 import (

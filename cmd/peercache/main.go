@@ -19,12 +19,23 @@
 // connects earlier waits until then.
 //
 // After SIGTERM or SIGINT the node hands its entries over and leaves the cluster. Until then it
-// answers its clients. A further SIGINT ends the process at once. A further SIGTERM is ignored, and so is SIGHUP.
-// With -leave-with-stdin the node
-// also leaves when its standard input ends, so that it does not outlive its parent.
+// answers its clients. A further SIGINT ends the process at once. The node ignores a further SIGTERM, SIGHUP, and a closed log pipe.
 //
 // The exit status is 0 after an orderly leave, 1 if the start or the leave failed, and 2 for
 // wrong flags.
+//
+// # Under systemd
+//
+// With Type=notify, the node reports readiness when it accepts clients, and extends the unit's timeouts for its data
+// directory. It does not wait for -fence or -min-members, or the first node could never start.
+//
+// # As a child process
+//
+// So that the node does not outlive its parent, pass -leave-with-stdin, connect a pipe to its standard input, and keep
+// reading its standard error. The node leaves when the pipe closes, after up to -leave-timeout to finish joining.
+// It obeys SIGTERM but ignores SIGINT, because a terminal also sends SIGINT to the parent, which still needs the node.
+//
+// Set KillMode=mixed in the parent's systemd unit. The node reports nothing to that unit.
 package main
 
 import "github.com/peercache/peercache/cmd/internal/daemon"
