@@ -15,6 +15,9 @@ import (
 // of them waits. Start a deadline for the whole transaction before the call, and keep it a little below ChangeTimeout.
 // Otherwise each writer in a long queue for a row marks again while it holds the lock, and the queue may never drain.
 // To outlast a replica that hangs, the deadline must exceed Config.Failover: with its defaults, take 8 s and a ChangeTimeout of 10 s.
+//
+// Do not queue writers behind a semaphore: after a long row lock, each would start just before its deadline. A long queue
+// of writers can also keep a whole shared cache empty, because each counts towards the limit on marks.
 func (n *Node) BeginChange(ctx context.Context, targets ...Target) (*PendingChange, error) {
 	pending, err := typedcache.BeginChange(ctx, node.Of(n).Typed, innerTargets(targets)...)
 	if err != nil {

@@ -11,6 +11,9 @@ import (
 // Keys lists the keys that have a value, over the whole cluster and in no useful order. It gets them
 // page by page, with the promises of KeysPage. The loop may call the cache, also to delete keys. After
 // an error the list is incomplete, and the loop ends.
+//
+// A listing asks every member, and takes longer the more entries all caches hold. Just after a partition or a pause,
+// it may include deleted keys.
 func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return c.cache.Keys(ctx)
 }

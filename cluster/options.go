@@ -101,6 +101,7 @@ type Options[V any] struct {
 	Load func(ctx context.Context, key string) (V, error)
 	// LoadMany, if not nil, gets several values at once, for GetMany. Keys that are not in the
 	// result have no value. An error, even ErrNotFound, applies to all keys. Without Load it is used for single keys too.
+	// It must not read one of its own keys from this cache: see LoadMany in package local.
 	LoadMany func(ctx context.Context, keys []string) (map[string]V, error)
 	// LoadTimeout is the deadline of the context that a loader gets. A loader that has not returned
 	// soon after that is abandoned: its caller gets a timeout, and the next caller loads. Default 10 s.

@@ -45,6 +45,7 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 // GetMany returns the values of the keys that the cache has, with one request to each owner, and
 // loads the others if there is a loader. A key without a value is no error. If some keys fail,
 // GetMany returns the values of the others, and a *KeysError. Below Config.Fence all keys fail.
+// If 64 of its calls of Load wait for a later key of the same GetMany, they fail after LoadTimeout.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
 	values, err := c.cache.GetMany(ctx, keys)
 	return values, c.adviseRead(ctx, err)
@@ -65,6 +66,7 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 // Wait compares states, so it cannot miss a write, a Delete, a Clear, an invalidated tag or the
 // value's expiry. That holds while nodes crash, pause, join and leave. An eviction counts as a change,
 // and so does a Touch. A value that comes and goes between two misses may go unseen. Wait runs no loader.
+// For long polling, pass a deadline and the Version that the browser last saw.
 //
 // With Options.ChangeTimeout, Wait also returns when the source of a key without a value may have changed, as Watch
 // says. For a read during a Change, that is when the marks end, even if its process has died. The error is then usually
@@ -85,6 +87,7 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 // Watch yields what a key has now, and again after each change, as Wait returns it. A slow loop skips
 // to the newest state, and never sees an older value. ErrNotFound says that the key has no value, and the loop
 // goes on. Any other error is the last one, as when ctx has ended.
+// Watch yields after a write even if the value is the same, usually within milliseconds. It runs no loader.
 //
 // With Options.ChangeTimeout, Watch yields ErrNotFound again whenever the source of a key without a value may have
 // changed: after a Delete, a Clear or the invalidation of any tag, and when marks end. Options.KeyTags narrows that
@@ -140,6 +143,7 @@ type Version struct{ on protocol.Basis }
 func (v Version) forNode() typedcache.Version { return typedcache.VersionOf(v.on) }
 
 // MarshalText returns the version as letters, digits, '-' and '_', for a web form or an ETag.
+// Users can forge a version, so it only prevents accidents.
 func (v Version) MarshalText() ([]byte, error) {
 	return base64.RawURLEncoding.AppendEncode(nil, codec.AppendBasis(nil, v.on)), nil
 }
@@ -157,5 +161,5 @@ func (v *Version) UnmarshalText(text []byte) error {
 }
 
 // Number returns a positive number for the version of a value, and 0 for that of a miss. A later value of
-// the key has a higher number, so package lock uses it as a token. docs/guide.md has the exceptions.
+// the key has a higher number, so package lock uses it as a token. docs/guarantees.md has the exceptions.
 func (v Version) Number() int64 { return int64(v.on.Entry) }

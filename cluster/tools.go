@@ -73,7 +73,7 @@ func (n *Node) Where(cacheName, key string) Where {
 // 1,024 times, and returns the last token. The choice costs a token up to 10 random bits, so give it 138 or more.
 //
 // LocalToken takes the first token on a client, on a node that joins or leaves, and on one whose Config.Memory is over
-// half full. It asks no other member.
+// half full, so that a burst of logins causes no evictions. It asks no other member.
 func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
 	return c.cache.LocalToken(draw)
 }

@@ -17,6 +17,8 @@ import (
 // of the one before, as a Get would. Nodes take turns too. f always runs on the caller's
 // goroutine. It should be quick: the others stop waiting for it after about 25 ms, or 125 ms in a
 // later attempt.
+// An f that takes over 100 ms may succeed only when nobody else writes the key. Give ctx a deadline, because a stream
+// of Sets can starve Update. Like Set, Update replaces the value's TTL and tags.
 //
 // Other callers share what old points to. So f must not change that, unless Options.Clone is set.
 //

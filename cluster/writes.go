@@ -68,6 +68,7 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 // does the same for Remove, Clear and InvalidateTags. That removes the values from before the call, and what
 // loaders have stored since. It spares later writes, and does not start Options.KeepDeleted anew.
 // A handle has a loader if it has Load, LoadMany, Fresh or ChangeTimeout, or once it was used with GetOrLoad.
+// Without Config.Fence, a retried Clear or InvalidateTags does not wait for a member that only other nodes can reach.
 func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 	return c.advise(ctx, c.cache.Delete(ctx, keys...))
 }
@@ -118,6 +119,7 @@ func optionsForNode(opts []SetOption) []typedcache.SetOption {
 }
 
 // TTL is how long the value lives, instead of Options.TTL. It must be above zero.
+// Leave a margin: if a replica pauses while it receives the value, its copy expires later by the length of the pause.
 func TTL(d time.Duration) SetOption {
 	return SetOption{typedcache.TTL(d)}
 }

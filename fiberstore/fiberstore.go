@@ -16,7 +16,7 @@
 // With Options.User, a Storage lists and ends the sessions of one user: see [Storage.Sessions] and
 // [Storage.EndSessions]. [Storage.WaitEnd] tells a websocket of a logout.
 //
-// docs/frameworks.md has a complete service, and docs/sessions.md explains errors and when sessions are lost.
+// docs/frameworks.md links to example code, and docs/sessions.md explains errors and when sessions are lost.
 package fiberstore
 
 import (

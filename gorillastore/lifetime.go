@@ -23,6 +23,7 @@ const maxAgeLimit = 1<<31 - 1
 // EndWithBrowser says whether the cookie of a session ends when the browser is closed, in spite of its
 // MaxAge. It is for a login without "remember me". The choice holds from the next Save on, also for
 // later requests. It is kept in session.Values, as flashes are.
+// To make such logins the default, set MaxAge to 0 in Store.Options. Their sessions expire after Store.BrowserTTL.
 func EndWithBrowser(session *sessions.Session, ends bool) {
 	if ends {
 		session.Values[browserKey] = true

@@ -28,8 +28,12 @@ const maxChangeTimeout = 10 * time.Minute
 // The functions are called from many goroutines at the same time.
 type Options[K comparable, V any] struct {
 	// Load queries one value. If the source has none, it returns cluster.ErrNotFound or sql.ErrNoRows.
+	// Keep keys out of its errors, because other waiting callers receive them.
 	Load func(ctx context.Context, key K) (V, error)
 	// LoadMany queries up to 1,000 values, and leaves out those that the source lacks. Without Load it also serves Get.
+	//
+	// It must not wait for itself. If it is asked for a row and its parent, and looks the parent up in this cache, that lookup
+	// fails at once, but only while the parent is not cached. Query parents directly, give them their own cache, or use Load.
 	LoadMany func(ctx context.Context, keys []K) (map[K]V, error)
 	// LoadTimeout bounds one query. Default cluster.DefaultLoadTimeout. A loader that ignores its context is abandoned.
 	LoadTimeout time.Duration
@@ -45,6 +49,7 @@ type Options[K comparable, V any] struct {
 
 	// Size is how many entries a replica keeps, DefaultSize by default. With Weigher it is their total weight, and
 	// DefaultWeighedSize by default. A full cache first evicts values that were read only once.
+	// So a crawler evicts popular rows only if it reads each row twice.
 	// Expired and invalidated values are released within about two minutes.
 	Size int
 	// Weigher returns about how many bytes a value takes. If Size is at least 1 MiB, the cache adds the bytes of the key
@@ -72,6 +77,9 @@ type Options[K comparable, V any] struct {
 	//
 	// Verify must not change its arguments. It reads the value that callers share, so set Clone if they change theirs.
 	// GetOrLoad queries within its call, and only the comparison is in the background.
+	//
+	// A value that is invalidated constantly is never compared. All hits are equally likely to be checked, so a job with many
+	// hits leaves few checks for other requests. Leave Verify off for values that change without an invalidation, such as tokens.
 	Verify func(key K, cached, loaded V) (same bool)
 
 	// ChangeTimeout is the time within which the commit of a Change must take effect. Default DefaultChangeTimeout, at most 10 minutes.

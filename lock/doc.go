@@ -25,7 +25,7 @@
 //   - A partition heals, and the merge drops the lock.
 //   - Somebody clears the cache of the locks, or deletes its keys.
 //
-// So if two holders would do harm, let your database check [Lock.Token]. docs/guide.md says when
+// So if two holders would do harm, let your database check [Lock.Token]. docs/guarantees.md says when
 // tokens rise.
 //
 // # With a quorum

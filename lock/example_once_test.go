@@ -54,6 +54,11 @@ func Example_nightlyJob() {
 }
 
 // runOnce runs a job unless a replica has done so. The name is that of one run, like "report 2026-03-01".
+// Take it from the scheduled date rather than the clock, so that replicas agree around midnight.
+// If the job fails or its replica crashes, the next call runs it.
+//
+// If you can afford to miss a run, skip the lock, and run the job wherever a Set with cluster.IfAbsent returns nil.
+// The run is then lost if that replica crashes, or if the Set takes effect but returns an error.
 func runOnce(ctx context.Context, locks *lock.Locker, done *cluster.Cache[bool], name string, job func(context.Context) error) error {
 	held, err := locks.Lock(ctx, name)
 	if err != nil {

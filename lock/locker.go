@@ -28,7 +28,7 @@ type Options struct {
 	Name string
 	// TTL is how long a lock stays taken after its last renewal, as when its holder has crashed. It is renewed
 	// after a third of that, and lost after nine tenths. The default is 15 s, which outlasts a replica that
-	// hangs. The minimum is 1 s.
+	// hangs. With a much shorter one, holders lose their locks whenever a replica hangs. The minimum is 1 s.
 	TTL time.Duration
 	// Reserve is the part of each node's memory for the locks: see cluster.Options.NeverEvict. The default is 1/64.
 	Reserve float64

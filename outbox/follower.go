@@ -102,6 +102,11 @@ type Stats struct {
 //
 // Follow waits as Wait does, and ctx limits only that. But it also starts with triggers that may miss some writes.
 // The follower ends with the node, or with Close.
+//
+// After a crash or in a partition, records stay in the backlog until both sides have read them, or one side has not reached
+// the database for 15 s. A replica that returns later clears the caches, unless it was only paused and its cluster kept following.
+// A replica that starts alone clears them too, unless its data directory has missed no record. If it is empty and then
+// joins a cluster that follows the outbox, the shared caches are kept.
 func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, caches ...Cache) (*Follower, error) {
 	if node == nil || db == nil || slices.ContainsFunc(caches, isNil) {
 		return nil, errors.New("outbox: Follow got nil for the node, the database or a cache")
@@ -214,6 +219,7 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 // It fails at once if the triggers may miss some writes, such as those of logical replication, or if a
 // column's type has no text that the key of its local cache can have.
 // But it does not cover writes that name a partition without triggers, of which the status warns.
+// If a single row's text does not parse, such as abc for an integer, the follower clears the cache and logs a failure.
 func (f *Follower) Wait(ctx context.Context) error {
 	round, err := f.awaitRound(ctx)
 	if err != nil {

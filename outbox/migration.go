@@ -196,6 +196,9 @@ statements := statements || format('DROP FUNCTION IF EXISTS %s() CASCADE', {func
 // newer. It leaves correct triggers and those of other rules alone. It may run again, and clears the rules' caches each time.
 //
 // It is one statement, which yields to other transactions and tries again, for a minute at most.
+// It locks only the tables whose triggers it changes, and yields if one stays busy for 0.2 s.
+//
+// It sets vacuum_truncate = off on the package's tables. A large backlog's space is reused, but only VACUUM FULL frees it.
 func (c Config) SQL() (string, error) {
 	return c.script("SHARE ROW EXCLUSIVE", tablesSQL+noTruncationSQL, ruleSQL)
 }

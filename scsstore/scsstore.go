@@ -158,6 +158,7 @@ func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry ti
 // If scs has not found a request's session, its Destroy passes an empty token. DeleteCtx then deletes the token that
 // the request has missed, because replicas that are cut off may have it. That needs the context of a request of net/http.
 // If one request calls Load for several users, derive a context for each, or one user's Destroy may end another's session.
+// A Store that two managers share may delete the other manager's token, or neither token if both have missed.
 func (s *Store) DeleteCtx(ctx context.Context, token string) error {
 	if token == "" || token == hashOfNoToken {
 		token = s.misses.tokenOf(ctx)

@@ -21,6 +21,8 @@ type catalog struct {
 	deletes  sync.WaitGroup
 }
 
+// deleteSoon waits at most 10 ms for a Delete, which then continues in the background. Call c.deletes.Wait() before Leave.
+// Do not give Delete a short deadline instead, because each timeout counts as a failed write and raises alerts.
 func (c *catalog) deleteSoon(id int64) {
 	done := make(chan struct{})
 	c.deletes.Go(func() { // a sync.WaitGroup

@@ -1,4 +1,12 @@
 // Package stamps has the manual's recipe for an application that keeps its own map.
+//
+// A stamp is a generation number, which changes on every invalidation of its key. If you copy this code:
+//
+//   - Bound your map, because this example never removes an entry.
+//   - Set Size above the number of active keys, because each evicted or expired stamp costs a query.
+//   - Compare stamps only for equality, and within one process, because each replica has its own counter.
+//   - Do not set Verify, because each load returns a new stamp.
+//   - To catch a forgotten invalidation, test each write on two nodes, as TestWriteReachesTheOtherReplica does.
 package stamps
 
 import (

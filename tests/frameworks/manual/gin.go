@@ -14,6 +14,8 @@ type ginStore struct{ *gorillastore.Store }
 
 func (s ginStore) Options(o sessions.Options) { s.Store.Options = o.ToGorillaOptions() }
 
+// ginRoutes checks store.Get itself, because gin-contrib only logs that error. Otherwise a failed read would look like
+// an anonymous visitor, and a logout with Clear would silently do nothing.
 func ginRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *gin.Engine {
 	check := func(c *gin.Context, err error) bool {
 		if err != nil {

@@ -12,6 +12,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
+// newScheduler runs each job on one replica. Its locker claims the job's minute and never releases it, because a quick job
+// would free an ordinary lock before the next replica's timer fires.
+//
+// Name each job with WithName, and schedule it on whole minutes. Timers must be accurate to within 30 s. A run that exceeds
+// its interval can overlap the next. While a replica hangs, a job may wait for the failover, but still runs once.
 func newScheduler(node *cluster.Node) (gocron.Scheduler, error) {
 	runs, err := cluster.NewCache(node, "runs", cluster.Options[string]{TTL: time.Hour, NeverEvict: true, WaitForFailover: true})
 	if err != nil {

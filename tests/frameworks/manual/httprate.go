@@ -12,6 +12,10 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
+// perMinute enforces a limit across all replicas. Give each limit its own name.
+//
+// httprate reads before it increments, so each additional replica can let one extra request through. While a replica
+// hangs, requests stall for 100 ms every second, and each replica allows the full limit.
 func perMinute(node *cluster.Node, name string, limit int, by httprate.KeyFunc) (func(http.Handler) http.Handler, error) {
 	counts, err := cluster.NewCache(node, "rate-"+name, cluster.Options[int]{TTL: 2 * time.Minute}) // two windows
 	c := &counter{LimitCounter: httprate.NewLocalLimitCounter(time.Minute), counts: counts}
