@@ -18,7 +18,7 @@ import (
 // Until then no node forgets how new the removed entries were. Otherwise a member that
 // missed the clear could write an older value again after a split (P3). When all have
 // confirmed, the node tells them that they may forget. It skips this if it gave up on a member or
-// one is missing.
+// one is missing. The cleared entries then leave tombstones for 10 minutes.
 //
 // A clear gives up members that are not in this node's table. Such a member may still be in the table of another, as when
 // only some links are broken, and serve on. So all are asked again, and an answer that names it does not count. Once the

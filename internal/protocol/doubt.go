@@ -4,6 +4,7 @@ import "github.com/peercache/peercache/cache"
 
 // If all holders of a slot fall silent, the next owner begins with an empty copy. The holders may only be slow, and come
 // back with their entries. So while they are awaited, the new copy says nothing about a key that was not written since.
+// That recurs if any member is awaited within a minute of the holders' return, because their entries may not be merged yet.
 
 // AwaitsHolders reports whether this copy has begun empty for the silence of members that are still awaited.
 func (s *history) AwaitsHolders() bool {

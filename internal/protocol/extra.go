@@ -4,6 +4,7 @@ import "slices"
 
 // A table may give a slot one backup more than the others have. This extra backup follows all rules of a backup. It only
 // gets less of its node's memory: to the protocol, that is a backup which evicts.
+// If it has lost any entry, it no longer counts as a copy once the owner is gone.
 
 // ExpectExtra says whether this node copies the slot ahead to be its extra backup.
 func (s *backup) ExpectExtra(extra bool) { s.expectsExtra = extra }

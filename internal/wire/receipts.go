@@ -24,6 +24,7 @@ const (
 	// rateWindow is about how much busy time the rate is averaged over.
 	rateWindow = 250 * time.Millisecond
 	// firstRate is the rate before the first receipt, in bytes a second.
+	// It is 1 Gbit/s, so the first burst on a slower link may get ErrUnavailable instead of being throttled.
 	firstRate = 125e6
 )
 

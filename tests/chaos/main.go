@@ -6,6 +6,7 @@
 //	go run ./tests/chaos -minutes 60     # repeat for an hour
 //	go run ./tests/chaos -short          # small clusters, about 12 minutes
 //	go run ./tests/chaos -only split     # the trials whose name matches
+//	go run ./tests/chaos -short -only kill   # a sample, about 2 minutes
 //	go run ./tests/chaos -from COMMITS   # upgrades from each of these commits to this version and back
 //	go run ./tests/chaos -only slow -rounds 10 -parallel 4   # busy, paused and cut off replicas
 //

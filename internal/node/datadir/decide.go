@@ -8,6 +8,16 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
+// If a needed node is missing or has an empty folder, a file is used only in these cases:
+//
+//   - The files are a quorum of the last table and the fence is a majority, so no other quorum can have served. If they
+//     cover every slot, the nodes do not wait.
+//   - The file is younger than DataTrust. Also, that node was seen to stop, or never held these entries because their
+//     cluster began empty without it.
+//   - The cluster has already resumed without that node, so the file adds no risk.
+//   - The operator's override selects a file of this stop. It may also select one that was set aside, if that node was
+//     seen to stop and the wait is over.
+
 // Step is what a starting node does next.
 type Step uint8
 

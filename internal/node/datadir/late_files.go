@@ -11,6 +11,9 @@ import (
 //
 // A late file is merged only if every member expects it. So a member that expects a file keeps its deletions and its
 // listings, and stops expecting it when the cluster may have lost some of them.
+//
+// With DataTrust or the fence, a cluster that began empty expects files too. A clear in the late file then removes that
+// cache's new values.
 type LateFiles struct {
 	expected, trusted absentees
 	returned          map[uint64]bool // folders that have shown their runs; other members may still list them as trusted

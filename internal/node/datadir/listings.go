@@ -11,6 +11,7 @@ import (
 
 // Package ends covers the session stores. Listings are for callers that do not say which keys they delete: an application's
 // own loop over KeysWithTag, and nodes before protocol 5.5. A late node leaves out what those listings have not found.
+// With BackfillTags, that includes untagged entries.
 
 // The limits of Listings.
 const (

@@ -15,6 +15,7 @@ const (
 	// Room is how many records a table has before Trim forgets the oldest quarter.
 	Room = 16384
 	// maxRecords leaves room for the records of other sides, which must stay until the merge is over.
+	// Beyond it, an end invalidates the user's tag, so EndOtherSessions may also end the current session.
 	maxRecords = 4 * Room
 	// mergeFor is how long a merge may take.
 	mergeFor = time.Minute

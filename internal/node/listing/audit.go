@@ -11,6 +11,8 @@ import (
 // Each node evicts by itself, and a full node drops copies that it is sent. So a slot can have all its
 // backups while some of its entries have one copy only. A node that may lack copies compares its number of
 // keys in each slot with those of the slot's other holders: see audit_compare.go.
+// After a crash or a leave, a full node makes room for new backups only within their cache's reserve, or by evicting
+// loaded values.
 
 const (
 	// The pause after an audit is auditPauses times as long as its work took, up to maxAuditPause.

@@ -11,7 +11,7 @@ import (
 )
 
 // lastStretch is how long before its end a backup stops answering with an entry. It ends later at the backup
-// than at the owner, by as long as it was on its way.
+// than at the owner, by as long as it was on its way. The stretch is 5.25 s, or the backup lease if that is longer.
 func (r *Reader) lastStretch() time.Duration { return r.cfg.Leases.Lateness() }
 
 // backupHas looks a key up in a backup copy. If the result is false, hit is zero.

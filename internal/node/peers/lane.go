@@ -14,6 +14,8 @@ import (
 // is needed and closed when it is unused, so an idle cluster has none. The member serves it like any connection.
 //
 // A lane only saves time. Its failure says nothing about the member, and the main connection does its work then.
+// Small calls can still queue behind pubsub, relayed writes, compressed handoff messages, and the first large value
+// after a quiet minute.
 
 // firstLaneDial bounds a dial for which messages wait.
 const firstLaneDial = 500 * time.Millisecond

@@ -15,6 +15,15 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
+// The protocol lets messages be delayed, duplicated or reordered, except that:
+//
+//   - Clears and tag invalidations precede grants, syncs, and backup leases under a new table. Otherwise the receiver
+//     would serve invalid entries.
+//   - One copy of each ping follows its sender's member record, because members answer only nodes that they know.
+//   - A leaving node's last grants precede its goodbye, or the new owner would not wait for them.
+//   - After an abandoned write, the next write to that slot uses the same connection, so that the older value does
+//     not win (bulk.go). A reconnect breaks this order, so it is not guaranteed.
+
 const (
 	maxQueued = 8 << 20  // bytes of messages that wait for one peer
 	maxFrame  = 1 << 20  // bytes of messages in a frame

@@ -15,6 +15,9 @@ import (
 // A node that is told to leave first goes through the waits below, so that members that are stopped together hear of
 // each other. Unless AllLeave, it then lets the others copy its entries. It calls Leave and turns leaving. At last,
 // Farewell says what it writes into its folder.
+//
+// A node that starts while the members stop joins only if a member promises to stay until it is active. A node with a folder
+// acknowledges no clear while it sees no active member.
 
 // stopWait is what a node waits for before it leaves.
 type stopWait uint8

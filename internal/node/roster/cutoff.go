@@ -14,6 +14,8 @@ import (
 // that has dropped a node does not answer its pings. So a node has missed nothing before the last pings that a quorum has
 // answered, and its absence begins with those. It goes on dropping members, because a table below the fence serves nobody.
 // But before its table gains a member, it asks all whom it reaches, and waits for a verdict.
+// It rules out another quorum only if Fence nodes from before the partition are present, or if it saw the other processes exit.
+// A quorum must know whenever a write bypasses a copy, so a sync that replaces a dropped backup involves all members.
 //
 // A node that joins a member without a quorum is its heir: it gets copies that may be old, and so shares the absence.
 

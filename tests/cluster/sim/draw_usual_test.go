@@ -13,7 +13,7 @@ import (
 )
 
 // A usual plan has the settings that the manual advises, and the faults under which the guarantees hold. So few of its
-// checks are excused.
+// checks are excused. It has two to five nodes, usually with local caches and a quorum.
 
 // episodes draw some trouble and its end each, and leave as many members as there were.
 var episodes = []func(*draft){

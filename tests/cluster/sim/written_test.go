@@ -18,8 +18,9 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// The plans in testdata have once failed, or tell a story that seeds seldom draw. A file has one plan, or several that
-// each begin with "== name" and share the text before the first. A written plan may leave things open:
+// The plans in testdata have once failed, or tell a story that seeds seldom draw. They allow fewer exceptions than seeds do.
+// A file has one plan, or several that each begin with "== name" and share the text before the first.
+// A written plan may leave things open:
 //
 //	[kill|leave] a     each variant is played; no other choice may stand inside
 //	{kill|leave} a     the seed chooses one; these can be nested
