@@ -19,12 +19,13 @@ var errNoFunction = errors.New("local: GetOrLoad needs a function, and has got n
 // and those that wait get an error. Once ctx has ended, the result is dropped, and one of them queries instead.
 // So use Options.Load for a query that may outlast its requests.
 //
-// If nested reads get the request's context instead, a circular read fails only after LoadTimeout, and all nested reads
-// fail while 1,024 of the cache's functions are running.
+// If nested reads get the request's context and not that of load, a circular read fails only after LoadTimeout, and all
+// nested reads fail while 1,024 of the cache's functions are running.
 //
 // With Fresh or Verify, a hit may call load too. If that fails, it returns the cached value, unless that has expired or
 // was invalidated. After a timeout, no hit calls its function for as long again, and for at least a second.
-// Other callers get the cached value meanwhile, but a page whose values all need a refresh is as slow as without a cache.
+// While a hit calls load, other callers get the cached value. But a page whose values all need a refresh is as slow as
+// without a cache.
 func (c *Cache[K, V]) GetOrLoad(ctx context.Context, key K, load func(ctx context.Context) (V, error)) (v V, err error) {
 	if load == nil {
 		return v, c.failRead(errNoFunction)

@@ -6,7 +6,8 @@
 //
 // A call that the node's own memory answers has no span. Any other has one, and so has each request
 // that it sends to another node, the work of that node, and the run of a loader. All are in the trace
-// of the caller's context, if all nodes have an Observer.
+// of the caller's context, if all nodes have an Observer. In a local cache and with NewLoadingCache, a loader has
+// a span only if LoadContext copies the caller's.
 //
 // Spans have the attributes peercache.cache and peercache.peer. After an error they also have peercache.outcome, and
 // peercache.unconfirmed lists the members of a [cluster.PartialError]. Spans never have a key or a value, nor the

@@ -25,6 +25,9 @@ import (
 //
 // A reader that does not hear from the owner runs its loader without a turn. Then the result is
 // not stored. It does the same if another reader has loaded a value that the cache cannot take.
+//
+// Waiting readers ask again every ownerTimeout, and join the newest load. They query for themselves after LoadTimeout.
+// So do the readers of an outdated load, once any loader has returned while a newer one was running (protocol/load.go).
 
 const (
 	// A reader waits for the owner for ownerTimeout, or for one partOfTime-th of its own time if that is
