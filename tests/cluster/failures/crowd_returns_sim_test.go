@@ -77,3 +77,44 @@ func TestSimRefusalEndsPatienceOnlyAfterARelaySearch(t *testing.T) {
 		}
 	})
 }
+
+// Another member's report can begin the wait between two dials. Real events seldom hit that moment, so the test injects them.
+func TestSimRefusalRespectsAWaitThatHasJustBegun(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(smallCrowd)
+		s.Settled()
+		seeker := node.Of(nodes[0]).Parts()
+		const id = protocol.Member(42)
+		closedPort := s.Host().Addr() + harness.SimPort
+		seeker.Members.Update(func(r *roster.Roster, now time.Duration) {
+			rec := r.Self()
+			rec.ID, rec.Name, rec.State = id, "silent", roster.Joining
+			rec.Peer, rec.Gossip = closedPort, closedPort
+			r.Heard(now, roster.FromGossip, rec)
+			r.Detector.Suspected(id)
+			r.Verified(now, id, false)
+			r.StillRuns(id)      // starts the dials
+			r.TakeSignOfLife(id) // which would cause a search too
+		})
+		synctest.Wait()
+		isAwaited := func() bool {
+			return members.Query(seeker.Members, func(r *roster.Roster) bool { return r.Losses.IsAwaited(id) })
+		}
+		if isAwaited() {
+			s.T.Fatal("the member is awaited before the report")
+		}
+
+		before := seeker.Peers.Requests(codec.KindRelay)
+		seeker.Members.Update(func(r *roster.Roster, now time.Duration) {
+			r.OthersLost([]roster.Loss{{ID: id, At: now, WaitLeft: time.Minute}})
+		})
+		if !isAwaited() {
+			s.T.Fatal("the member is not awaited after the report")
+		}
+		time.Sleep(200 * time.Millisecond) // between the first dial and the second
+		if seeker.Peers.Requests(codec.KindRelay) == before {
+			s.Errorf("the refusal has caused no request for a relay")
+		}
+	})
+}
