@@ -29,6 +29,14 @@ var goneRules = map[string]func(*Roster) bool{
 		r.Tick(t0+rememberedFor, false)
 		return !r.Gone('f')
 	},
+	"joiner-counts-its-drop": func(r *Roster) bool {
+		r.dropWhileJoining('b')
+		return r.Terms('b', true, false).Drops == 0
+	},
+	"joiner-trusts-dropped-member": func(r *Roster) bool {
+		r.dropWhileJoining('b') // b never had this node in its table, so it has no drop to tell of
+		return r.mergeAfter('b', Terms{Served: true}) == WroteApart
+	},
 	"awaits-hearsay": func(r *Roster) bool {
 		r.Paused(1, t0, resumedAt)
 		r.Heard(resumedAt, FromOthers, recordOf('f', Active))
@@ -148,4 +156,13 @@ func TestLateEventsOfAnUnknownMember(t *testing.T) {
 	if e := r.Effects(false); e.Table != nil || e.Departed != nil || e.Redial != nil {
 		t.Errorf("the effects are %+v", e)
 	}
+}
+
+// dropWhileJoining lets this node drop a member before it turns active, and hear of it again afterwards.
+func (r *Roster) dropWhileJoining(id protocol.Member) {
+	r.Members.self.State = Joining
+	r.dropSilent(t0, r.Members.others[id])
+	r.Advance(Active)
+	r.Effects(false)
+	r.Heard(t0, FromDial, recordOf(id, Active))
 }
