@@ -170,7 +170,8 @@ func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
 	}
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
-	pg.m.roster.Quorum.Answered(from, time.Duration(p.Sent))
+	pg.m.roster.Quorum.Answered(pg.m.cfg.Clock.Uptime(), from, time.Duration(p.Sent))
+	pg.m.cfg.Authority.RaiseQuorum(pg.m.roster.Quorum.Announced())
 	pg.uncounted[from] = p
 	for id, pong := range pg.uncounted {
 		votes := pg.m.roster.Quorum.Votes(id)

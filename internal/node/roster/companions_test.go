@@ -52,33 +52,33 @@ var (
 
 var companionRules = map[string]func(*Roster) bool{
 	"joiner-is-another-side": func(r *Roster) bool {
-		r.Quorum.Answered('b', t0)
+		r.Quorum.Answered(t0, 'b', t0)
 		r.Members.others['b'].known = true
 		return r.mergeAfter('f', joinedB) == MissedWrites && r.mergeAfter('g', joinedByB) == MissedWrites
 	},
 	"later-companion-is-proof": func(r *Roster) bool {
-		r.Quorum.Answered('b', t0)
+		r.Quorum.Answered(t0, 'b', t0)
 		return r.mergeAfter('f', joinedByB) == WroteApart
 	},
 	"unlisted-member-is-companion": func(r *Roster) bool {
 		r.Members.table.Members = []protocol.Member{'a'}
-		r.Quorum.Answered('b', t0)
+		r.Quorum.Answered(t0, 'b', t0)
 		return r.mergeAfter('f', joinedB) == WroteApart
 	},
 	"merged-member-is-companion": func(r *Roster) bool {
 		r.Members.others['b'].on(retook)
-		r.Quorum.Answered('b', t0)
+		r.Quorum.Answered(t0, 'b', t0)
 		return r.mergeAfter('f', joinedB) == WroteApart
 	},
 	"companion-excuses-mutual-drop": func(r *Roster) bool {
-		r.Quorum.Answered('b', t0)
+		r.Quorum.Answered(t0, 'b', t0)
 		r.Members.list('f', Active, unmet).on(cameBack)
 		theirs := joinedB
 		theirs.Drops = 1
 		return r.mergeAfter('f', theirs) == WroteApart
 	},
 	"older-member-gets-companions": func(r *Roster) bool {
-		r.Quorum.Answered('b', t0)
+		r.Quorum.Answered(t0, 'b', t0)
 		r.Members.others['c'].Speaks.Minor = 9
 		r.Members.others['d'].Speaks.Minor = 10
 		return r.Terms('c', true, false) == Terms{Served: true} && r.Terms('d', true, false) == joinedByB

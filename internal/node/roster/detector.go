@@ -120,18 +120,15 @@ func (d *Detector) witnessesNeeded() int {
 	switch {
 	case d.members.self.Fence > 0:
 		return d.members.self.Fence
-	case d.pause.isResuming(): // the other half may have gone on during the pause
+	case d.pause.isResuming() || d.quorum.lapsed: // the other half may have gone on meanwhile
 		return d.quorum.voters()/2 + 1
 	}
 	return halfOf(d.quorum.voters())
 }
 
 // hearsQuorum reports whether a quorum was heard so lately that it cannot have dropped this node.
-func (d *Detector) hearsQuorum() bool { return d.hearsQuorumOf(func(*other) bool { return true }) }
-
-// hearsQuorumOf is hearsQuorum for only some of the members.
-func (d *Detector) hearsQuorumOf(counts func(*other) bool) bool {
-	isHeard := func(o *other) bool { return counts(o) && o.watch.silent < d.times.Silence-d.times.Renew }
+func (d *Detector) hearsQuorum() bool {
+	isHeard := func(o *other) bool { return o.watch.silent < d.times.Silence-d.times.Renew }
 	return 1+d.quorum.countVotes(isHeard) >= d.witnessesNeeded()
 }
 

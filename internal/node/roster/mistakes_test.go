@@ -27,6 +27,8 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"drops-instead-of-holding", "five", "p....9 .pp..12", needlessDrop},
 	{"drops-without-witnesses", "three", "pp.10", hastyDrop},
 	{"earlier-loss-counts", "three", "x..1 xpp10", needlessDrop},
+	{"half-ends-a-lapse", "four, dialed late", "pc..8", staleRead},
+	{"half-drops-after-a-lapse", "four, dialed late", "sc..8 ..pp8", staleRead},
 	{"half-cannot-have-served", "three", "p..10 .pp32", oldValue},
 	{"heirs-beyond-backups", "five", "p....9 .xx..9", oldValue},
 	{"ignores-new-holders", "three and a wave", "p....10 ...pp10", staleRead},

@@ -15,6 +15,10 @@ import (
 // A minority must not become a half step by step. So a dropped member still counts while it is awaited, and a new member
 // begins to count only when all others have answered since its admission.
 //
+// Two halves need not have a member in common. Suppose that a is cut off while d is paused, and b and c go on as a half. When
+// d resumes, its answers would let a serve what b and c have overwritten. So a half can keep a quorum, but a node whose
+// quorum has lapsed needs the answers of a majority, or of all members that it has not dropped.
+//
 // Invariants: only an admitted member holds a lease. The announced quorum is the fence, if there is one. Otherwise, in
 // the table of a patient node, it is at least half of the voters and the awaited members.
 type Quorum struct {
@@ -23,6 +27,7 @@ type Quorum struct {
 	wave    *wave
 
 	announced  int           // the last Effects.Quorum
+	lapsed     bool          // too few members had answered at some time, and not enough have since
 	lostAt     time.Duration // when a member was last dropped without its goodbye; below zero: never
 	leaseEnd   time.Duration // when the last lease expires that this node has granted to such a member
 	fencedAt   time.Duration // when Fence was last a majority; below zero: it was logged that it is none
@@ -81,9 +86,40 @@ func (q *Quorum) size() int {
 	return halfOf(q.voters())
 }
 
+// needed is size, or more after a lapse.
+func (q *Quorum) needed() int {
+	size := q.size()
+	if !q.lapsed || q.members.self.Fence > 0 || size < 2 {
+		return size
+	}
+	majority := q.voters()/2 + 1
+	present := 1 + q.members.countOthers(q.votes)
+	return max(size, min(majority, present))
+}
+
+// leaseTime returns how long the answer to a ping counts.
+func (q *Quorum) leaseTime() time.Duration {
+	if q.members.self.Fence > 0 {
+		return q.members.table.Times.Quorum
+	}
+	return q.members.table.Times.Unfenced
+}
+
+// answering counts the voters whose last answer still counts, with this node.
+func (q *Quorum) answering(now time.Duration) int {
+	lasts := q.leaseTime()
+	return 1 + q.countVotes(func(o *other) bool { return now < o.lease.answeredAt+lasts })
+}
+
+// hasLapsed reports whether others may have gone on without this node, because too few members have answered it.
+func (q *Quorum) hasLapsed(now time.Duration) bool { return q.lapsed || q.answering(now) < q.announced }
+
+// Announced returns the last Effects.Quorum, or more if Answered has found a lapse since. It must apply before that answer counts.
+func (q *Quorum) Announced() int { return q.announced }
+
 // announce returns Effects.Quorum. It does not fall while the slots have to keep an old table.
 func (q *Quorum) announce(maySwitch bool) int {
-	size := q.size()
+	size := q.needed()
 	if !maySwitch {
 		size = max(size, q.announced)
 	}
@@ -122,15 +158,25 @@ func (q *Quorum) Pinged(now time.Duration, id protocol.Member, p codec.Ping) (ve
 }
 
 // Answered takes the answer to the ping of the time sent, and reports whether it counts towards a quorum.
-func (q *Quorum) Answered(id protocol.Member, sent time.Duration) bool {
+func (q *Quorum) Answered(now time.Duration, id protocol.Member, sent time.Duration) bool {
 	o := q.members.others[id]
 	if o == nil {
 		return false
 	}
+	q.lapsed = q.hasLapsed(now)
 	o.lease.answeredAt = max(o.lease.answeredAt, sent)
 	q.noteCompanion(o)
+	q.promoteNewcomers()
+	if q.lapsed {
+		q.announced = max(q.announced, q.needed())
+		q.lapsed = q.answering(now) < q.announced
+	}
+	return q.votes(o)
+}
+
+func (q *Quorum) promoteNewcomers() {
 	if q.noNonvoter {
-		return q.votes(o)
+		return
 	}
 	for _, newcomer := range q.members.others {
 		if newcomer.standing == nonvoter && newcomer.lease.answeredAt > 0 && q.allAnsweredSince(newcomer.lease.admittedAt) {
@@ -138,7 +184,6 @@ func (q *Quorum) Answered(id protocol.Member, sent time.Duration) bool {
 		}
 	}
 	q.noNonvoter = !q.members.anyOther(func(o *other) bool { return o.standing == nonvoter })
-	return q.votes(o)
 }
 
 // NeverAnswered reports whether a member has answered no ping yet.
@@ -163,16 +208,12 @@ func (q *Quorum) noteLoss(now time.Duration, o *other) {
 
 // wasInTouch reports whether a member or a quorum has answered so lately that the member cannot have gone on without this node.
 func (q *Quorum) wasInTouch(now, lastBeat time.Duration, member *other) bool {
-	lasts := q.members.table.Times.Unfenced
-	if q.members.self.Fence > 0 {
-		lasts = q.members.table.Times.Quorum
-	}
-	counts := func(o *other) bool { return now < o.lease.answeredAt+lasts }
-	if member.lease.answeredAt > 0 && counts(member) {
+	lasts := q.leaseTime()
+	if member.lease.answeredAt > 0 && now < member.lease.answeredAt+lasts {
 		return true
 	}
 	wasPaused := now >= lastBeat+lasts // the watchdog may not have said so yet
-	return 1+q.countVotes(counts) >= q.size() && !wasPaused
+	return q.answering(now) >= q.size() && !wasPaused
 }
 
 // tooManyFor is how long there must be too many members for Fence before that is logged.

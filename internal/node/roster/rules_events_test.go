@@ -138,7 +138,7 @@ var eventRules = map[string]func(*Roster) bool{
 		r.ExpectWave(t0, map[protocol.Member]State{'f': Active})
 		r.Met(t0, recordOf('f', Active), Terms{}, true, false)
 		r.Effects(false)
-		return !r.Quorum.Answered('f', t0+beat)
+		return !r.Quorum.Answered(t0+beat, 'f', t0+beat)
 	},
 	"unmet-member-has-not-served": func(r *Roster) bool {
 		r.Paused(1, t0, resumedAt)

@@ -145,7 +145,7 @@ var goneRules = map[string]func(*Roster) bool{
 // A dial, a ping or a meeting may end after its member was dropped or forgotten.
 func TestLateEventsOfAnUnknownMember(t *testing.T) {
 	r, f := newRoster(), recordOf('f', Active)
-	if r.Members.Has(&f) || r.Detector.IgnoresGossipOf('f') || r.Quorum.Answered('f', t0) || r.Quorum.NeverAnswered('f') {
+	if r.Members.Has(&f) || r.Detector.IgnoresGossipOf('f') || r.Quorum.Answered(t0, 'f', t0) || r.Quorum.NeverAnswered('f') {
 		t.Error("the roster answers as if it knew the member")
 	}
 	r.Verified(t0, 'f', false)

@@ -29,13 +29,28 @@ var quorumRules = map[string]func(*Quorum) bool{
 	},
 	"mute-newcomer-votes": func(q *Quorum) bool {
 		q.members.list('f', Active, nonvoter)
-		q.Answered('b', t0)
+		q.Answered(t0, 'b', t0)
 		return !q.Votes('f')
 	},
 	"newcomers-wait-for-each-other": func(q *Quorum) bool {
 		q.members.list('f', Active, nonvoter)
 		q.noteAdmission(q.members.list('g', Active, nonvoter), t0)
-		return q.Answered('g', t0)
+		return q.Answered(t0, 'g', t0)
+	},
+	"lapse-needs-dropped-members": func(q *Quorum) bool {
+		q.losses.lose(portClosed, 'b')
+		q.losses.lose(fellSilent, 'c', 'd')
+		q.announce(true)
+		q.Answered(resumedAt, 'e', resumedAt)
+		return q.voters() == 4 && q.Announced() == 2 && !q.lapsed
+	},
+	"lapse-never-ends": func(q *Quorum) bool {
+		q.losses.lose(portClosed, 'b')
+		q.announce(true)
+		q.Answered(resumedAt, 'c', resumedAt)
+		needsMajority := q.Announced() == 3
+		q.Answered(resumedAt, 'd', resumedAt)
+		return needsMajority && q.announce(true) == 2
 	},
 	"fence-has-short-lease": func(q *Quorum) bool {
 		q.members.self.Fence = 3
@@ -111,7 +126,7 @@ var detectorRules = map[string]func(*Detector) bool{
 	},
 	"answer-is-not-heard": func(d *Detector) bool {
 		d.dueAfter("b")
-		d.quorum.Answered('b', resumedAt)
+		d.quorum.Answered(resumedAt, 'b', resumedAt)
 		return d.lastHeard(resumedAt, d.members.others['b']) == resumedAt
 	},
 	"late-for-ever": func(d *Detector) bool {

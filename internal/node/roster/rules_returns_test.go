@@ -60,8 +60,8 @@ var returnRules = map[string]func(*Roster) bool{
 		return r.dropAndMeet('b', keptUs) == nil
 	},
 	"spares-in-minority": func(r *Roster) bool {
-		r.Members.others['d'].watch.silent = 3 * time.Second
-		r.Members.others['e'].watch.silent = 3 * time.Second
+		r.Members.others['d'].lease.answeredAt = t0 - 3*time.Second // both still give signs of life
+		r.Members.others['e'].lease.answeredAt = t0 - 3*time.Second
 		return r.dropAndMeet('b', keptUs) == nil
 	},
 	"spares-forgotten-leases": func(r *Roster) bool {
@@ -83,7 +83,7 @@ var returnRules = map[string]func(*Roster) bool{
 	"spares-while-absent": func(r *Roster) bool {
 		r.meetB(Terms{Drops: 1})
 		r.Effects(false)
-		r.HeardState(resumedAt, resetOf('c', 0), keptUs)
+		r.HeardState(t0, resetOf('c', 0), keptUs)
 		return r.nextReturns() == nil
 	},
 	"older-member-gets-removals": func(r *Roster) bool {
@@ -115,7 +115,7 @@ func (r *Roster) welcome(rec Record, theirs Terms) {
 // dropAndMeet lets a member fall silent, and return with these terms.
 func (r *Roster) dropAndMeet(id protocol.Member, theirs Terms) *protocol.Returns {
 	o := r.Members.others[id]
-	r.Quorum.Answered(id, t0)
+	r.Quorum.Answered(t0, id, t0)
 	r.dropSilent(t0, o)
 	r.Effects(false)
 	r.Met(t0, o.Record, theirs, true, false)

@@ -35,7 +35,8 @@ type history struct {
 	reachedAt [mostNodes][mostNodes]time.Duration
 	abandoned bool    // all nodes were told to leave, or a goodbye has reached nobody
 	outwaits  bool    // a silence has lasted for the patience
-	halves    bool    // half of the nodes have run apart from the others
+	halves    bool    // half of the nodes have run apart from another node
+	split     bool    // the other half has run at the same time, so both could serve
 	troubled  nodeSet // those that were not always healthy
 	slowed    nodeSet // those that had another fault than a crash, or reached less than half
 	diedEarly nodeSet // those that crashed so soon after the first fault that nobody was dropped for silence yet
@@ -71,10 +72,13 @@ func (w *world) noteHistory() {
 			w.fencedOff[i] = 0
 		}
 		isHalf := 2*reached.size() == living.size()
+		isSplit := w.isHalfBesideHalf(i)
 		if w.farewell != "" {
 			isHalf = w.isOneOfTwoHalves(i)
+			isSplit = isHalf
 		}
 		w.halves = w.halves || w.fence == 0 && isHalf && reached != w.running()
+		w.split = w.split || w.fence == 0 && isSplit
 		reached |= w.those(left)
 		if w.nodes[i].condition == healthy {
 			reached |= w.those(crashed)
@@ -94,6 +98,26 @@ func (w *world) noteHistory() {
 	}
 }
 
+// isHalfBesideHalf reports whether node i reaches exactly half of the nodes, while a node on another side reaches at least half.
+// Each counts only the nodes that it has ever reached, because one side does not know who has joined the other.
+func (w *world) isHalfBesideHalf(i int) bool {
+	surplus := func(j int) int {
+		known := 1
+		for k := range w.living().all() {
+			if k != j && (w.reachedAt[j][k] > 0 || w.linked(j).has(k)) {
+				known++
+			}
+		}
+		return 2*(1+w.linked(j).size()) - known
+	}
+	for j := range (w.running() &^ w.linked(i)).all() {
+		if j != i && surplus(i) == 0 && surplus(j) >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
 func (w *world) fail(why string) {
 	if w.wrong == "" {
 		w.wrong = why
@@ -107,7 +131,7 @@ func (w *world) checkRead(c contents, confirmed writeSet, awaitsSince time.Durat
 	if c.missed&^c.known != 0 {
 		w.fail(oldValue)
 	}
-	isExcused := w.mayLose() || w.halves
+	isExcused := w.mayLose() || w.split
 	oldest := c.values & -c.values
 	if oldest != 0 && confirmed&^c.known > oldest && (w.fence > 0 || !isExcused) {
 		w.fail(staleRead)
@@ -205,6 +229,9 @@ func (w *world) checkRecovery() {
 		w.change(i, healthy)
 	}
 	limit := recoveryBeats
+	if w.lateDials {
+		limit += lateDialBeats
+	}
 	if w.farewell != "" { // a leaver whose goodbye reached nobody looks like a host that has lost its power
 		limit += 2 * patienceBeats
 	}

@@ -14,7 +14,7 @@ import (
 // phases. In each phase every node has one condition, so "pp.7 ..c3" says: a and b are paused for 7 beats, and then c is cut
 // off for 3. After each schedule the faults end.
 //
-// Messages arrive within their beat or never, and the nodes act in a fixed order. The simulations cover other orders.
+// Messages arrive within their beat or never, but dials may be late. The nodes act in a fixed order. The simulations cover other orders.
 //
 //	search_world_test.go   the nodes around the rosters: pings, meetings, the quorum lease
 //	search_deploys_test.go nodes that join and leave
@@ -50,6 +50,7 @@ type bounds struct {
 	backups, fence    int
 	wave              bool // the joiners form one, also if some never come
 	hearsay           bool // a node hears of a member from the others before it dials that member
+	lateDials         bool // after a partition, signs of life arrive some beats before a dial finds a dropped member
 	conditions        string
 	crashes, leaves   int
 	farewell          farewell
@@ -71,6 +72,8 @@ var searches = []bounds{
 	{name: "three and a joiner, by hearsay", founders: 3, joiners: 1, hearsay: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{10, 32}},
 	{name: "three and a wave", founders: 3, joiners: 2, wave: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
 	{name: "four", founders: 4, backups: 1, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10}},
+	{name: "four, dialed late", founders: 4, lateDials: true, backups: 1, conditions: ".pcs", phases: 2, lengths: []int{4, 8}},
+	{name: "five, dialed late", founders: 5, lateDials: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{8}},
 	{name: "five", founders: 5, backups: 1, conditions: ".pcx", crashes: 2, phases: 2, lengths: []int{9}},
 	{name: "five crash in a pause", founders: 5, backups: 1, conditions: ".px", crashes: 2, phases: 2, lengths: []int{1, 7, 16}},
 }

@@ -17,6 +17,7 @@ import (
 const (
 	mostNodes     = 5
 	patienceBeats = 20 // less than the default, to keep the runs short
+	lateDialBeats = 3
 )
 
 // nodeSet has a bit for each node.
@@ -277,6 +278,9 @@ func (w *world) wake(i int) {
 func (w *world) dial(i int) {
 	n := &w.nodes[i]
 	for j := range w.linked(i).all() {
+		if w.lateDials && w.silentAt[i][j] > 0 && w.now <= w.silentAt[i][j]+lateDialBeats*beat {
+			continue
+		}
 		if o := n.Members.others[idOf(j)]; (o == nil || !o.isFirsthand()) && w.finds(i, j) {
 			w.spreadHearsay(i)
 			rec := w.nodes[j].Self()
@@ -419,9 +423,10 @@ func (w *world) ping(i int) {
 		}
 		ping.Drops = drops
 		_, answers := w.nodes[j].Quorum.Pinged(w.now, idOf(i), ping)
-		if answers && n.Quorum.Answered(idOf(j), w.now) && n.members.has(j) {
+		if answers && n.Quorum.Answered(w.now, idOf(j), w.now) && n.members.has(j) {
 			n.pongUntil[j] = w.now + ping.For
 		}
+		n.needs = n.Quorum.Announced()
 	}
 }
 
