@@ -36,7 +36,7 @@ tables: build ## measures nothing; regenerates results/latest.md, the charts and
 one: build ## one of them: make one BENCH=remote
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
-beside: build base ## the same with the library of another commit first: make beside BASE=904861ce BENCH=idle
+beside: build base ## the same with the library of another commit first: make beside BASE=da0d2a72 BENCH=idle
 	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
 	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)

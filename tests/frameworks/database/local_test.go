@@ -21,10 +21,11 @@ import (
 )
 
 const (
-	lastWithEntry = "614dbeec" // v0.8.0
-	firstJournal  = "338b518b" // v0.9.0
-	lastRelease   = "904861ce" // v0.10.0
-	localProducts = 4          // the first changes only when the test says so
+	lastWithEntry   = "614dbeec" // v0.8.0
+	firstJournal    = "338b518b" // v0.9.0
+	firstCompanions = "904861ce" // v0.10.0
+	lastRelease     = "da0d2a72" // v0.11.0
+	localProducts   = 4          // the first changes only when the test says so
 )
 
 // localSite is a site whose replicas run the program localreplica, with a quorum of two.
@@ -82,7 +83,7 @@ func TestNoLocalReadIsBehindUnderFaults(t *testing.T) {
 }
 
 func TestNoLocalReadIsBehindInAnUpgrade(t *testing.T) {
-	for _, commit := range []string{lastWithEntry, firstJournal, lastRelease} {
+	for _, commit := range []string{lastWithEntry, firstJournal, firstCompanions, lastRelease} {
 		t.Run(commit, func(t *testing.T) { upgradeAndRollBack(t, commit) })
 	}
 }

@@ -12,7 +12,13 @@ import (
 	"github.com/peercache/peercache/outbox"
 )
 
-var releases = map[string]string{"v0.7.0": "daa9a544", "v0.8.0": "614dbeec", "v0.9.0": "338b518b", "v0.10.0": "904861ce"}
+var releases = map[string]string{
+	"v0.7.0":  "daa9a544",
+	"v0.8.0":  "614dbeec",
+	"v0.9.0":  "338b518b",
+	"v0.10.0": "904861ce",
+	"v0.11.0": "da0d2a72",
+}
 
 // printsMigration makes the released test program print its migration for a Config.
 const printsMigration = `package outbox_test
