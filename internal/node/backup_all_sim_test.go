@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -15,7 +14,7 @@ import (
 
 // These tests are about clusters in which every backup answers reads.
 
-// withBackups runs f with one backup and with two. Its caches are plain, so backups keep their own writes.
+// withBackups runs f with one backup and with two. Its caches have no options.
 func withBackups(t *testing.T, change func(*cluster.Config), f func(h *hang, backups int)) {
 	for _, backups := range []int{1, 2} {
 		t.Run(fmt.Sprint(backups, " backups"), func(t *testing.T) {
@@ -133,29 +132,7 @@ func TestSimMissesWhileTheOwnerHangs(t *testing.T) {
 	})
 }
 
-// The owner has made a backup's own write visible, and nothing of the owner reaches that backup any more.
-func TestSimBackupLosesTheAnswerToItsWrite(t *testing.T) {
-	withBackups(t, nil, func(h *hang, _ int) {
-		key := h.heldBy(1, 2, 1)[0]
-		h.set(key, "old")
-		time.Sleep(10 * time.Millisecond)
-		h.Net.Cut(h.nodes[1].Host.Name(), h.nodes[2].Host.Name(), sim.BlackHole)
-		short, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-		defer cancel()
-		if err := h.caches[2].Set(short, key, "new"); !errors.Is(err, cluster.ErrUnavailable) {
-			h.T.Fatalf("the Set returns %v", err)
-		}
-		h.expect(h.caches[:2], key, "new")
-		if got := h.from(2, key); strings.HasPrefix(got, "old") {
-			h.Errorf("the backup reads %s", got)
-		}
-		h.Crash(true, h.nodes[1])
-		time.Sleep(7 * time.Second)
-		h.expect([]*cluster.Cache[string]{h.caches[0], h.caches[2]}, key, "new")
-	})
-}
-
-// A backup's own Delete is visible, and the Accept is on its way.
+// A backup's own Delete is visible, and the Validate is on its way.
 func TestSimListingOmitsWhatABackupHasDeleted(t *testing.T) {
 	withBackups(t, nil, func(h *hang, _ int) {
 		key := h.heldBy(1, 2, 1)[0]
@@ -163,7 +140,7 @@ func TestSimListingOmitsWhatABackupHasDeleted(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 		h.delay(1, 2, 300*time.Millisecond)
 		h.must("a Delete", func(ctx context.Context) error { return h.caches[2].Delete(ctx, key) })
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(310 * time.Millisecond) // the Replicate has arrived, and was answered
 		h.expect(h.caches[:2], key, "")
 		for listed, err := range h.caches[0].Keys(context.Background()) {
 			h.Errorf("Keys yields %q, %v", listed, err)

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/ring"
-	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // These tests are about messages between an owner and its backups that are late or lost.
@@ -70,8 +72,6 @@ func TestSimBackupLosesItsOwnWrite(t *testing.T) {
 		h.set(key, "old")
 		time.Sleep(10 * time.Millisecond)
 		h.loseSet(key, "lost")
-		h.expectSource(2, key, "old from peer")
-		time.Sleep(2 * time.Second)
 		h.expectSource(2, key, "old from backup")
 	})
 }
@@ -100,22 +100,26 @@ func TestSimFullBackupLosesTheValidate(t *testing.T) {
 	})
 }
 
-// The backup's clock is ahead, so the Delete gets a lower version than the lost Set has as an offer.
-func TestSimLostSetUndoesNoDelete(t *testing.T) {
-	ahead := func(c *cluster.Config) {
-		if wall := harness.Env(c).Wall; c.Name == "n3" {
-			harness.Env(c).Wall = func() time.Time { return wall().Add(500 * time.Millisecond) }
-		}
-	}
-	withBackups(t, ahead, func(h *hang, _ int) {
+// A backup of v0.11.0 sends its write with an offer. The owner still replicates it there, above the offer's version.
+func TestSimOwnerAcceptsNoOffer(t *testing.T) {
+	withBackups(t, nil, func(h *hang, _ int) {
 		key := h.heldBy(1, 2, 1)[0]
-		h.loseSet(key, "lost")
-		if err := h.caches[2].Delete(context.Background(), key); err != nil {
+		h.set(key, "old")
+		backup, slot := node.Of(h.nodes[2].Node).Inside(), ring.SlotOf(ring.NewHasher("sessions").Hash(key))
+		const aSecondAhead = 1000 << 20
+		offer := protocol.Offer{Version: backup.Clock.Present() + aSecondAhead + 1}
+		backup.Slots.Look(slot, func(s *protocol.Slot) { offer.Term = s.Term() })
+
+		request := codec.AppendWrite(nil, "sessions", key, &protocol.WriteCall{Value: []byte("new"), Offer: offer})
+		reply, err := backup.Members.View().Owner(slot).Peer.Call(context.Background(), codec.KindSet, request, time.Second)
+		if err != nil {
 			h.T.Fatal(err)
 		}
-		h.Crash(true, h.nodes[1])
-		time.Sleep(8 * time.Second)
-		h.expect([]*cluster.Cache[string]{h.caches[0], h.caches[2]}, key, "")
+		var a protocol.Answer
+		if _, err := codec.DecodeAnswer(reply, &a); err != nil || a.Status != protocol.Written || a.Version <= offer.Version {
+			h.T.Fatalf("the answer is %v with the version %d and the error %v, want written above %d", a.Status, a.Version, err, offer.Version)
+		}
+		h.expectSource(2, key, "new from backup") // this node has kept nothing, so a Replicate has brought the value
 	})
 }
 

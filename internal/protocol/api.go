@@ -64,10 +64,6 @@ func (s *Slot) IsExtra() bool { return s.backup.IsExtra() }
 
 func (s *Slot) Leased(asked time.Duration) { s.backup.Leased(asked) }
 
-func (s *Slot) Offer(c *WriteCall, now time.Duration) Offer { return s.backup.Offer(c, now) }
-
-func (s *Slot) Offered() (hashes []uint64) { return s.backup.Offered() }
-
 func (s *Slot) Pending() bool { return s.backup.Pending() }
 
 func (s *Slot) ReadCopy(ref cache.Ref, now time.Duration) (a Answer, wait bool) {
@@ -77,10 +73,6 @@ func (s *Slot) ReadCopy(ref cache.Ref, now time.Duration) (a Answer, wait bool) 
 func (s *Slot) Readable() bool { return s.backup.Readable() }
 
 func (s *Slot) StaysExtra() bool { return s.backup.StaysExtra() }
-
-func (s *Slot) Withdraw(x Offer, now time.Duration, out *Out) (undone bool) {
-	return s.backup.Withdraw(x, now, out)
-}
 
 func (s *Slot) Withholds(hash uint64) bool { return s.backup.Withholds(hash) }
 

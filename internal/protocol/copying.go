@@ -31,7 +31,7 @@ func (s *taker) copiesAgree() bool {
 		return false
 	}
 	if s.backup.Pending() {
-		return false // the last owner may lack these writes, and may come back
+		return false // a dropped backup may lack these writes, and may come back
 	}
 	for _, c := range t.granted {
 		if s.differs(c.Holder) {
@@ -57,9 +57,6 @@ func (s *taker) Keeper() Member {
 	t := s.take
 	if t == nil || !t.oneHistory || s.history.awaitsHoldersOf(t.origin) {
 		return 0
-	}
-	if len(s.backup.pending.allOffers()) > 0 {
-		return 0 // listings leave these keys out
 	}
 	if len(t.fetching) == 0 || t.giver(s.shared.Self) != nil {
 		return s.shared.Self

@@ -10,7 +10,6 @@ import (
 
 func TestRulesNeededForCopying(t *testing.T) {
 	found.By(t, "overload/served-take-never-ends", TestNewTableRestartsATakeThatServes, "the take is given up")
-	found.By(t, "overload/questions-late-offer", TestOfferIsNotQuestionedWhileItIsOnItsWay, "the backup asks 1 times, want 0")
 }
 
 func TestRulesNeededForHandoffs(t *testing.T) {

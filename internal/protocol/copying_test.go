@@ -52,6 +52,18 @@ func failoverCases() []scenario {
 			members:     churn{crash: inB},
 			apart:       partition{secondSide: inBC, meetAgain: inAC},
 		}),
+		// B has a write that C lacks. If B showed it before D has it, C would bring back the old value.
+		withBackupReads(scenario{
+			name:        "failover, an unfinished write, crash of the new owner, C is back",
+			tables:      []tableSpec{twoBackups, {members: inB | inD, owner: nodeB, backups: inD}, withoutAB},
+			tableOrder:  [4][]int{{0}, {0, 1}, {0, 2}, {0, 1, 2}},
+			switchAfter: [4][]need{nil, {hasCrashed}, {bothCrashed}, afterCrashes},
+			start:       initial{written: true},
+			calls:       workload{writes: ops{doSet, doSet}, writers: inA},
+			config:      settings{noNearCopies: true},
+			members:     churn{crash: inA, otherCrash: inB},
+			apart:       partition{secondSide: inB | inD, meetAgain: inC | inD},
+		}),
 		{
 			name:        "failover, two backups, crash of the new owner",
 			tables:      []tableSpec{twoBackups, withoutA, withoutAB},
@@ -86,6 +98,9 @@ func (r *runner) checkListing(w *world, x uint8) {
 	if s.Keeper() == 0 || !r.mayAnswer(w, x) || r.enc.adds {
 		return
 	}
+	if w.nodes[x].hasOffer() {
+		return // an older backup names no keeper then
+	}
 	listed := uint8(0)
 	for _, m := range s.table.Members {
 		n := w.nodes[index(m)]
@@ -116,8 +131,7 @@ func takingOver(t *testing.T, unfinished bool) (b, c *node, out *Out) {
 	w := newRunner(sc).begin()
 	b, c, out = w.nodes[1].clone(), w.nodes[2].clone(), new(Out)
 	if unfinished {
-		write := set(1, 2, never)
-		b.slot.Offer(&write, now)
+		replicateTo(b, 2, new(Out))
 	}
 	b.slot.Switch(sc.built[1], false, now, out)
 	c.slot.Switch(sc.built[1], false, now, out)

@@ -21,9 +21,8 @@
 //
 // # When is a write confirmed?
 //
-// When no near copy of the old value is left, and every backup has the write in the owner's term. A backup that has sent
-// the write itself needs no copy: it keeps the value as a tentative write, called an offer, until the owner accepts it.
-// No write gets a version during a sync, or while a former backup may still read.
+// When no near copy of the old value is left, and every backup has the write in the owner's term. No write gets a
+// version during a sync, or while a former backup may still read.
 //
 // If a backup is dropped or the slot moves while a write waits, the write is confirmed at the end of the next take, which
 // brings it to the new backups. An owner without any backup in its table confirms alone. After a pause, a node confirms
@@ -83,7 +82,7 @@
 //     other member takes a single step.
 //   - reader.go, miss.go: The backups answer reads too, under a lease that writes wait out.
 //   - pending.go: A backup holds a new value back until the owner says that all have it.
-//   - offer.go: A backup that writes keeps its value, and is not sent it.
+//   - offer.go: An older backup keeps the value of its own write. The owner replicates it all the same.
 //   - condition.go: A write may depend on what its caller has read, or on how long ago the key was
 //     deleted. The owner checks that just before the write takes its version.
 //   - deleted.go: The owner tells a deletion that it knows from one that it cannot rule out.

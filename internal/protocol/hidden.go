@@ -17,7 +17,7 @@ import (
 // The remainder says who has made the version:
 //
 //	0       the owner, for a caller's write
-//	1 to 5  the first to the fifth backup, for an offer (offer.go); so two writes of a key never have the same version
+//	1 to 5  the first to the fifth backup, for an offer of an older member (offer.go)
 //	6       the owner, for a Touch that keeps the value's age (age.go)
 //	7       the owner, for a loader's value, also after a Touch
 //

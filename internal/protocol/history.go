@@ -24,16 +24,10 @@ func (s *history) raiseTerm() {
 }
 
 // beginTerm is called at the owner and at each backup, when a sync gives its copy a term.
-func (s *history) beginTerm() {
-	s.validates = s.allValidate()
-	s.endedOffers = 0
-}
+func (s *history) beginTerm() { s.validates = s.allValidate() }
 
 // countWrite notes that a backup's copy has changed within its term.
 func (s *history) countWrite() { s.writes++ }
-
-// noteEndedOffers notes that the offers up to a version may have ended.
-func (s *history) noteEndedOffers(upTo uint64) { s.endedOffers = max(s.endedOffers, upTo) }
 
 // mayLackUpTo notes that only other members may have had the writes up to a version.
 func (s *history) mayLackUpTo(version uint64) { s.unseenUpTo = max(s.unseenUpTo, version) }

@@ -153,6 +153,7 @@ func (r *runner) work(n *node, x uint8, f func(n *node)) *effect {
 	r.out.Reset()
 	r.extra, r.hit = r.extra[:0], false
 	f(c)
+	askAboutOffers(&r.out)
 	eff := &effect{
 		again: len(r.out.Again) > 0, moved: c.slot.borrower.epoch != n.slot.borrower.epoch, took: c.slot.Active() && !n.slot.Active(), hit: r.hit,
 	}

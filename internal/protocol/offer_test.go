@@ -2,30 +2,97 @@ package protocol
 
 import (
 	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/peercache/peercache/cache"
 )
 
-// This file is about backups that keep the values of their own writes, and about the two shortcuts of an owner.
+// This file is about older backups, which keep the values of their own writes, and about the two shortcuts of an owner.
+//
+// The product makes no offers, so the first functions add to a slot what a backup of v0.11.0 does. As an owner, such a
+// node still runs the present code. No scenario has an owner that accepts an offer.
 
 const (
 	unburied = "a confirmed Delete has left no tombstone"
 	twoWays  = "SetAtOnce and Write have different results"
 )
 
+// offer is a write that an older backup keeps. A mark with offerNonce holds its key back, so the offer ends with
+// the marks when the copy is replaced, dropped or served.
+type offer struct {
+	write      uint8
+	version    uint64
+	generation uint64
+}
+
+// offerNonce is above the nonce of every Replicate in a search.
+const offerNonce = 1 << 12
+
+func isOffer(m mark) bool { return m.nonce == offerNonce }
+
+func (n *node) hasOffer() bool { return slices.ContainsFunc(n.slot.backup.pending.allMarks(), isOffer) }
+
+func (n *node) endOffer() {
+	p := n.slot.backup.pending
+	p.marks = slices.DeleteFunc(p.marks, isOffer)
+}
+
+func (n *node) mayOffer() bool {
+	s := &n.slot
+	if !s.backsUp() || !s.backup.readable || len(s.table.Older) > 0 {
+		return false
+	}
+	return !n.shared.Readers.Silent(s.owner, now) && !s.Withholds(ref.Hash)
+}
+
 // offer lets the client of a write keep its value, if it may.
 func (r *runner) offer(w *world, x, id uint8) {
-	before := w.nodes[x].clock.last
-	r.local(w, x, offers, uint32(id), func(n *node) {
-		c := r.writeCall(id, writeCall(id), 0, false)
-		n.slot.Offer(&c, now)
-	})
-	if n := w.nodes[x]; n.clock.last > before {
-		w.ops[id].offer = Offer{From: member(x), Term: n.slot.history.term, Version: n.clock.last}
+	c := r.writeCall(id, writeCall(id), 0, false)
+	if !c.plain() || !w.nodes[x].mayOffer() {
+		return
 	}
+	r.local(w, x, offers, uint32(id), func(n *node) {
+		version, _ := n.clock.Next(0)
+		version += 1 + uint64(slices.Index(n.slot.backups, n.shared.Self)) // see VersionStep
+		n.clock.Observe(version)
+		n.offer = offer{id, version, n.gen.Of(ref.Cache).Count}
+		n.slot.backup.withhold(mark{ref.Hash, offerNonce, now})
+	})
+	n := w.nodes[x]
+	w.ops[id].offer = Offer{Term: n.slot.history.term, Version: n.offer.version}
+}
+
+// handle gives a message to the slot. A Replicate that changes the copy ends an offer.
+func (n *node) handle(from Member, m *Message, out *Out) {
+	before := n.slot.history.writes
+	n.slot.Handle(from, m, now, out)
+	if m.Kind == Replicate && n.slot.history.writes > before && n.hasOffer() {
+		n.endOffer()
+	}
+}
+
+// askAboutOffers makes the Unsure about an offer's mark name the key instead.
+func askAboutOffers(out *Out) {
+	for i := range out.Messages {
+		if m := &out.Messages[i].Message; m.Kind == Unsure && m.Nonce == offerNonce {
+			m.Nonce, m.Ref = 0, ref
+		}
+	}
+}
+
+// storeOffer stores an offer if the next table drops its owner. The key stays held back.
+func (r *runner) storeOffer(n *node, next *Table) {
+	h := &n.slot.history
+	if !n.hasOffer() || slices.Contains(next.Members, h.term.Raiser) {
+		return
+	}
+	n.endOffer()
+	n.slot.backup.withhold(mark{hash: ref.Hash, since: now})
+	c := r.writeCall(n.offer.write, 0, 0, false)
+	old, _ := n.mem.PeekWithoutValue(ref, cache.Owned)
+	h.countWrite()
+	h.put(ref, h.entryOf(&c, &old, n.offer.version, n.offer.generation, now))
+	n.storedOffers = n.offer.version
 }
 
 // withdraw ends the offer of a write that was not executed, and reports whether the write may be sent again.
@@ -35,12 +102,18 @@ func (r *runner) withdraw(w *world, o *op) bool {
 	if x == (Offer{}) || !w.nodes[o.client].alive {
 		return true
 	}
-	return r.local(w, o.client, withdraws, uint32(x.Version), func(n *node) { r.hit = n.slot.Withdraw(x, now, &r.out) }).hit
+	r.local(w, o.client, withdraws, uint32(x.Version), func(n *node) {
+		if n.hasOffer() && n.offer.version == x.Version {
+			n.endOffer()
+			n.slot.backup.resumeReads(now, &r.out)
+		}
+	})
+	return x.Version > w.nodes[o.client].storedOffers
 }
 
-// packed returns a number that stands for an offer of the search, in 19 bits.
+// packed returns a number that stands for an offer of the search, in 16 bits.
 func (x Offer) packed() uint32 {
-	return uint32(x.Version) | uint32(x.Term.Count)<<9 | uint32(x.Term.Raiser)<<13 | uint32(x.From)<<16
+	return uint32(x.Version) | uint32(x.Term.Count)<<9 | uint32(x.Term.Raiser)<<13
 }
 
 // writeBothWays gives a write to the slot. If SetAtOnce takes it too, that must leave the same node and do nothing else.
@@ -77,7 +150,7 @@ func (r *runner) hasAckedDelete(w *world) bool {
 	return false
 }
 
-// offerCases have backups that write.
+// offerCases have older backups that write.
 func offerCases() (list []scenario) {
 	list = casesNamed([]string{
 		"stable, backup", "clear stable, backup", "join, set+del, backup", "leave, backup", "A->C->A, same table again, backup",
@@ -190,6 +263,7 @@ func offerCases() (list []scenario) {
 			members:     churn{crash: inA},
 		},
 	)
+	list = append(list, evictionInAHandoff())
 	for i := range list {
 		list[i] = withBackupReads(list[i])
 		list[i].name += " and offer"
@@ -198,25 +272,37 @@ func offerCases() (list []scenario) {
 	return list
 }
 
-// An owner does not follow a clock that is far ahead. The write's version is then below the offer's, and its
-// caller could not tell a later write from an earlier one.
-func TestOfferFromAClockFarAhead(t *testing.T) {
-	w := newRunner(scenarioNamed(t, "two backups write, backups read and offer")).begin()
-	owner := w.nodes[0].clone()
-	owner.shared.Clock = deaf{&owner.clock}
-	c := set(1, 2, never)
-	c.Offer = Offer{From: member(1), Term: owner.slot.history.term, Version: 1000}
-	var out Out
-	owner.slot.Write(c, now, &out)
-	if got := len(sent(&out, Replicate)); got != 2 {
-		t.Errorf("the write goes to %d backups, want both", got)
+// In evictionInAHandoff, B writes, and takes the slot from A, which evicts the write. B's copy has A's term, so A's floor
+// does not count against it. An owner that confirmed the write without a Replicate to B would let the old value return.
+func evictionInAHandoff() scenario {
+	return scenario{
+		name:        "leave, the owner evicts",
+		tables:      []tableSpec{abAB, {members: inAB, owner: nodeB, leaving: inA}, onlyB},
+		tableOrder:  [4][]int{{0, 1}, {0, 1, 2}},
+		switchAfter: [4][]need{nil, {nothing, hasLeft}},
+		start:       initial{written: true},
+		calls:       workload{writes: ops{doSet, doSet}, writers: inB},
+		config:      settings{noNearCopies: true},
+		members:     churn{leave: inA},
+		faults:      budget{evictions: 1, evictAt: inA},
 	}
 }
 
-// deaf is a clock that follows no other.
-type deaf struct{ *logical }
-
-func (deaf) Observe(uint64) {}
+// If the backup drops its owner, it stores the offer with the offer's version. That must not undo a later write.
+func TestOfferIsReplicatedWithAHigherVersion(t *testing.T) {
+	owner := newRunner(scenarioNamed(t, "two backups write, backups read and offer")).begin().nodes[0].clone()
+	c := set(1, 2, never)
+	c.Offer = Offer{Term: owner.slot.history.term, Version: 1001}
+	var out Out
+	owner.slot.Write(c, now, &out)
+	replicas := sent(&out, Replicate)
+	if len(replicas) != 2 || len(out.Answers) > 0 {
+		t.Fatalf("the write goes to %d backups and has the answers %+v, want both backups and no answer yet", len(replicas), out.Answers)
+	}
+	if got := replicas[0].Message.Version; got <= c.Offer.Version {
+		t.Errorf("the write has the version %d, want one above %d", got, c.Offer.Version)
+	}
+}
 
 // A Set that has become part of a Delete is not told that members have not confirmed a deletion.
 func TestCombinedSetIsNotPartial(t *testing.T) {
@@ -230,25 +316,6 @@ func TestCombinedSetIsNotPartial(t *testing.T) {
 	}
 	owner.slot.Tick(now+1, &out)
 	wantStatus(t, &out, map[Call]Status{1: Written, 2: Unavailable, 3: Partial})
-}
-
-func TestOfferIsForgottenBesideAnOlderMember(t *testing.T) {
-	n := newRunner(scenarioNamed(t, "two backups write, backups read and offer")).begin().nodes[1].clone()
-	c := set(1, 2, never)
-	x := n.slot.Offer(&c, now)
-	sc := scenario{
-		tables: []tableSpec{{members: inBC | inD, owner: nodeB, backups: inC}},
-		config: settings{older: inD},
-	}
-	sc.prepare()
-	var out Out
-	n.slot.Switch(sc.built[0], false, now, &out)
-	if e, _ := n.mem.Peek(ref, cache.Owned); !e.Tombstone || e.Version != x.Version {
-		t.Errorf("the entry is %+v, want a tombstone with the version %d", e, x.Version)
-	}
-	if n.slot.Withdraw(x, now, &out) {
-		t.Error("the write may be sent again, although it has removed the value")
-	}
 }
 
 // A write that waits for a tick stores the value of a later one, whose caller gets its buffer back.
@@ -265,29 +332,21 @@ func TestCombinedWriteOwnsItsValue(t *testing.T) {
 	}
 }
 
-func TestOfferIsNotQuestionedWhileItIsOnItsWay(t *testing.T) {
-	onItsWay := true
-	n := newNode(member(1), Shared{Resend: 10, OnItsWay: func(Member, time.Duration) bool { return onItsWay }}, false)
-	n.slot.backup.needPending().offers = []offer{{ref: ref, since: now}}
-	for _, want := range []int{0, 1} {
-		var out Out
-		n.slot.backup.tickPending(now+1000, &out)
-		if got := len(sent(&out, Unsure)); got != want {
-			t.Errorf("onItsWay is %t, and the backup asks %d times, want %d", onItsWay, got, want)
+// The checker finds the stale read of v0.11.0 within 400 states with two nodes, and 25,000 with three. No search with an
+// older backup ends, because each attempt of its write makes an offer with a higher version.
+func TestWriteThatIsEvictedDuringAHandoffIsNotStale(t *testing.T) {
+	for _, older := range []bool{false, true} {
+		two := scenarioNamed(t, "leave, the owner evicts, backups read and offer")
+		two.config.offers = older
+		if res := search(two, 20_000, 1); res.why != "" || !older && !res.complete {
+			t.Errorf("two nodes, B is older: %t; %d states, complete: %t, error: %q", older, res.states, res.complete, res.why)
 		}
-		onItsWay = false
-	}
-}
 
-// A known limit, which docs/internals/protocol.md names. B takes the slot before A's Accept arrives, and A has evicted
-// the write by then. B's copy has A's term, so A's floor does not count against it.
-func TestOfferThatIsEvictedDuringAHandoffMayBeStale(t *testing.T) {
-	sc := scenarioNamed(t, "leave, backup, backups read and offer")
-	sc.start.nearCopies, sc.config.noNearCopies = 0, true
-	sc.calls.writers, sc.calls.reads = inB, 0
-	sc.faults.evictions, sc.faults.evictAt = 1, inA
-	sc.want, sc.search.skipsLiveness = promises{}, true
-	if res := search(sc, 100_000, 1); !strings.HasPrefix(res.why, staleHit) {
-		t.Errorf("after %d states: %q, want a stale hit; if the limit is gone, remove it from the manual", res.states, res.why)
+		three := scenarioNamed(t, "leave, backup, backups read and offer")
+		three.start, three.calls, three.config, three.faults = two.start, two.calls, two.config, two.faults
+		three.want, three.search.skipsLiveness = promises{}, true
+		if res := search(three, 50_000, 1); res.why != "" {
+			t.Errorf("three nodes, B is older: %t; %d states, error: %q", older, res.states, res.why)
+		}
 	}
 }

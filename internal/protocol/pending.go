@@ -29,13 +29,12 @@ type heldRead struct {
 	ref  cache.Ref
 }
 
-// pending is what a backup holds back. Marks and offers are in the order of their times. Most of a node's thousands
+// pending is what a backup holds back. Marks are in the order of their times. Most of a node's thousands
 // of slots hold nothing back, so they have no such record.
 type pending struct {
-	marks  []mark
-	offers []offer // see offer.go
-	reads  []heldRead
-	asked  time.Duration // when the last Unsure was sent
+	marks []mark
+	reads []heldRead
+	asked time.Duration // when the last Unsure was sent
 }
 
 // sparePendings has only empty records. A backup needs one for a moment at each write.
@@ -56,13 +55,6 @@ func (p *pending) allMarks() []mark {
 	return p.marks
 }
 
-func (p *pending) allOffers() []offer {
-	if p == nil {
-		return nil
-	}
-	return p.offers
-}
-
 const (
 	// ValidateWithin is how long after a write a read waits at a backup, before it asks the owner.
 	ValidateWithin = 20 * time.Millisecond
@@ -71,7 +63,7 @@ const (
 )
 
 // Pending reports whether this node holds keys back as a backup. Otherwise Withholds is false for every key.
-func (s *backup) Pending() bool { return len(s.pending.allMarks())+len(s.pending.allOffers()) > 0 }
+func (s *backup) Pending() bool { return len(s.pending.allMarks()) > 0 }
 
 // Withholds reports whether this node must not answer for a key from its backup copy.
 func (s *backup) Withholds(hash uint64) bool { return s.pending.since(hash) != noEnd }
@@ -81,14 +73,11 @@ func (p *pending) since(hash uint64) time.Duration {
 	if p == nil {
 		return noEnd
 	}
-	since := noEnd
-	if i := slices.IndexFunc(p.marks, func(m mark) bool { return m.hash == hash }); i >= 0 {
-		since = p.marks[i].since
+	i := slices.IndexFunc(p.marks, func(m mark) bool { return m.hash == hash })
+	if i < 0 {
+		return noEnd
 	}
-	if i := slices.IndexFunc(p.offers, func(o offer) bool { return o.ref.Hash == hash }); i >= 0 {
-		since = min(since, p.offers[i].since)
-	}
-	return since
+	return p.marks[i].since
 }
 
 // withhold marks a key. It must come before the write is stored, because hits take no lock.
@@ -102,16 +91,12 @@ func (s *backup) withhold(m mark) {
 
 // validate tells the backups that a write is visible. An owner that no longer serves tells them nothing,
 // because a backup may have refused the write.
-func (s *writer) validate(w *write, now time.Duration, out *Out) {
+func (s *writer) validate(w *write, out *Out) {
 	if !s.history.validates || !s.server.Active() {
 		return
 	}
 	for _, m := range s.backups {
-		if m == w.offeredBy {
-			out.send(m, s.acceptance(w, now))
-		} else {
-			out.send(m, Message{Kind: Validate, Slot: s.num, Nonce: w.replicateNonce, Term: s.history.term})
-		}
+		out.send(m, Message{Kind: Validate, Slot: s.num, Nonce: w.replicateNonce, Term: s.history.term})
 	}
 }
 
@@ -174,37 +159,25 @@ func (s *backup) unsureAt() time.Duration {
 	if !s.Pending() || s.history.hasOldCopy() {
 		return noEnd
 	}
-	p, oldest := s.pending, noEnd
-	if len(p.marks) > 0 {
-		oldest = p.marks[0].since
-	}
-	if len(p.offers) > 0 {
-		oldest = min(oldest, p.offers[0].since)
-	}
-	return max(oldest, p.asked) + unsureAfter*s.shared.Resend
+	oldest := s.pending.marks[0].since
+	return max(oldest, s.pending.asked) + unsureAfter*s.shared.Resend
 }
 
 func (s *backup) tickPending(now time.Duration, out *Out) {
 	if now < s.unsureAt() {
 		return
 	}
-	if len(s.pending.offers) > 0 && s.shared.onItsWay(s.owner, s.unsureAt()) {
-		return // an Unsure would make the owner send the value back
-	}
 	for _, m := range s.pending.marks {
 		if m.nonce != 0 {
 			out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.history.term, Nonce: m.nonce})
 		}
 	}
-	for i := range s.pending.offers {
-		out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.history.term, Ref: s.pending.offers[i].ref})
-	}
 	s.pending.asked = now
 	s.resumeReads(now, out)
 }
 
-// onUnsure repeats a Validate: while the term lasts, each write that waits no longer has become visible. An offer
-// ends with any write of its key, so the owner starts one that changes nothing.
+// onUnsure repeats a Validate: while the term lasts, each write that waits no longer has become visible. The offer
+// of an older backup ends with any write of its key, so the owner starts one that changes nothing.
 func (s *writer) onUnsure(from Member, m *Message, now time.Duration, out *Out) {
 	if !s.server.Active() || m.Term != s.history.term || slices.Contains(s.open, m.Nonce) {
 		return

@@ -70,16 +70,13 @@ func (p *pending) loseHope() {
 	for i := range p.marks {
 		p.marks[i].since = p.asked
 	}
-	for i := range p.offers {
-		p.offers[i].since = p.asked
-	}
 }
 
 func (p *pending) clone() *pending {
 	if p == nil {
 		return nil
 	}
-	return &pending{slices.Clone(p.marks), slices.Clone(p.offers), slices.Clone(p.reads), p.asked}
+	return &pending{slices.Clone(p.marks), slices.Clone(p.reads), p.asked}
 }
 
 func (e *encoder) pending(n *node) {
@@ -90,16 +87,11 @@ func (e *encoder) pending(n *node) {
 	for _, m := range s.backup.pending.allMarks() {
 		e.num(m.nonce)
 	}
-	if !e.offers {
-		return
-	}
-	e.num(s.backup.storedOffers)
-	e.num(s.history.endedOffers)
-	e.num(uint64(len(s.backup.pending.allOffers())))
-	for _, o := range s.backup.pending.allOffers() {
-		e.value(o.value)
-		e.num(o.version)
-		e.num(o.generation)
+	e.num(n.storedOffers)
+	if n.hasOffer() {
+		e.value(values[n.offer.write])
+		e.num(n.offer.version)
+		e.num(n.offer.generation)
 	}
 }
 

@@ -54,13 +54,10 @@ func (s *history) Forget(out *Out) {
 			}
 		}
 	}
-	switch {
-	case s.isIdleDuplicate():
+	if s.isIdleDuplicate() {
 		s.drop()
 		mem.ResetFloor(s.num)
-	case s.syncer.awaitsDrain(): // a backup that was removed may have a confirmed write only as an offer
-		s.drop()
-	default:
+	} else {
 		s.dropApart(Ancestor{s.nameOfDropped().Term, s.shared.Self})
 	}
 	mem.DropSlot(s.num, cache.NearOnly)

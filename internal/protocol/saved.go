@@ -15,12 +15,11 @@ type Saved struct {
 }
 
 // Save describes this node's copy. If there is one, the caller saves the slot's owned entries with it. The slot must have
-// no owner. A write that waits for its backups is among the entries, because it may still be confirmed. So are this node's offers.
+// no owner. A write that waits for its backups is among the entries, because it may still be confirmed.
 func (s *history) Save() Saved {
 	if s.hasRemnant() {
 		s.drop()
 	}
-	s.backup.storeOffers(false)
 	for k := range s.keys.all {
 		if w := k.write; w != nil && w.versioned() && !w.storesNothing() {
 			s.store(w)

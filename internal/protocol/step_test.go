@@ -53,7 +53,7 @@ const (
 	backupLease
 	backupLeaseEnds
 	backupFenced // x knows that y has lost its quorum
-	turnsUnsure  // x has waited long for a Validate or an Accept
+	turnsUnsure  // x has waited long for a Validate, or for the end of its offer
 	nearLapses   // the lease for near copies that x has given y is over
 	told         // a version is announced: part of other steps
 	plainLeaseEnds

@@ -202,9 +202,6 @@ func (s *taker) takeAnew(now time.Duration, out *Out) {
 	if !s.server.Active() || !s.writer.waitsForDropped() || now < s.lender.barred() {
 		return
 	}
-	if s.syncer.awaitsDrain() { // as in Switch: the dropped backup may have a confirmed write only as an offer
-		s.history.raiseTerm()
-	}
 	s.server.deactivate(out)
 	s.server.freeze()
 	s.writer.forgetBackups(now, out)

@@ -82,24 +82,15 @@ func (c *storeCluster) see(m Member, backups int, stranger bool, members ...Memb
 	c.do(m, func(s *Slot, out *Out) { s.Switch(table, stranger, c.now, out) })
 }
 
-// offer returns an offer of a backup, which the owner will accept. The backup's copy lacks that write.
-func (c *storeCluster) offer(backup, owner Member) Offer {
+// offer returns what an older backup of an owner adds to its write.
+func (c *storeCluster) offer(owner Member) Offer {
 	n := c.nodes[owner]
-	n.slot.history.validates = true
-	return Offer{From: backup, Term: n.slot.history.term, Version: n.clock.last + 1}
+	return Offer{Term: n.slot.history.term, Version: n.clock.last + 1}
 }
 
-// withEitherWrite runs a test in which another write waits for a dropped backup. A plain one makes the owner take its slot anew.
-func withEitherWrite(t *testing.T, test func(t *testing.T, otherOf func(Offer) Offer)) {
-	t.Run("an offer", func(t *testing.T) { test(t, func(o Offer) Offer { return o }) })
-	t.Run("a plain write", func(t *testing.T) { test(t, func(Offer) Offer { return Offer{} }) })
-}
-
-// 2 confirms an offer of its backup 4, and drops 4. Another write delays the next term, and then 2 loses the
-// slot. 4's older value must not count, although 2 and 3 have evicted the newer one.
-func TestSlotIsLostBeforeTheNextTerm(t *testing.T) { withEitherWrite(t, loseSlotBeforeTheNextTerm) }
-
-func loseSlotBeforeTheNextTerm(t *testing.T, otherOf func(Offer) Offer) {
+// 2 confirms a write of its older backup 4, and drops 4. Another write delays the next term, and then 2 loses the
+// slot. 4's copy still counts, and 2 and 3 have evicted the write. So 4 must have it.
+func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	const write, read = 1, 2
 	c := newStoreCluster(t)
 	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
@@ -115,9 +106,9 @@ func loseSlotBeforeTheNextTerm(t *testing.T, otherOf func(Offer) Offer) {
 	set(0, key, "old", Offer{})
 	c.settle()
 
-	set(write, key, "new", c.offer(4, 2))
+	set(write, key, "new", c.offer(2))
 	c.settle()
-	set(0, other, "other", otherOf(c.offer(4, 2)))
+	set(0, other, "other", Offer{})
 	c.see(2, 2, false, 2, 3)
 	c.messages = nil
 	for m := Member(2); m <= 3; m++ {
@@ -131,16 +122,14 @@ func loseSlotBeforeTheNextTerm(t *testing.T, otherOf func(Offer) Offer) {
 	c.settle()
 
 	c.do(1, func(s *Slot, out *Out) { s.Get(Get{Call: read, From: 1, Ref: key, Deadline: never}, c.now, out) })
-	if wrote, got := c.answers[write].Status, c.answers[read]; wrote != Written || got.Status != Missing {
-		t.Errorf("the Set ends with %v, and the Get with %v %q; want written and missing", wrote, got.Status, got.Value)
+	if wrote, got := c.answers[write].Status, c.answers[read]; wrote != Written || string(got.Value) != "new" {
+		t.Errorf("the Set ends with %v, and the Get with %v %q; want written and the new value", wrote, got.Status, got.Value)
 	}
 }
 
-// 2 confirms a deletion that its backup 3 has offered, drops 3, and is paused before the next term. 3's copy has the
-// term of the copy that 2 drops, but it lacks the deletion.
-func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) { withEitherWrite(t, dropCopyBeforeTheNextTerm) }
-
-func dropCopyBeforeTheNextTerm(t *testing.T, otherOf func(Offer) Offer) {
+// 2 confirms a deletion of its older backup 3, drops 3, and is paused before the next term. 3's copy has the
+// term of the copy that 2 drops, so it must have the deletion.
+func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
 	const deletion, read = 1, 2
 	c := newStoreCluster(t)
 	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
@@ -156,9 +145,9 @@ func dropCopyBeforeTheNextTerm(t *testing.T, otherOf func(Offer) Offer) {
 	write(WriteCall{Ref: key, Value: []byte("old")})
 	c.settle()
 
-	write(WriteCall{Call: deletion, Ref: key, Op: OpDelete, Offer: c.offer(3, 2)})
+	write(WriteCall{Call: deletion, Ref: key, Op: OpDelete, Offer: c.offer(2)})
 	c.settle()
-	write(WriteCall{Ref: other, Value: []byte("other"), Offer: otherOf(c.offer(3, 2))})
+	write(WriteCall{Ref: other, Value: []byte("other")})
 	c.see(2, 2, false, 2, 4)
 	c.messages = nil
 	c.do(2, (*Slot).Forget)

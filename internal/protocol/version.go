@@ -21,8 +21,6 @@ func (s *writer) prepare(k *key, w *write, now time.Duration) bool {
 	s.combine(k, count) // from here on w.call is the last of the combined calls
 	if buries {
 		w.buried = burial{old.Version, old.Expires}
-	} else if s.accepts(w.call.Offer, &old, version) {
-		w.offeredBy = w.call.Offer.From
 	}
 	s.execute(k, w, &old, version, now)
 	return true

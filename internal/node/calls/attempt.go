@@ -31,9 +31,8 @@ type attempt struct {
 	// In flight at another member:
 	sent    bool
 	request peers.Request
-	askedAt time.Duration  // of a read
-	fill    protocol.Fill  // of a read
-	offer   protocol.Offer // of a write
+	askedAt time.Duration // of a read
+	fill    protocol.Fill // of a read
 }
 
 func (t *attempt) isRemote() bool { return t.owner != nil && t.owner.Peer != nil }
@@ -107,9 +106,6 @@ func (e *Engine) begin(ctx context.Context, o *Op, w *protocol.WriteCall, a *pro
 		t.err = e.beginRemoteWrite(ctx, o, w, t, when)
 	}
 	t.sent = t.err == nil
-	if !t.sent && t.offer.Version != 0 {
-		e.withdrawOffer(o, a, t)
-	}
 }
 
 // beginRemoteRead queues the request of a read. The slot notes it, so that the answer may become a near copy.
@@ -136,10 +132,7 @@ func (e *Engine) beginRemoteWrite(ctx context.Context, o *Op, w *protocol.WriteC
 	}
 	buf := e.buffers.Take()
 	defer e.buffers.Give(buf)
-	t.offer = e.offer(o, w, t.owner.Peer, when.Now)
-	w.Offer = t.offer
 	*buf = codec.AppendWrite((*buf)[:0], o.Namespace.Name, o.Key, w)
-	w.Offer = protocol.Offer{} // it holds for this attempt alone
 	t.request, err = t.owner.Peer.StartWrite(ctx, o.kind, ring.SlotOf(o.Hash), len(w.Value), *buf, when.Left())
 	return err
 }
@@ -185,10 +178,6 @@ func (e *Engine) finish(ctx context.Context, o *Op, a *protocol.Answer, t *attem
 	if err != nil && o.kind == codec.KindGet && server.IsPutOff(err) {
 		t.notePutOff(o, gate.Timing{Now: e.cfg.Clock.Uptime(), Deadline: deadline})
 	}
-	if t.offer.Version != 0 && !mayBeExecuted(a, err) {
-		e.withdrawOffer(o, a, t)
-	}
-	t.offer = protocol.Offer{}
 }
 
 // takeReply decodes the answer of another member, and lets this node learn from it.

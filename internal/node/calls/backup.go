@@ -2,20 +2,15 @@ package calls
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/wire"
 )
 
 // This file has what a call does if this node is a backup of its key.
@@ -50,39 +45,4 @@ func (e *Engine) awaitCopy(ctx context.Context, ref cache.Ref, now time.Duration
 	giveUp := func(call protocol.Call) bool { return e.cfg.Slots.GiveUp(ring.SlotOf(ref.Hash), call) }
 	_ = e.awaitHere(ctx, local, call, &a, now+protocol.ValidateWithin-tickSlack, giveUp) // the owner is asked next
 	return a
-}
-
-// offer lets this node keep the value of a write that it sends, so that the owner need not send it back.
-func (e *Engine) offer(o *Op, w *protocol.WriteCall, owner *peers.Peer, now time.Duration) protocol.Offer {
-	if e.cfg.Slots.Access(ring.SlotOf(o.Hash))&slots.Backing == 0 || !knowsOffers(owner) {
-		return protocol.Offer{}
-	}
-	write := *w
-	write.Op = codec.OpOf(o.kind)
-	write.Ref = o.Ref()
-	return e.cfg.Slots.Offer(&write, now)
-}
-
-// errOfferStored ends an attempt that the owner has not executed, after this node has taken that owner for dead.
-var errOfferStored = fmt.Errorf("the owner was dropped during the call, and the write may have taken effect: %w", wire.ErrBroken)
-
-// withdrawOffer ends the offer of an attempt that was not executed.
-func (e *Engine) withdrawOffer(o *Op, a *protocol.Answer, t *attempt) {
-	offer, undone := t.offer, false
-	t.offer = protocol.Offer{}
-	e.cfg.Slots.Visit(ring.SlotOf(o.Hash), func(slot *protocol.Slot, out *protocol.Out) {
-		undone = slot.Withdraw(offer, e.cfg.Clock.Uptime(), out)
-	})
-	if !undone {
-		*a = protocol.Answer{}
-		t.err = errOfferStored
-	}
-}
-
-// mayBeExecuted reports whether a plain write that has ended like this may have been executed.
-func mayBeExecuted(a *protocol.Answer, err error) bool {
-	if err != nil {
-		return !errors.Is(err, wire.ErrNotSent) && !errors.As(err, new(*wire.RemoteError))
-	}
-	return a.Status != protocol.NotMine && a.Status != protocol.NotExecuted && a.Status != protocol.Overloaded
 }

@@ -55,12 +55,6 @@ func fitToOlderOwner(w *protocol.WriteCall, owner *peers.Peer) error {
 	return nil
 }
 
-// knowsOffers reports whether a member can read a write with an Offer.
-func knowsOffers(owner *peers.Peer) bool {
-	speaks, err := owner.Speaks()
-	return err == nil && compat.ForPeer(speaks).HasValidates()
-}
-
 // setAtOlderOwner goes on with a Set whose condition the owner cannot decide. It reads the key, decides
 // here, and sends a write that depends on the read. The read can be repeated while the owner hangs.
 func (e *Engine) setAtOlderOwner(ctx context.Context, o *WriteOp) error {

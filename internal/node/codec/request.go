@@ -120,7 +120,7 @@ func DecodeAsk(b []byte) (service, request string, err error) {
 type Write struct {
 	Cache []byte
 	Key   []byte
-	Call  protocol.WriteCall // without Call, Op, Ref, Deadline and Offer.From
+	Call  protocol.WriteCall // without Call, Op, Ref and Deadline
 }
 
 // AppendWrite appends a Write.

@@ -43,4 +43,7 @@
 //
 // Before 5.10, a node names no companions. If it joins while a member is away, or the reverse, all local values are dropped.
 // Such a node also skips protocol.NotLoading, so an unused turn holds up the readers of its key for a second.
+//
+// From v0.4.0 to v0.11.0, backups make tentative writes and owners accept them. See protocol.Offer. Newer nodes do neither, with any
+// member, so that needs no decision here.
 package compat

@@ -53,7 +53,7 @@ func (p Peer) HasServices() bool     { return p.minor >= 3 } // KindService
 // Protocol 5.4, of v0.4.0. Older members skip its protocol.Message.Freed and Ancestors.
 
 func (p Peer) HasHistories() bool     { return p.minor >= 4 } // a folder's status has a history, members swap it too, and nodes stop together
-func (p Peer) HasValidates() bool     { return p.minor >= 4 } // protocol.Validate, Accept and Unsure, the Offer of a write, and reads at several backups
+func (p Peer) HasValidates() bool     { return p.minor >= 4 } // protocol.Validate and Unsure, and reads at several backups
 func (p Peer) HasMoreBackups() bool   { return p.minor >= 4 } // records may ask for 3 or 4 backups
 func (p Peer) HasSharing() bool       { return p.minor >= 4 } // KindShare
 func (p Peer) HasFailover() bool      { return p.minor >= 4 } // records have a Failover, leases and pings say their length, and near copies need a lease

@@ -189,9 +189,6 @@ func (ls *Lister) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
 		if access&role == 0 && !takes || v.Holders[holders[v.Ring.Backups()]].Peer != nil && role == slots.Backing {
 			continue
 		}
-		if access&slots.Writing != 0 && len(ls.cfg.Slots.Offered(slot)) > 0 {
-			continue
-		}
 		if ls.cfg.Server.AwaitsHolders(slot) {
 			continue
 		}

@@ -71,7 +71,7 @@ func (ls *Lister) onTallyCopies(_ context.Context, request string) ([]byte, erro
 	var answer codec.TallyCopies
 	for _, slot := range ask.Slots {
 		ls.cfg.Slots.Look(slot, func(s *protocol.Slot) {
-			if s.Holds() && len(s.Offered()) == 0 {
+			if s.Holds() {
 				examined += ls.cfg.Store.Tally(sums, slot, numbers, examined < tallySweep)
 				answer.Slots = append(answer.Slots, slot)
 			}

@@ -16,11 +16,10 @@ func (r *Reader) lastStretch() time.Duration { return r.cfg.Leases.Lateness() }
 
 // backupHas looks a key up in a backup copy. If the result is false, hit is zero.
 //
-// The key must not be held back before the look, because the owner may have accepted an offer. It must not be
-// held back after it either, because the entry may be that of a write that has just arrived.
+// The key must not be held back after the look, because the entry may be that of a write that has just arrived.
 func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, access slots.Access, hit *cache.Hit) bool {
 	leaseEnd := r.cfg.Leases.Held() // first, because a later lease says nothing about what was here before it
-	if r.withholds(hash, access) || !r.cfg.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
+	if !r.cfg.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
 		return false
 	}
 	if hit.At == 0 {

@@ -17,7 +17,7 @@ import (
 // Until it is dialed, a few of them use the main connection. So a single one never waits for a dial.
 
 const (
-	// largeValue is the size from which a value takes the lane. A backup offers only smaller ones.
+	// largeValue is the size from which a value takes the lane.
 	largeValue = 32 << 10
 	// piecesOnMain is how many requests for pieces of slots may be in flight on the main connection.
 	piecesOnMain = 4

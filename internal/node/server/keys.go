@@ -139,9 +139,6 @@ func (s *Server) onWrite(from protocol.Member, c *wire.Conn, r wire.Request) err
 	if w.Pinned {
 		_ = s.cfg.Caches.Reserve(s.cfg.Caches.Name(w.Ref.Cache), w.Reserve, false) // without a reserve, the write is refused as Full
 	}
-	if w.Offer.Version != 0 {
-		w.Offer.From = from
-	}
 	w.Op, w.Deadline = codec.OpOf(r.Kind), now+s.timeForWrite(r)
 	if w.Op == protocol.OpSet && s.tooLateForBackups(w, w.Deadline-now) {
 		s.reply(c, r.ID, &protocol.Answer{Status: protocol.Overloaded})
@@ -161,7 +158,7 @@ func (s *Server) tooLateForBackups(w *protocol.WriteCall, left time.Duration) bo
 	}
 	for _, at := range holders[1:] {
 		backup := &v.Holders[at]
-		if backup.Peer == nil || backup.ID == w.Offer.From {
+		if backup.Peer == nil {
 			continue
 		}
 		if backlog := backup.Peer.Backlog(len(w.Value)); backlog.Wait > left/2 && backlog.Age > left/4 {

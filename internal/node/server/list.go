@@ -1,8 +1,6 @@
 package server
 
 import (
-	"slices"
-
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
@@ -137,7 +135,6 @@ func (s *Server) list(x codec.ListKeys, table uint64, scan func(refs []cache.Ref
 			p.Next = codec.SlotStart(slot)
 			break
 		}
-		offered := s.cfg.Slots.Offered(slot) // the owner knows whether these keys have a value
 		var keeper protocol.Member
 		if x.Twice && table == p.Digest && !s.AwaitsHolders(slot) {
 			keeper = s.cfg.Slots.Keeper(slot)
@@ -154,7 +151,7 @@ func (s *Server) list(x codec.ListKeys, table uint64, scan func(refs []cache.Ref
 			break
 		}
 		for _, ref := range refs {
-			if at := codec.PositionOf(ref.Hash); at >= x.From && !slices.Contains(offered, ref.Hash) {
+			if at := codec.PositionOf(ref.Hash); at >= x.From {
 				p.Keys, bytes = append(p.Keys, codec.ListedKey{At: at, Key: ref.Key}), bytes+len(ref.Key)
 			}
 		}

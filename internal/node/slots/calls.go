@@ -53,23 +53,6 @@ func (s *Slots) SetAtOnce(w *protocol.WriteCall, now time.Duration) (version uin
 	return version
 }
 
-// Offer lets this node keep the value of its write, if it backs the key up. See protocol.Slot.Offer.
-func (s *Slots) Offer(w *protocol.WriteCall, now time.Duration) protocol.Offer {
-	num := ring.SlotOf(w.Ref.Hash)
-	p := &s.parts[num%partCount]
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	offer := p.slots[num/partCount].Offer(w, now)
-	s.update(p, num)
-	return offer
-}
-
-// Offered returns the hashes of a slot's keys that have an offer. Ask before looking into the store.
-func (s *Slots) Offered(num int) (hashes []uint64) {
-	s.Look(num, func(slot *protocol.Slot) { hashes = slot.Offered() })
-	return hashes
-}
-
 // AwaitCopy reads a key for a caller, once this node no longer holds it back as a backup.
 func (s *Slots) AwaitCopy(c Caller, ref cache.Ref, now time.Duration) (call protocol.Call) {
 	num := ring.SlotOf(ref.Hash)

@@ -54,14 +54,6 @@ func costs(t testing.TB, backups uint64) {
 		want["replicate"], want["replicated"], want["validate"] = backups, backups, backups
 		return want
 	}
-	// kept is copied for a caller that is a backup itself, if there is one.
-	kept := func(want map[string]uint64) map[string]uint64 {
-		if backups > 0 {
-			want["replicate"], want["replicated"], want["validate"] = backups-1, backups-1, backups-1
-			want["accept"] = 1
-		}
-		return want
-	}
 	caches := harness.OpenAll(t, nodes, "c")
 	key := "the key"
 	// The owner comes first, and the backups last, because their reads send nothing.
@@ -103,7 +95,7 @@ func costs(t testing.TB, backups uint64) {
 		{"a first Get elsewhere", func() { get(other(1)) }, map[string]uint64{"get": 1}},
 		{"a near hit", func() { get(other(1)) }, nil},
 		{"another node's first Get", func() { get(other(2)) }, map[string]uint64{"get": 1}},
-		{"a Set with two holders", func() { must(other(4).Set(ctx, key, []byte("w"))) }, kept(map[string]uint64{"set": 1, "revoke": 2, "revoked": 2})},
+		{"a Set with two holders", func() { must(other(4).Set(ctx, key, []byte("w"))) }, copied(map[string]uint64{"set": 1, "revoke": 2, "revoked": 2})},
 		{"a Delete at the owner", func() { must(other(0).Delete(ctx, key)) }, copied(nil)},
 		{"a Delete elsewhere", func() { must(other(1).Delete(ctx, key)) }, copied(map[string]uint64{"delete": 1})},
 		{"a Set and a Get", func() { must(other(0).Set(ctx, key, []byte("v"))); get(other(1)) }, copied(map[string]uint64{"get": 1})},
