@@ -24,6 +24,7 @@ type sessions struct {
 	apps[[]*sessionStore]
 	w       *world
 	long    longSessions
+	sliding slidingSessions
 	logouts logouts // only beginLogouts begins them
 }
 
@@ -48,10 +49,17 @@ func newSessions(w *world) workload {
 	return x
 }
 
-func (x *sessions) open(p *process) { x.put(p, must(openStores(p.Node))) }
+func (x *sessions) open(p *process) {
+	x.put(p, must(openStores(p.Node)))
+	x.sliding.open(p)
+}
 
 func (x *sessions) callers() []caller {
-	return []caller{{3, 500 * time.Millisecond, x.visit}, {3, 300 * time.Millisecond, x.long.browse}}
+	return []caller{
+		{3, 500 * time.Millisecond, x.visit},
+		{3, 300 * time.Millisecond, x.long.browse},
+		{3, 100 * time.Millisecond, x.sliding.visit},
+	}
 }
 
 // visit logs a user in, and out while a slow request has the session. Each request goes to any process.
