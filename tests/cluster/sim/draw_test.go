@@ -81,13 +81,18 @@ var faults = []func(*draft){
 	func(d *draft) { d.add(0, "reset", d.pair(), "silently") },
 }
 
-// draw returns the plan of a seed. Three in four have what users run.
+// overlapsEvery says which seeds drawOverlaps draws.
+const overlapsEvery = 5
+
+// draw returns the plan of a seed. Four in five have what users run.
 func draw(seed uint64) plan {
 	d := &draft{r: rand.New(rand.NewPCG(seed, 0)), head: []string{fmt.Sprint("seed ", seed)}}
-	switch seed % 8 {
-	case 0, 4:
+	switch {
+	case seed%overlapsEvery == 0:
+		d.drawOverlaps(seed)
+	case seed%4 == 0:
 		d.drawWild()
-	case 2:
+	case seed%8 == 2:
 		d.drawBeyondBackups()
 	default:
 		d.drawUsual(seed)

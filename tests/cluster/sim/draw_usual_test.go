@@ -47,8 +47,11 @@ func (d *draft) drawUsual(seed uint64) {
 		}
 	}
 	d.drawUsualSettings()
+	d.drawTurn(seed)
+}
 
-	// The workloads take turns, so that a few seeds in a row have them all.
+// drawTurn lets the workloads take turns, so that a few seeds in a row have them all.
+func (d *draft) drawTurn(seed uint64) {
 	locals, values := []string{"invalidate", "local"}, []string{"sessions", "shared", "ledger"}
 	others := workloadsExcept(slices.Concat(locals, values))
 	turn := seed + seed/8
@@ -56,6 +59,50 @@ func (d *draft) drawUsual(seed uint64) {
 }
 
 func nth(list []string, n uint64) string { return list[n%uint64(len(list))] }
+
+// drawOverlaps has four or five nodes without a quorum, and faults that come in pairs. The first pair takes two nodes
+// away within Patience, which excuses no stale read.
+func (d *draft) drawOverlaps(seed uint64) {
+	d.startNodes(max(cmp.Or(*harness.Nodes, 4+d.r.IntN(2)), 4), 5)
+	d.set(3, "backups 2")
+	d.at = d.between(500*time.Millisecond, 3*time.Second)
+	d.overlap(d.absentFor)
+	for count := 1 + d.r.IntN(2); count > 0 || d.at < *harness.For; count-- {
+		d.at = d.end() + noticedWithin + d.between(time.Second, 4*time.Second)
+		d.overlap(oneOf(d.r, d.absentFor, d.absentFor, d.crashedFor, func(host string, _ time.Duration) { d.add(0, "roll", host) }))
+	}
+	d.drawUsualSettings()
+	d.set(1, "run", oneOf(d.r, "shared", "ledger"))
+	d.drawTurn(seed)
+}
+
+// overlap takes one member away, and lets a second fault hit another meanwhile. Either may end first, often just before the other.
+func (d *draft) overlap(second func(host string, lasts time.Duration)) {
+	first, other, _ := strings.Cut(d.some(2), " ")
+	lead := d.between(300*time.Millisecond, 3*time.Second)
+	if harness.OneIn(d.r, 2) { // the others have recovered from the first fault
+		lead += 2 * time.Second
+	}
+	together, rest := d.between(time.Second, 3*time.Second), d.between(10*time.Millisecond, 1500*time.Millisecond)
+	firstLasts, secondLasts := lead+together+rest, together
+	if harness.OneIn(d.r, 2) {
+		firstLasts, secondLasts = lead+together, together+rest
+	}
+	d.absentFor(first, firstLasts)
+	d.at += lead
+	second(other, secondLasts)
+}
+
+func (d *draft) absentFor(host string, lasts time.Duration) {
+	away := oneOf(d.r, []string{"pause", "resume"}, []string{"partition", "heal"})
+	d.add(0, away[0], host)
+	d.add(lasts, away[1], host)
+}
+
+func (d *draft) crashedFor(host string, lasts time.Duration) {
+	d.add(0, oneOf(d.r, "kill", "poweroff"), host)
+	d.add(lasts, "start", host)
+}
 
 // drawBeyondBackups takes more nodes away than an entry has backups. With a quorum, that may cost entries, but no read is stale.
 func (d *draft) drawBeyondBackups() {
@@ -146,11 +193,17 @@ func (d *draft) absence(verb, end string) {
 }
 
 func (d *draft) deploy() {
-	switch d.r.IntN(3) {
+	switch d.r.IntN(4) {
 	case 0:
 		d.add(0, "roll", d.some(1+d.r.IntN(3)))
 	case 1:
 		d.replace()
+	case 2: // Kubernetes replaces several pods at a time, so two members leave together
+		var pairs []string
+		for old := range strings.FieldsSeq(d.some(2)) {
+			pairs = append(pairs, d.successor(old))
+		}
+		d.add(0, "replace", strings.Join(pairs, " "), "at-once")
 	default: // an autoscaler adds a node, and removes any
 		d.add(0, "start", d.newHost())
 		gone := d.some(1)

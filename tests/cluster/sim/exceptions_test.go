@@ -15,6 +15,7 @@ type promise uint32
 const (
 	always    promise = 1 << iota // whatever happens, as long as the caller lives
 	current                       // reads are current
+	notified                      // local caches hear of every change, so their reads are current
 	merged                        // after a partition, the last write of each key has won
 	kept                          // no fault loses an entry
 	mostKept                      // a partition loses some entries at most
@@ -49,6 +50,8 @@ const (
 	noticedWithin = 5 * time.Second
 	// briefly is safely below the default Patience, even if connections return late.
 	briefly = 10 * time.Second
+	// droppedWithin is how long after a merge the local caches may take to drop their values.
+	droppedWithin = time.Second
 )
 
 // exceptions says which exceptions apply, after all that has happened. Nothing else excuses a wrong result.
@@ -98,7 +101,7 @@ func (w *world) exceptions() (list []exception) {
 		case tooManyFailed, failedLeave:
 			lift(kept|mostKept, i.Span, "two nodes fail at once; Trouble during a deploy")
 		case crash, powerLoss:
-			if beside(pause) {
+			if w.failsDuring(i, pause) {
 				lift(kept|mostKept, i.Span, "The promises: a crash during another node's pause")
 			}
 		case noMember:
@@ -106,54 +109,151 @@ func (w *world) exceptions() (list []exception) {
 			if !saved || beside(networkFault|memberFailed|pause) {
 				lift(kept|mostKept|announced, i.Span, "all nodes stop")
 			}
-		case droppedInDoubt:
-			afterAbsence := beside(networkFault|pause|powerLoss) && (!w.isBriefAbsence(i) || w.movesKeysOfAbsent(i))
-			if afterAbsence || beside(noQuorum) && w.awaitsHostWithoutPower(i) {
-				lift(kept|mostKept, harness.Span{From: i.From - monitorEvery, To: i.To}, "With a quorum; Lost entries: dropped_in_doubt")
+		case droppedInDoubt: // the report excuses nothing, but a drop without it is never excused
+			if why := w.mayDropInDoubt(i); why != "" {
+				lift(kept|mostKept, harness.Span{From: i.From - monitorEvery, To: i.To}, why)
 			}
 		case split:
-			if !beside(networkFault | pause | noMember) {
-				continue // nothing explains it
-			}
-			// One side does not know the near copies that the other has lent.
-			in := harness.Span{From: i.From, To: i.To + harness.PlainLease(w.near)}
-			nodesWent := beside(memberFailed) || w.leavesEntriesBehind(i)
-			if nodesWent || w.isImpatient() && beside(pause) {
-				lift(kept|mostKept, in, "nodes fail or restart during a partition; Upgrades: beside v0.4.0")
-			}
-			if w.fence > 0 {
-				if from, ok := w.givesUpOnCopies(i); ok {
-					misses := harness.Span{From: from, To: in.To}
-					list = append(list, exception{Span: misses, lifts: kept | mostKept, passes: true, why: "With a quorum: misses after Patience"})
-					if w.backups < i.members-w.fence {
-						lift(continued, misses, "With a quorum: a write replaces the missing entry")
-					}
-				}
-				continue
-			}
-			if nodesWent {
-				lift(current|merged, in, "Stale reads: nodes crashed or restarted meanwhile")
-			}
-			if beside(memberFailed | lastOfSide) {
-				lift(announced, in, "Stale reads: the nodes that know of a change are gone before the sides merge")
-			}
-			if beside(wrongClock) {
-				lift(current|merged|kept, in, "Stale reads: the clocks differed")
-			}
-			if i.awake && beside(pause) {
-				lift(current|kept, in, "Stale reads: a paused node resumed just as the others declared it dead")
-			}
-			if w.isBriefAbsence(i) {
-				continue
-			}
-			if beside(networkFault) {
-				lift(current|kept, in, "partition, no quorum set")
-			} else if _, ok := w.givesUpOnCopies(i); ok || beside(noMember) {
-				lift(kept, in, "Under overload: a longer silence is a partition")
-			}
+			list = append(list, w.exceptionsOfSplit(i)...)
 		}
 	}
 	return list
+}
+
+func (w *world) exceptionsOfSplit(i *incident) (list []exception) {
+	beside := func(k kind) bool { return len(w.around(i, k)) > 0 }
+	if !beside(networkFault | pause | noMember) {
+		return nil // nothing explains it
+	}
+	end := i.To + harness.PlainLease(w.near) // one side does not know the near copies that the other has lent
+	lift := func(p promise, from time.Duration, why string) {
+		list = append(list, exception{Span: harness.Span{From: from, To: end}, lifts: p, why: why})
+		if p&current != 0 {
+			list = append(list, exception{Span: harness.Span{From: from, To: i.To + droppedWithin}, lifts: notified, why: why})
+		}
+	}
+
+	anotherFailed := slices.ContainsFunc(w.around(i, memberFailed), func(f *incident) bool {
+		return w.failsDuring(f, networkFault|pause) || beside(noMember)
+	})
+	nodesWent := anotherFailed || w.leavesEntriesBehind(i)
+	if nodesWent || w.isImpatient() && beside(pause) {
+		lift(kept|mostKept, i.From, "nodes fail or restart during a partition; Upgrades: beside v0.4.0")
+	}
+	givenUpAt, givesUp := w.givesUpOnCopies(i)
+	if w.fence > 0 {
+		if givesUp {
+			misses := harness.Span{From: givenUpAt, To: end}
+			list = append(list, exception{Span: misses, lifts: kept | mostKept, passes: true, why: "With a quorum: misses after Patience"})
+			if w.backups < i.members-w.fence {
+				lift(continued, givenUpAt, "With a quorum: a write replaces the missing entry")
+			}
+		}
+		return list
+	}
+
+	if nodesWent {
+		lift(current|merged, i.From, "Stale reads: nodes crashed or restarted while another was paused or unreachable")
+	}
+	if i.resumedAt > 0 {
+		lift(current|kept, i.resumedAt-monitorEvery, "Stale reads: a paused node resumed just as the others declared it dead")
+	}
+	if givesUp || beside(noMember) {
+		lift(kept, i.From, "Under overload: a longer silence is a partition")
+	}
+	from, bothServe := w.bothSidesServe(i)
+	if bothServe {
+		lift(current|kept, from, "partition, no quorum set: once both sides serve")
+	}
+	if (bothServe || nodesWent) && beside(memberFailed|lastOfSide) {
+		lift(announced, i.From, "Stale reads: the nodes that know of a change are gone before the sides merge")
+	}
+	if (bothServe || nodesWent || i.resumedAt > 0) && beside(wrongClock) {
+		lift(current|merged|kept, i.From, "Stale reads: the clocks differed")
+	}
+	return list
+}
+
+// bothSidesServe returns when two sides of a split have first served, of the times at which the faults allowed that.
+func (w *world) bothSidesServe(i *incident) (from time.Duration, ok bool) {
+	allowed := w.allowsTwoSides(i)
+	first := slices.IndexFunc(i.bothServed, func(at time.Duration) bool { return at >= allowed })
+	if first < 0 {
+		return 0, false
+	}
+	return i.bothServed[first] - monitorEvery, true
+}
+
+// allowsTwoSides returns from when the faults around a split let two sides serve without a quorum, or ForEver.
+func (w *world) allowsTwoSides(i *incident) time.Duration {
+	faults := w.around(i, networkFault)
+	starved := slices.DeleteFunc(w.around(i, pause), func(p *incident) bool { return !p.unsteady })
+	if len(starved) > 0 && 2*len(starved) >= i.fewest { // overload splits the cluster into halves
+		return 0
+	}
+	if len(faults) == 0 {
+		return harness.ForEver
+	}
+	if w.isImpatient() || i.startedApart {
+		return 0
+	}
+	// Until Patience has run out, only a side with half of the nodes serves. It counts from the last heartbeat.
+	from := w.around(i, networkFault|pause)[0].From + cluster.DefaultPatience - time.Second
+	for _, f := range faults {
+		fewest := min(i.fewest, f.members)
+		makesHalves := 2*f.cutOff >= fewest && 2*(i.members-f.cutOff) >= fewest
+		// A firewall looks like a crash, and bad links can divide the nodes in any way.
+		if f.kind != partition || makesHalves {
+			from = min(from, f.From)
+		}
+		for _, g := range faults {
+			changesSides := !slices.Equal(f.hosts, g.hosts) && g.From-time.Second <= f.To && f.To < g.To
+			if changesSides {
+				from = min(from, f.To)
+			}
+		}
+	}
+	return from
+}
+
+// failsDuring reports whether a member has failed around a fault of those kinds that concerns another member.
+func (w *world) failsDuring(failure *incident, k kind) bool {
+	return slices.ContainsFunc(w.around(failure, k), func(f *incident) bool { return f.concernsOtherThan(failure.of) })
+}
+
+// concernsOtherThan reports whether a pause or a network fault may take a member away that is not on p's host.
+func (i *incident) concernsOtherThan(p *process) bool {
+	if i.kind == pause {
+		return !i.of.host.client && i.of.host != p.host
+	}
+	return !slices.Equal(i.hosts, []string{p.host.Name()})
+}
+
+// mayDropInDoubt returns which faults allow a drop to lose entries, or "". One fault alone does not, unless it ends the quorum.
+func (w *world) mayDropInDoubt(drop *incident) (why string) {
+	for _, lack := range w.around(drop, noQuorum) {
+		if slices.ContainsFunc(w.around(lack, powerLoss), func(loss *incident) bool { return loss.To >= lack.From }) {
+			return "A power loss that ends the quorum"
+		}
+	}
+	// The node first waits for the missing ones.
+	waited := &incident{Span: harness.Span{From: drop.From - cluster.DefaultPatience, To: drop.From}}
+	for _, f := range w.around(waited, networkFault|pause) {
+		isOtherFailure := func(failure *incident) bool { return f.concernsOtherThan(failure.of) }
+		isOtherAbsence := func(g *incident) bool { return !slices.Equal(f.hosts, g.hosts) }
+		isBrief := w.endsWithinPatience(f)
+		switch {
+		case !w.oldest().HasPatience():
+			return "Upgrades: beside v0.4.0"
+		case w.movesKeysOfAbsent(f):
+			return "Lost entries: keys were moving when the absence began, or nodes left the minority"
+		case slices.ContainsFunc(w.around(f, memberFailed), isOtherFailure), !isBrief && len(w.around(f, departure)) > 0:
+			return "nodes fail or restart during a partition"
+		case !isBrief && (f.unsteady || slices.ContainsFunc(w.around(f, networkFault|pause), isOtherAbsence)):
+			return "With a quorum: the missing nodes may hold writes that no reachable node has"
+		}
+	}
+	return ""
 }
 
 // around lists the incidents of some kinds that overlap i, or that have ended shortly before it.
@@ -188,48 +288,11 @@ func (w *world) endsWithinPatience(i *incident) bool {
 	return len(faults) > 0 && !w.isImpatient()
 }
 
-// isBriefAbsence reports whether the only fault around i is that a minority was silent for less than Patience.
-func (w *world) isBriefAbsence(i *incident) bool {
-	if !w.endsWithinPatience(i) {
-		return false
-	}
-	faults, away := w.around(i, partition|pause), 0
-	for _, f := range faults {
-		away += len(f.hosts)
-		isMinority := 2*away < f.members || 2*away == f.members && f.kind == pause // a paused half does not serve
-		if !isMinority || f.From != faults[0].From {
-			return false
-		}
-	}
-	return true
-}
-
-// movesKeysOfAbsent reports whether a node was leaving when an absence around i began, or has left the minority.
-func (w *world) movesKeysOfAbsent(i *incident) bool {
-	for _, f := range w.around(i, partition|pause) {
-		for _, d := range w.around(f, departure) {
-			if d.To >= f.From && (d.From <= f.From || slices.Contains(f.hosts, d.of.host.Name())) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// awaitsHostWithoutPower reports whether the node of i may have waited for such a host until i began. The members may have
-// rebuilt the backups long before. A node's own pause does not count towards its Patience.
-func (w *world) awaitsHostWithoutPower(i *incident) bool {
-	var until time.Duration
-	for _, o := range w.incidents {
-		switch {
-		case o.From > i.From:
-		case o.kind == silentAddress && o.To > i.From:
-			until = max(until, o.From+cluster.DefaultPatience+noticedWithin)
-		case o.kind == pause && o.of == i.of && o.From < until:
-			until += min(o.To, i.From) - o.From
-		}
-	}
-	return i.From < until && !w.isImpatient()
+// movesKeysOfAbsent reports whether a node was leaving when an absence began, or has left the minority.
+func (w *world) movesKeysOfAbsent(absence *incident) bool {
+	return slices.ContainsFunc(w.around(absence, departure), func(d *incident) bool {
+		return d.To >= absence.From && (d.From <= absence.From || slices.Contains(absence.hosts, d.of.host.Name()))
+	})
 }
 
 // givesUpOnCopies returns from when the members may no longer wait, if all copies of some entries are away during i.
@@ -253,7 +316,7 @@ func excuse(exceptions []exception, c *claim) string {
 		}
 		needs := c.needs
 		if c.readAt > 0 && c.readAt <= e.To {
-			needs |= current
+			needs |= c.readNeeds
 		}
 		if e.lifts&needs != 0 && e.From <= c.To && c.From <= e.To && (e.only == nil || slices.Contains(c.used, e.only)) {
 			return e.why

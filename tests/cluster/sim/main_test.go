@@ -24,6 +24,7 @@
 //	network_test.go     the faults of links
 //	monitor_test.go     notes when the cluster splits, and when it is whole again
 //	exceptions_test.go  says when docs/guarantees.md does not promise something
+//	excuses_test.go     tests that those exceptions end where the guarantees do
 //	binding_test.go     counts the checks that no exception excuses
 //	heal_test.go        checks that the cluster heals
 //	workload_test.go    what a workload is, and the list of all
@@ -31,6 +32,7 @@
 //	inbox_test.go       checks what a subscriber gets
 //	logouts_test.go     races logouts against slow requests
 //	long_*_test.go      locks and sessions that outlast faults
+//	sliding_test.go     page views that only extend a session
 //	old_values_test.go  removes values that are older than a fault
 //	source_test.go      a database, and its transactions
 //	work_*_test.go      one workload each

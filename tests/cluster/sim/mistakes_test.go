@@ -34,6 +34,7 @@ var findings = []struct{ mistakes, breaks, plan string }{
 	},
 	{"roster/returned-member-stays-missing", heals, "run local; start a b c; partition c; 3s; start d; 2s; heal"},
 	{"leases/late-reader-gets-turn", "calls succeed", "loads-during-deploy"},
+	{"local/keeps-values-after-split", behind, "run local; start a b; partition a; 6s; heal"},
 	{"local/keeps-given-up-result", behind, "run local; start a b c; 3s"},
 	{"local/refresh-overlooks-change local/outwaits-no-lease", behind, "local/with-a-quorum"},
 	{"cluster/keeps-near-copies-in-handoff", stale, "run ledger; with aged; backups 0; start a b c; 3s; 3s; start d; 3s; 3s; 3s; 3s"},

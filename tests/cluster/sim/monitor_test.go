@@ -21,9 +21,20 @@ type incident struct {
 	of         *process // nil unless it concerns one
 	hosts      []string // that a fault names
 	members    int      // that served at its beginning; of a split, the most that served during it
+	cutOff     int      // of a network fault: how many of those members it names
 	untilWhole bool     // the monitor ends it when the cluster is whole
 	saved      bool     // of a stop of all: each host that was ever a member saves its entries
-	awake      bool     // of a split: a node was left out while it was not paused
+	unsteady   bool     // of a pause or a network fault: it comes and goes
+	sides               // of a split
+}
+
+// sides is what the monitor has seen of a split. It only narrows the exceptions that the faults allow.
+type sides struct {
+	fewest       int // members that served during the split
+	leftOut      []*process
+	bothServed   []time.Duration // when a node that was left out has served too
+	resumedAt    time.Duration   // unless it is 0, a node was then left out just after its own pause
+	startedApart bool            // a node has turned active without finding the members
 }
 
 // kind is a set of kinds of incident.
@@ -66,6 +77,11 @@ func (w *world) begin(i incident) *incident {
 func (w *world) note(i incident) *incident {
 	i.Span = harness.Span{From: w.now(), To: harness.ForEver}
 	i.members = w.countServing()
+	for _, p := range w.processes {
+		if p.state <= leaving && !p.host.client && slices.Contains(i.hosts, p.host.Name()) {
+			i.cutOff++
+		}
+	}
 	w.incidents = append(w.incidents, &i)
 	return &i
 }
@@ -86,7 +102,7 @@ func (w *world) noteEnd(p *process, how kind) {
 		w.begin(incident{kind: clientCrash, untilWhole: true})
 		return
 	}
-	w.begin(incident{kind: how, untilWhole: true})
+	w.begin(incident{kind: how, of: p, untilWhole: true})
 	w.countDeparture(1)
 }
 
@@ -115,8 +131,39 @@ func (w *world) noteSplit(p, without *process) {
 	if w.split == nil {
 		w.split = w.note(incident{kind: split})
 		w.split.From -= monitorEvery
+		w.split.fewest = w.split.members
 	}
-	w.split.awake = w.split.awake || !without.frozen
+	if !slices.Contains(w.split.leftOut, without) {
+		w.split.leftOut = append(w.split.leftOut, without)
+	}
+	if w.split.resumedAt == 0 && w.hasJustResumed(without) {
+		w.split.resumedAt = w.now()
+	}
+	w.noteSides()
+}
+
+// hasJustResumed is called with mu held.
+func (w *world) hasJustResumed(p *process) bool {
+	return !p.frozen && slices.ContainsFunc(w.incidents, func(i *incident) bool {
+		return i.kind == pause && i.of == p && w.now()-time.Second <= i.To
+	})
+}
+
+// noteSides notes whether a node serves that another one goes on without. The caller holds mu.
+func (w *world) noteSides() {
+	i := w.split
+	if i == nil {
+		return
+	}
+	i.members = max(i.members, w.countServing())
+	i.fewest = min(i.fewest, w.countServing())
+	for _, p := range i.leftOut {
+		goesOnWithout := func(o *process) bool { return o.runs() && o.hasArrived.Load() && o != p && !o.lists(p) }
+		if p.runs() && !p.frozen && p.parts.Authority.MayAnswer() && slices.ContainsFunc(w.processes, goesOnWithout) {
+			i.bothServed = append(i.bothServed, w.now())
+			return
+		}
+	}
 }
 
 func (w *world) watchEvents(p *process, events <-chan cluster.Event) {
@@ -181,6 +228,11 @@ func (w *world) noteArrival(p *process) {
 	for _, o := range w.members() {
 		if o != p && o.hasArrived.Load() && o.inTable() && !p.lists(o) && !sharesMember(p, o) {
 			w.noteSplit(p, o)
+			w.locked(func() {
+				if w.split != nil {
+					w.split.startedApart = true
+				}
+			})
 		}
 	}
 }
@@ -196,11 +248,7 @@ func sharesMember(p, o *process) bool {
 }
 
 func (w *world) noteRepairs(members []*process) {
-	w.locked(func() {
-		if w.split != nil {
-			w.split.members = max(w.split.members, w.countServing())
-		}
-	})
+	w.locked(w.noteSides)
 	if !agree(members) {
 		return
 	}

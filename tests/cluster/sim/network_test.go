@@ -22,7 +22,8 @@ type linkFault struct {
 }
 
 func (w *world) disturb(k kind, s step, change func(from, to bool, l *simnet.Link)) *linkFault {
-	f := &linkFault{incident: w.begin(incident{kind: k, hosts: s.hosts}), change: change}
+	unsteady := k == badLinks || s.time > 0
+	f := &linkFault{incident: w.begin(incident{kind: k, hosts: s.hosts, unsteady: unsteady}), change: change}
 	w.locked(func() {
 		w.linkFaults = append(w.linkFaults, f)
 		w.setLinks()
@@ -101,7 +102,7 @@ func (w *world) resetStreams(s step) {
 }
 
 func (w *world) forgetStreams(s step) {
-	w.begin(incident{kind: badLinks, untilWhole: true})
+	w.begin(incident{kind: badLinks, unsteady: true, untilWhole: true})
 	w.Net.ForgetStreams(s.hosts[0], s.hosts[1])
 }
 

@@ -375,7 +375,7 @@ func (w *world) leaveWithin(p *process, limit time.Duration) {
 		s.claim(deployed, served, err == nil, "%v leaves: %v", p, err)
 		if err != nil && !p.host.client {
 			time.Sleep(time.Millisecond) // so that the failure is not its own excuse
-			w.begin(incident{kind: failedLeave, untilWhole: true})
+			w.begin(incident{kind: failedLeave, of: p, untilWhole: true})
 		}
 		heirs := w.all(func(o *process) bool { return o.state == serving && p.lists(o) })
 		if len(heirs) == 0 && !p.host.client {

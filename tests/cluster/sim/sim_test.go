@@ -175,7 +175,7 @@ func TestSeedsDrawEveryStep(t *testing.T) {
 		}
 	}
 	// Only written plans have these.
-	note(read(t, "demand no-stale-read; no-pubsub a; with idle data-trust keep-deleted logs silent-after-leave; start a; replace a b at-once"))
+	note(read(t, "demand no-stale-read; no-pubsub a; with idle data-trust keep-deleted logs silent-after-leave; start a"))
 	for seed := range uint64(800) {
 		note(draw(seed))
 	}
@@ -188,32 +188,6 @@ func TestSeedsDrawEveryStep(t *testing.T) {
 	for _, want := range wanted {
 		if !drawn[want] {
 			t.Errorf("no seed draws %q", want)
-		}
-	}
-}
-
-// One of three nodes is cut off from the 10th second on, and another leaves meanwhile. The sides merge when that ends.
-func TestExcusesEndWhereTheGuaranteesDo(t *testing.T) {
-	seconds := func(from, to time.Duration) harness.Span {
-		return harness.Span{From: from * time.Second, To: to * time.Second}
-	}
-	for name, test := range map[string]struct {
-		partitionEnds time.Duration
-		claim         claim
-		excused       bool
-	}{
-		"a loss within Patience":               {15, claim{Span: seconds(0, 60), needs: intact}, false},
-		"a loss beyond Patience":               {40, claim{Span: seconds(0, 60), needs: intact}, true},
-		"a stale local value before the merge": {40, claim{Span: seconds(30, 35), needs: announced, readAt: 35 * time.Second}, true},
-		"a stale local value after the merge":  {40, claim{Span: seconds(30, 60), needs: announced, readAt: 60 * time.Second}, false},
-	} {
-		w := &world{settings: read(t, "start a b c").settings(), incidents: []*incident{
-			{kind: partition, Span: seconds(10, test.partitionEnds), hosts: []string{"c"}, members: 3},
-			{kind: split, Span: seconds(12, test.partitionEnds), members: 3},
-			{kind: departure, Span: seconds(13, test.partitionEnds)},
-		}}
-		if why := excuse(w.exceptions(), &test.claim); (why != "") != test.excused {
-			t.Errorf("%s has the excuse %q", name, why)
 		}
 	}
 }

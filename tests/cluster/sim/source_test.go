@@ -157,7 +157,10 @@ func (db *source) claimNotBehind(s *story, needs promise, read, key string, got 
 	}
 	c := s.since(by.begun, s.used...).newClaim(behind, needs, right,
 		"%s was %d since %v, and at %v %s returned %d", key, want, by.at, s.begun, read, got)
-	c.readAt = s.begun
+	c.readAt, c.readNeeds = s.begun, current
+	if needs == announced { // the read needs no shared cache
+		c.readNeeds = notified
+	}
 	s.addClaim(c)
 }
 

@@ -132,7 +132,12 @@ func (w *world) starve(s step) {
 		w.pause(p)
 		r := w.random()
 		var pause *incident
-		w.locked(func() { pause = p.pause })
+		w.locked(func() {
+			pause = p.pause
+			if pause != nil {
+				pause.unsteady = true
+			}
+		})
 		w.tasks.Go(func() {
 			for goesOn := pause != nil; goesOn; {
 				time.Sleep(harness.Between(r, s.time/4, s.time))

@@ -18,6 +18,9 @@ type locals struct {
 	w     *world
 	db    *source
 	reads atomic.Int64
+
+	mu      sync.Mutex // guards settled
+	settled []string   // the keys of the rows that have had their only change
 }
 
 // localApp has three caches of the same rows. Writers name the keys of rows and views, and the tags of lists.
@@ -25,6 +28,8 @@ type locals struct {
 type localApp struct {
 	rows, lists, views *local.Cache[string, int]
 	shared             *cluster.Cache[int]
+	// once has other rows. Each changes only once, so no later change hides that a node has kept an old value.
+	once *local.Cache[string, int]
 
 	// These are only there with the feature fresh.
 	forgotten *local.Cache[string, int]           // its writer names nothing
@@ -35,7 +40,7 @@ func newLocals(w *world) workload { return &locals{w: w, db: newSource(w)} }
 
 func (x *locals) open(p *process) {
 	o := local.Options[string, int]{LoadMany: x.db.loadMany, ChangeTimeout: x.w.changeTimeout(), SourceLag: x.db.lag}
-	a := new(localApp)
+	a := &localApp{once: must(local.New(p.Node, "local-once", o))}
 	if x.w.with("fresh") {
 		o.Verify = func(_ string, cached, loaded int) bool { return cached == loaded }
 		a.forgotten = must(local.New(p.Node, "local-forgotten", o))
@@ -81,6 +86,7 @@ func (x *locals) callers() []caller {
 		{5, 100 * time.Millisecond, func(s *story) { x.read(s, s.pick(), oneOf(s.r, rowKeys...)) }},
 		{1, 100 * time.Millisecond, x.readView},
 		{1, 200 * time.Millisecond, x.giveUp},
+		{1, time.Second, x.changeOnce},
 	}
 	if x.w.with("fresh") {
 		list = append(list, caller{1, 200 * time.Millisecond, x.readToken})
@@ -101,6 +107,26 @@ func (x *locals) change(s *story) {
 	}
 	s.transact(p, func() { x.db.commit(s, keys...) }, targets...)
 	s.readBack(s.witnesses(), func(s *story, p *process) { x.read(s, p, keys[0]) })
+}
+
+// changeOnce changes a new row that all processes have cached.
+func (x *locals) changeOnce(s *story) {
+	key := "once" + s.log.Next()
+	s.readBack(s.all(takesCalls), func(s *story, p *process) { x.readOnce(s, p, key) })
+	s = s.since(s.now())
+	p := s.pick()
+	s.transact(p, func() { x.db.commit(s, key) }, x.on(p).once.ForKeys(key))
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.settled = append(x.settled, key)
+}
+
+func (x *locals) readOnce(s *story, p *process, key string) {
+	got, err := orAbsent(x.on(p).once.Get(context.Background(), key))
+	x.reads.Add(1)
+	if !s.failed("a local read", err) {
+		x.db.claimNotBehind(s, announced, "the local-once", key, got)
+	}
 }
 
 // viewedTag is that of the rows that have views. The changes of the others need no shared cache.
@@ -201,6 +227,9 @@ func (x *locals) stillKeeps(p *process) error {
 func (x *locals) check(s *story) {
 	for _, p := range s.running() {
 		x.revisit(s, p)
+	}
+	for _, key := range x.settled { // no caller runs
+		s.readBack(s.running(), func(s *story, p *process) { x.readOnce(s, p, key) })
 	}
 	reads, queries := x.reads.Load(), x.db.queries.Load()
 	s.claim("a local cache saves queries", always, queries <= reads, "%d reads made %d", reads, queries)

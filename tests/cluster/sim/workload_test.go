@@ -204,9 +204,11 @@ type claim struct {
 	workload string
 	what     string
 	needs    promise
-	readAt   time.Duration // unless it is 0, the claim also needs the promise current, but only from then on
 	used     []*process
 	wrong    string // "" if they were right
+	// Unless readAt is 0, the claim also rests on readNeeds, but only from then on.
+	readAt    time.Duration
+	readNeeds promise
 	// despiteMisses says that it must hold even while all copies of its entry are cut off.
 	despiteMisses bool
 }
