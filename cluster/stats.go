@@ -242,7 +242,7 @@ type Stats struct {
 	Patience time.Duration `json:"patience"`
 	// Silent names the members that this node waits for: they seem to hang, or were dropped and may be back within Patience.
 	Silent []string `json:"silent,omitempty"`
-	// InMinority says that this node serves nothing, because less than half of the members answer. It is false with Config.Fence.
+	// InMinority says that this node serves nothing, because too few members answer. It is false with Config.Fence.
 	InMinority bool `json:"in_minority"`
 	// Local is about all local caches of this node.
 	Local LocalStats `json:"local,omitzero"`

@@ -58,7 +58,7 @@ var table = []rule{
 	{
 		name: noQuorum, level: Red, after: 3 * time.Second, needsNodes: true,
 		title: "Nothing is served on {nodes}",
-		means: "Fewer than half of the members respond, so calls wait or fail.",
+		means: "Too few members respond, so calls wait or fail.",
 		next:  "Check the CPU and the network of the silent members.",
 	},
 	{

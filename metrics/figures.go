@@ -189,7 +189,7 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.Pauses) }),
 	node(gauge, "members_silent", "Members that seem to hang, or that were dropped and may return within Config.Patience.",
 		func(s *cluster.Stats) float64 { return float64(len(s.Silent)) }),
-	node(gauge, "in_minority", "1 while this node serves nothing because fewer than half of the members respond. Always 0 with Config.Fence.",
+	node(gauge, "in_minority", "1 while this node serves nothing because too few members respond. Always 0 with Config.Fence.",
 		func(s *cluster.Stats) float64 { return number(s.InMinority) }),
 	node(gauge, "leases", "Near copies of this node's entries that other nodes may hold.",
 		func(s *cluster.Stats) float64 { return float64(s.Leases) }),

@@ -41,7 +41,7 @@ func IsMiss(err error) bool { return miss.Is(err) }
 var (
 	ErrTimeout   = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
 	ErrFenced    = fmt.Errorf("%w: fewer members answer than Fence", ErrUnavailable)
-	ErrMinority  = fmt.Errorf("%w: less than half of the members answer this node", ErrUnavailable)
+	ErrMinority  = fmt.Errorf("%w: too few members answer this node", ErrUnavailable)
 	ErrCrowded   = fmt.Errorf("%w: more than %d calls for each processor wait", ErrOverloaded, registry.CallsPerProcessor)
 	ErrNotServed = errors.New("no owner serves the key")
 )

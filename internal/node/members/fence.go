@@ -32,8 +32,8 @@ import (
 // active only timing.FenceFor after its start. Before that, nobody counts its answers or asks for
 // its grants.
 //
-// Without the fence, the quorum is half of the members (roster/quorum.go). The lease is then so short that it ends before
-// its holder is dropped, and no take has to wait. The versions of a ping need no confirmation.
+// Without the fence, the quorum is half of the members, or more after a lapse (roster/quorum.go). The lease is then so short
+// that it ends before its holder is dropped, and no take has to wait. The versions of a ping need no confirmation.
 
 // fencedOffPoll is the time between two looks of AwaitFencedOff.
 const fencedOffPoll = 50 * time.Millisecond

@@ -92,7 +92,7 @@ func (m *Members) SilentNames() (names []string) {
 	return names
 }
 
-// InMinority reports whether this node has no fence, and serves nothing because less than half of the members answer.
+// InMinority reports whether this node has no fence, and serves nothing because too few members answer.
 func (m *Members) InMinority() bool { return m.cfg.Fence == 0 && m.cfg.Authority.LacksQuorum() }
 
 // minorityLog logs when a node stops serving for the lack of answers, and when that ends. Only the heartbeat uses it.
@@ -111,7 +111,7 @@ func (l *minorityLog) beat(m *Members) {
 	}
 	l.beats++
 	if l.beats == loggedAfter {
-		m.cfg.Log.Warn("cluster: less than half of the members answer: this node keeps its entries, and its calls wait",
+		m.cfg.Log.Warn("cluster: too few members answer: this node keeps its entries, and its calls wait",
 			"silent", strings.Join(m.SilentNames(), ", "), "patience", m.PatienceNow())
 	}
 }

@@ -213,7 +213,7 @@ func (q *Quorum) wasInTouch(now, lastBeat time.Duration, member *other) bool {
 		return true
 	}
 	wasPaused := now >= lastBeat+lasts // the watchdog may not have said so yet
-	return q.answering(now) >= q.size() && !wasPaused
+	return q.answering(now) >= q.needed() && !wasPaused
 }
 
 // tooManyFor is how long there must be too many members for Fence before that is logged.

@@ -64,7 +64,7 @@ level=INFO msg="cluster: member joined" member=n2 members=3
 		for _, line := range []string{
 			`level=INFO msg="cluster: member lost" member=n2 why="it does not answer" members=`,
 			`level=INFO msg="cluster: member lost" member=n3 why="it does not answer" members=`,
-			`level=WARN msg="cluster: less than half of the members answer`,
+			`level=WARN msg="cluster: too few members answer`,
 			`level=WARN msg="cluster: no connection to a member: calls that need it fail" member=n2`,
 			`level=WARN msg="cluster: no connection to a member: calls that need it fail" member=n3`,
 			`level=INFO msg="cluster: serving again`,

@@ -39,8 +39,8 @@ func TestSimMinorityWaits(t *testing.T) {
 		tr.Crash(true, tr.nodes[1], tr.nodes[2])
 		time.Sleep(2 * time.Second)
 		_, err := survivor.Keep.Get(ctx, key)
-		tr.wantUnavailable("Get", err, "less than half")
-		tr.wantUnavailable("Set", survivor.Keep.Set(ctx, key, nil), "less than half")
+		tr.wantUnavailable("Get", err, "too few members")
+		tr.wantUnavailable("Set", survivor.Keep.Set(ctx, key, nil), "too few members")
 		loaded, err := survivor.Keep.GetOrLoad(ctx, key, func(context.Context) ([]byte, error) { return []byte("loaded"), nil })
 		if string(loaded) != "loaded" {
 			tr.Errorf("GetOrLoad: %q, %v", loaded, err)

@@ -24,7 +24,7 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		{"slots-await-nobody", setup{five, doubtIsNoMiss}, "not found, want ErrUnavailable"},
 		{"joiner-awaits-nobody", setup{five, doubtPassesToAJoiner}, "not found, want ErrUnavailable"},
 		{"lists-in-doubt", setup{five, listingsWait}, "<nil>, want ErrUnavailable"},
-		{"strangers-wait-for-each-other", setup{fivePatient, strangersResume}, "less than half of the members answer"},
+		{"strangers-wait-for-each-other", setup{fivePatient, strangersResume}, "too few members answer"},
 		{"deletes-later-write", setup{five, ownerPausesInDeletes}, `the later write is ""`},
 		{"login-waits", setup{five, sessionsWait}, "the members that may have the key are silent"},
 	} {
