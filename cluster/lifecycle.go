@@ -28,7 +28,8 @@ type nodeRef = node.Handle
 //
 // Start returns an error if a member refuses the node and no other lets it in, if one accepts
 // connections but does not answer, or if the DNS server or Discover fails. The error has the result for each
-// entry of Join. A client returns when it has the members' table, and never starts alone.
+// entry of Join. A majority of starting nodes first waits a few seconds for a refuser to exit.
+// A client returns when it has the members' table, and never starts alone.
 //
 // ctx bounds only the start. Start gives up after 30 s without progress, and its error says what was slow. While
 // entries keep arriving, it may take 10 minutes more. A DataDir adds DataWait to both times.
@@ -102,7 +103,7 @@ func (n *Node) PeerAddr() string {
 // Ready returns nil while the node takes its full part. Otherwise it says why not: the node
 // is joining, leaving or closed, or too few members answer for
 // Config.Fence. It may also have found fewer members than Config.MinMembers, or be alone because the
-// others refuse it. Or other nodes cannot reach it at the addresses that it advertises, see
+// others keep refusing it. Or other nodes cannot reach it at the addresses that it advertises, see
 // Config.Advertise. It takes some seconds to find that out. A client is ready while a member serves it.
 //
 // A lone node is not ready if every seed has characters that no host name has, as in "${PEERS}", or one has only those, as in

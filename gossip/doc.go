@@ -32,7 +32,7 @@
 //     key.
 //   - check.go refuses what memberlist would not have written.
 //   - reach.go notices whether members reach this node, and whether UDP is blocked.
-//   - refusals.go remembers the addresses of Join at which a node of another cluster has run.
+//   - refusals.go remembers the addresses of Join at which a node of another cluster has run, and for how long.
 //   - log.go passes on memberlist's log lines, and limits those that strangers can cause.
 //
 // # Strangers

@@ -134,6 +134,7 @@ func (id *identity) greeting(offered keys, to []byte) greeting {
 func (g greeting) secret() byte   { return g.text[len(magic)] }
 func (g greeting) label() string  { return string(g.text[greetHead : len(g.text)-randomLen]) }
 func (g greeting) random() []byte { return g.text[len(g.text)-randomLen:] }
+func (g greeting) node() string   { return string(g.random()[:randomLen/2]) }
 
 func (g greeting) write(w io.Writer) error {
 	_, err := w.Write(slices.Concat(g.text, g.macs))
@@ -198,7 +199,7 @@ func (id *identity) answer(s io.ReadWriter) (out, in sealer, err error) {
 // error says why.
 func (id *identity) common(theirs greeting, to []byte) (keys, error) {
 	if theirs.label() != id.label {
-		return nil, &strangerError{why: "it " + id.foreign(theirs.label()), otherLabel: true}
+		return nil, &strangerError{why: "it " + id.foreign(theirs.label()), otherLabel: true, node: theirs.node()}
 	}
 	for i := range id.keys {
 		for mac := range slices.Chunk(theirs.macs, sealedLen) {
@@ -209,17 +210,18 @@ func (id *identity) common(theirs greeting, to []byte) (keys, error) {
 	}
 	switch {
 	case theirs.secret() == id.secret:
-		return nil, &strangerError{why: "it has another secret"}
+		return nil, &strangerError{why: "it has another secret", node: theirs.node()}
 	case id.secret == 1:
-		return nil, &strangerError{why: "it has no secret, and this node has one"}
+		return nil, &strangerError{why: "it has no secret, and this node has one", node: theirs.node()}
 	}
-	return nil, &strangerError{why: "it has a secret, and this node has none"}
+	return nil, &strangerError{why: "it has a secret, and this node has none", node: theirs.node()}
 }
 
 // strangerError says why a node is not of this cluster.
 type strangerError struct {
 	why        string
 	otherLabel bool
+	node       string // the random name in its greeting, if any; nothing proves it
 }
 
 func (e *strangerError) Error() string { return e.why }

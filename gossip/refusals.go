@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,6 +18,28 @@ const refusalKept = 6 * time.Minute
 type refusal struct {
 	Seed
 	at time.Time
+}
+
+// sightings are the first and the last time that a process has refused this node at a seed's address.
+type sightings struct{ first, last time.Time }
+
+// timeRefusal sets Refuser and RefusedFor of a seed's new outcome. It is called with seedsMu held.
+func (g *Gossip) timeRefusal(s *Seed, before Seed) {
+	var stranger *strangerError
+	if !errors.As(s.Err, &stranger) {
+		return
+	}
+	s.Refuser = hashID(cmp.Or(stranger.node, s.Addr)) // another program has no name
+	first := cmp.Or(g.refusers[s.Refuser].first, s.At)
+	g.refusers[s.Refuser] = sightings{first, s.At}
+	s.RefusedFor = max(s.At.Sub(first), before.RefusedFor) // a load balancer may lead to several processes in turn
+}
+
+// forgetRefusers follows each round of the search, which adds at most one process for each address.
+func (g *Gossip) forgetRefusers() {
+	g.seedsMu.Lock()
+	defer g.seedsMu.Unlock()
+	maps.DeleteFunc(g.refusers, func(_ uint64, s sightings) bool { return time.Since(s.last) >= refusalKept })
 }
 
 // Refusals returns the addresses of Config.Join at which a node with another secret or of another cluster has run in

@@ -59,6 +59,7 @@ func (g *Gossip) search() {
 		slices.Sort(addrs)
 		g.tryAll(slices.Compact(addrs))
 		g.judge()
+		g.forgetRefusers()
 		half := pause.Next() / 2
 		select {
 		case <-g.ctx.Done():

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/peercache/peercache/internal/address"
 )
@@ -28,6 +29,16 @@ type Seed struct {
 	HungUp bool
 	// Err says in plain words why the seed did not answer. It is nil if it did.
 	Err error
+
+	// Only Gossip.Seeds sets the rest.
+
+	// At is when the last attempt at Addr ended.
+	At time.Time
+	// Refuser tells apart the processes that refuse this node. RefusedFor is the time from the first refusal of that
+	// process to its last, so a node that keeps restarting never reaches a long one. It does not fall while the
+	// address keeps refusing.
+	Refuser    uint64
+	RefusedFor time.Duration
 }
 
 // ErrLoopback is the Err of a seed on another host if this node listens on loopback only.
@@ -109,7 +120,7 @@ type seed struct {
 // tried notes the outcome for an address. It reports whether err is another error than
 // before.
 func (g *Gossip) tried(addr string, err error) (news bool) {
-	now := Seed{Addr: addr, Tried: true}
+	now := Seed{Addr: addr, Tried: true, At: time.Now()}
 	if now.Self = errors.Is(err, errSelf); !now.Self {
 		now.note(err)
 	}
@@ -120,6 +131,7 @@ func (g *Gossip) tried(addr string, err error) (news bool) {
 			if o.Addr == addr {
 				news = news || now.Err != nil && fmt.Sprint(o.Err) != fmt.Sprint(now.Err)
 				now.Entry = o.Entry
+				g.timeRefusal(&now, o)
 				s.outcomes[i] = now
 			}
 		}

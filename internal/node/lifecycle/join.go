@@ -88,11 +88,15 @@ func (j *Joiner) AwaitClears(ctx context.Context) bool {
 }
 
 // findMembers waits until a member is known and has told all that it knows, or until
-// this node may start alone. It returns false if a seed refuses this node and no other can let it in, and at the end of
-// ctx.
+// this node may start alone. It returns false if a seed refuses this node, no other can let it in, and it
+// cannot outlast the refuser. It also does at the end of ctx.
 func (j *Joiner) findMembers(ctx context.Context) bool {
 	start, told := j.cfg.Clock.Uptime(), false
-	hangUpsUntil := max(j.cfg.JoinWait, hangUpWait)
+	hangUpsUntil := hangUpWait
+	var refusedAt, searchAt time.Duration // since start
+	halfway := time.Now().Add(j.cfg.JoinWait / 2)
+	search := time.AfterFunc(time.Until(halfway), j.searchForLateStarters)
+	defer search.Stop()
 	for ctx.Err() == nil {
 		alone, lowest := j.alone()
 		waited := j.cfg.Clock.Uptime() - start
@@ -108,16 +112,23 @@ func (j *Joiner) findMembers(ctx context.Context) bool {
 		default:
 			refused, absent := j.askedSeeds()
 			if refused && absent && !j.cfg.Members.GossipListsMember() {
-				return false
+				if !j.mayOutlastRefusers() {
+					return false
+				}
+				if waited >= searchAt {
+					j.cfg.Discovery.Search()
+					searchAt = waited + recheckEvery
+				}
+				refusedAt = waited
 			}
-			wait := j.cfg.JoinWait
+			wait := max(j.cfg.JoinWait, refusedAt)
 			if len(j.hangUps()) > 0 {
-				wait = hangUpsUntil
+				wait = max(wait, hangUpsUntil)
 			}
 			if lowest != j.cfg.ID && !j.restarts.expectsOthers() { // that node starts first
 				wait += j.cfg.JoinWait * time.Duration(min(1+len(j.cfg.Peers.All())/3, 8)) // which takes longer among many
 			}
-			if absent && waited >= wait && !j.cfg.Members.GossipListsMember() {
+			if waited >= wait && j.allAbsentSince(halfway) && !j.cfg.Members.GossipListsMember() {
 				if j.namesPeerPort(ctx) {
 					hangUpsUntil = waited + hangUpWait
 					told = told || j.logNotJoined()

@@ -4,7 +4,7 @@
 // It may call members, waves, restart, datadir and the parts in Config. The roster is not its own: it asks and
 // tells members.Steps. Package members calls back only through the three functions of members.Config that Restarts has.
 //
-// A node that starts is joining. Its Joiner finds an active member (join.go, seeds.go). It copies its
+// A node that starts is joining. Its Joiner finds an active member (join.go, seeds.go, refusals.go). It copies its
 // future slots while their owners go on serving (ahead.go). Then it turns active. That changes
 // every member's table, and the new owners take their slots.
 //

@@ -23,10 +23,12 @@ func (j *Joiner) askedSeeds() (refused, absent bool) {
 	absent = true
 	for _, s := range j.cfg.Discovery.Seeds() {
 		refused = refused || s.Refused()
-		absent = absent && s.Tried && (!s.MayRun || s.HungUp || s.Refused())
+		absent = absent && (isAbsent(s) || s.Refused())
 	}
 	return refused, absent
 }
+
+func isAbsent(s gossip.Seed) bool { return s.Tried && (!s.MayRun || s.HungUp) }
 
 // hangUpWait is how long a node waits for seeds that accept a connection and hang up. The proxy of a
 // service mesh does that while its node has not started, and for a moment also when that node is busy.
@@ -175,7 +177,7 @@ func (j *Joiner) Shortage() error {
 	}
 	members := j.cfg.Members.Active()
 	for _, s := range j.cfg.Discovery.Seeds() {
-		if s.Refused() && members == 1 {
+		if s.RefusedFor >= j.cfg.JoinWait+servesAfter && members == 1 {
 			return fmt.Errorf("cluster: %s refused this node: %s", s.Entry, strings.TrimPrefix(s.Err.Error(), "it has "))
 		}
 	}
