@@ -3,12 +3,15 @@ package health_test
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -53,6 +56,24 @@ func TestReplicaThatIsRefusedIsAmber(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The only replica is not blamed for one that fails to start, even while that one runs.
+func TestLoneReplicaBesideARefusedOneIsAmber(t *testing.T) {
+	slow.Test(t)
+	incident(t, func(s *site) {
+		s.Secret = wire.NewSecret()
+		s.start("a")
+		wrong := s.StartOn(s.hosts["c"], "c", s.Addrs(), withAnotherSecret)
+		defer wrong.Close()
+		search := node.Of(s.nodes["a"]).Parts().Gossip
+		search.Search()
+		harness.Eventually(s.T, "a is refused", func() bool { return slices.ContainsFunc(search.Seeds(), gossip.Seed.Refused) })
+		v := health.Watch(s.nodes["a"].Node).Verdict(s.T.Context())
+		if text := fmt.Sprint(v.Conditions); !strings.Contains(text, "node_refused amber") || strings.Contains(text, " red ") {
+			s.T.Errorf("it says %s", text)
+		}
+	})
 }
 
 func TestRefusalIsForgottenAndStrangersDoNotCount(t *testing.T) {

@@ -162,7 +162,7 @@ func (m *Monitor) read(event cluster.Event) *facts {
 
 func (r *reading) readSeeds(g *gossip.Gossip, isAlone bool) {
 	r.refusals = g.Refusals()
-	if !isAlone {
+	if !isAlone || r.notReady == nil {
 		return
 	}
 	for _, seed := range g.Seeds() {
