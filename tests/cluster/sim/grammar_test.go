@@ -73,6 +73,7 @@ var grammar = []form{
 	{"boot [stagger=<time>] expect-first-has-all", "the first node that serves has all entries, unless it needs a quorum", (*world).bootAndCheckFirst},
 	{"boot <host> kill-after-merge=<time> <host>...", "kills the other hosts after the first has decided to merge its snapshot", (*world).bootAndKillOthers},
 	{"stop [<host>...] [stagger=<time>] [under-writes] [some-crash] [may-fail]", "gives each Leave 10 s, and waits for the exits", (*world).stopHosts},
+	{"misconfigure <host>... [cluster-name] [delay=<time>]", "keeps starting nodes with another secret or name, which must fail; needs discover", (*world).misconfigure},
 	{"wipe <host>", "empties a data directory", (*world).wipe},
 
 	// Calls on the 128 keys of the workload ledger. A call with a timeout may fail.
@@ -102,6 +103,7 @@ var grammar = []form{
 	{"expect members=<n> [<host>...]", "each node's table has so many members", (*world).awaitMembers},
 	{"expect exited <host>...", "the processes end", (*world).awaitEnd},
 	{"expect healthy [<host>...]", "each workload works as if there had been no fault", onEach((*world).probeProcess)},
+	{"expect ready for=<time>", "all nodes are ready during the whole time", (*world).staysReady},
 	{"expect elapsed<=<time>", "at most so much time has passed since mark, or the first start", (*world).isWithin},
 	{"expect elapsed>=<time>", "at least so much time has passed since then", (*world).isAfter},
 	{"expect no-member-dropped", "no member was declared dead since then", (*world).isStable},

@@ -108,7 +108,7 @@ func (p plan) unstarted() []string {
 	var named, started []string
 	for _, s := range p {
 		named = append(named, s.hosts...)
-		if slices.Contains([]string{"start", "client", "replace"}, s.verb) {
+		if slices.Contains([]string{"start", "client", "replace", "misconfigure"}, s.verb) {
 			started = append(started, s.hosts...)
 		}
 	}

@@ -269,6 +269,7 @@ func (w *world) discover(context.Context, string) (addresses []string, _ error) 
 	for _, p := range w.all(func(p *process) bool { return p.state <= leaving && !p.host.client }) {
 		addresses = append(addresses, p.host.Addr()+harness.SimPort)
 	}
+	w.locked(func() { addresses = append(addresses, w.outsiders...) })
 	return addresses, nil
 }
 

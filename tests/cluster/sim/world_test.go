@@ -38,6 +38,7 @@ type world struct {
 	hosts       []*host
 	processes   []*process // all that there ever were
 	addresses   int
+	outsiders   []string // the gossip addresses of misconfigured nodes
 	linkFaults  []*linkFault
 	incidents   []*incident
 	split       *incident // the present one, or nil
