@@ -4,6 +4,9 @@ import (
 	"context"
 	"log"
 	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/dashboard"
@@ -11,7 +14,9 @@ import (
 
 // The page is at http://127.0.0.1:8080/peercache/.
 func ExampleNew() {
-	node, err := cluster.Start(context.Background(), cluster.Config{})
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	node, err := cluster.Start(ctx, cluster.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -21,5 +26,9 @@ func ExampleNew() {
 		}
 	}()
 	http.Handle("/peercache/", dashboard.New(node, dashboard.Options{Sampler: true}))
-	log.Print(http.ListenAndServe("127.0.0.1:8080", nil))
+	go func() {
+		log.Print(http.ListenAndServe("127.0.0.1:8080", nil))
+		stop()
+	}()
+	<-ctx.Done()
 }
