@@ -43,6 +43,9 @@ var (
 )
 
 func checkEveryPathLeaves(t *testing.T, path string) {
+	if text := readText(t, path); strings.Contains(text, "ListenAndServe(") && !strings.Contains(text, "syscall.SIGTERM") {
+		t.Errorf("%s: ListenAndServe does not return at SIGTERM, so the node never leaves", path)
+	}
 	for _, function := range functionStart.Split(readText(t, path), -1) {
 		head, _, _ := strings.Cut(function, "\n")
 		if exitsAtOnce.MatchString(function) {

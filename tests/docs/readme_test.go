@@ -93,7 +93,7 @@ func TestDocumentCode(t *testing.T) {
 			case err == nil:
 				rest.WriteString(source)
 			default: // statements, which may declare their own node
-				rest.WriteString("func _(ctx context.Context, node *cluster.Node) {{\n" + source + "}}\n")
+				rest.WriteString("func _(ctx context.Context, stop func(), node *cluster.Node) {{\n" + source + "}}\n")
 			}
 		}
 		if rest.Len() > 0 {
@@ -115,7 +115,7 @@ func TestContributingCode(t *testing.T) {
 func withImports(source string) string {
 	imports := ""
 	for _, path := range []string{
-		"context", "crypto/sha256", "database/sql", "encoding/base64", "errors", "expvar", "fmt", "log", "log/slog", "net/http", "os", "slices", "testing", "strings", "time",
+		"context", "crypto/sha256", "database/sql", "encoding/base64", "errors", "expvar", "fmt", "log", "log/slog", "net/http", "os", "os/signal", "syscall", "slices", "testing", "strings", "time",
 		"github.com/peercache/peercache/cluster", "github.com/peercache/peercache/clustertest",
 		"github.com/peercache/peercache/metrics", "github.com/peercache/peercache/tracing", "go.opentelemetry.io/otel",
 		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
