@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"net"
 	"strings"
@@ -248,6 +249,20 @@ func TestSimLoneServersNoticeEachOther(t *testing.T) {
 		since, other := time.Now(), make(chan error)
 		go func() { other <- expectNotice(b, since) }() // ends with its checks
 		return cmp.Or(expectNotice(a, since), <-other)
+	})
+}
+
+// A pod that is never to start alone may still be the last one.
+func TestSimLastPodWithEndlessJoinWaitIsReady(t *testing.T) {
+	deploy(t, 1, func(d *deployment) {
+		first := d.serving(nil)
+		last := d.serving(func(c *cluster.Config) { c.JoinWait = math.MaxInt64 })
+		if err := first.node.Leave(d.life); err != nil {
+			t.Error(err)
+		}
+		if unready := last.unreadyDuring(time.Minute); unready > 0 {
+			t.Errorf("the last pod was not ready for %v: %v", unready, last.ready())
+		}
 	})
 }
 
