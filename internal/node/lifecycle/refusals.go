@@ -13,7 +13,8 @@ import (
 //
 //   - A starting node without a majority fails after JoinWait.
 //   - A starting majority waits for that. It fails too if a refuser has lasted for JoinWait and failsAfter.
-//   - So a refuser that has lasted for JoinWait and servesAfter is not starting. Only that makes a lone member unready.
+//   - So a refuser that has lasted for JoinWait and servesAfter serves, unless a seed that hangs or a failed lookup holds
+//     up its start. Only such a refuser makes a lone member unready.
 const (
 	failsAfter  = 3 * time.Second
 	servesAfter = failsAfter + 5*time.Second // a silent seed delays a search by 3 s, and closing takes up to 1.5 s
