@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
@@ -34,9 +35,13 @@ func (s *Server) onGet(from protocol.Member, c *wire.Conn, r wire.Request) error
 	return err
 }
 
-// defersJournal tells the sender to ask again if it wants the entry of older local caches, and the members do not know that yet.
+// defersJournal tells an older sender to ask again if it wants the entry of its local caches, and the members do not know that yet.
 func defersJournal(s *Server, from protocol.Member, c *wire.Conn, r wire.Request, cacheName, key []byte) bool {
-	if string(key) != registry.JournalKey || string(cacheName) != registry.MarksCache || s.cfg.AdmitsToJournal(from, peers.NameOf(c.Peer())) {
+	if string(key) != registry.JournalKey || string(cacheName) != registry.MarksCache {
+		return false
+	}
+	isOlder := !compat.ForPeer(c.PeerVersion()).HasAnnouncements()
+	if !isOlder || s.cfg.AdmitsToJournal(from, peers.NameOf(c.Peer())) {
 		return false
 	}
 	s.reply(c, r.ID, &protocol.Answer{Status: protocol.NotExecuted})

@@ -186,3 +186,15 @@ func olderClientComesAndGoes(x *localStory) {
 	p.changeInAllWays(nodes, rows)
 	p.diesInAChange(func() { _ = old.Leave(context.Background()) }, rows)
 }
+
+// A member with a data directory reads the entry when it starts, perhaps before the owner lists it. The client stands for it.
+func presentNodeReadsTheEntry(x *localStory) {
+	rows := x.open(x.nodes[0], x.nodes[1])
+	unlisted := x.StartClient("client", x.Addrs())
+	if _, err := harness.OpenBytes(x.T, unlisted.Node, marksCache).Get(x.ctx, journalKey); !cluster.IsMiss(err) {
+		x.Errorf("the read of the entry returns %v", err)
+	}
+	if !x.isCached("a", rows...) {
+		x.Errorf("nothing is cached, because a node of this version counts as an older client")
+	}
+}

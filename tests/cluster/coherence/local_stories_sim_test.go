@@ -56,6 +56,7 @@ var localStories = map[string]func(*localStory){
 	"a short split without backups is outwaited": shortSplitIsOutwaited,
 	"an upgrade and a rollback":                  upgradeAndRollback,
 	"an older client comes and goes":             olderClientComesAndGoes,
+	"a present node reads the older entry":       presentNodeReadsTheEntry,
 }
 
 func TestSimLocalStories(t *testing.T) {
