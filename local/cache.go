@@ -35,15 +35,15 @@ type Cache[K comparable, V any] struct {
 	refreshes   *loading.Refreshes // nil without Fresh
 	verifier    verifier
 	pausedUntil atomic.Int64 // on the node's clock; pauseAfter changes it under mu
+	pace        pace
 
-	places       callback.Limit // for the queries that callers wait for
-	running      callback.Limit // also for the loaders that hang beyond the limit of abandoned ones
-	ofKey        callback.KeyLimit[K]
-	lastQuery    atomic.Uint64 // the number of the last query that has begun
-	warnedOfTags atomic.Bool
+	runner          runner
+	lastQuery       atomic.Uint64 // the number of the last query that has begun
+	warnedOfTags    atomic.Bool
+	warnedOfWeigher atomic.Bool
 
-	mu      sync.Mutex          // guards flights, and changes of records; taken before the locks of ofKey and of the journal
-	flights map[K]*flight[K, V] // the latest one of each key, until it ends
+	mu      sync.Mutex // guards flights, and changes of records; taken before the locks of the journal
+	flights map[K]keyFlights[K, V]
 }
 
 // New opens a local cache on a node. Changes reach the caches of that name on all replicas, and no shared cache may have it.
@@ -70,9 +70,11 @@ func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*C
 	counts.Local.Options.Store(&registry.LocalOptions{Size: int64(o.Size), HasVerify: o.Verify != nil, KeyShape: keys.fields.shape(), CanHaveKey: keys.fields.canHave})
 	c := &Cache[K, V]{
 		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys, shape: keys.fields.shape(),
-		places:  callback.Limit{Size: callback.MaxLoaders},
-		running: callback.Limit{Size: 2 * callback.MaxLoaders},
-		flights: make(map[K]*flight[K, V]),
+		runner: runner{
+			name: name, parts: parts, timeout: o.LoadTimeout, loadContext: o.LoadContext,
+			places: callback.Limit{Size: callback.MaxLoaders}, toWorker: make(chan *run),
+		},
+		flights: make(map[K]keyFlights[K, V]),
 	}
 	c.records = newRecords[K](o.Size, &holding{isWeighed: o.Weigher != nil, usage: &counts.Local}, parts.Clock.Uptime, c.isAlive)
 	c.followsHits = o.Fresh > 0 || o.TTLOf != nil || o.Verify != nil

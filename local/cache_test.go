@@ -678,6 +678,28 @@ func BenchmarkHit(b *testing.B) {
 	}
 }
 
+func BenchmarkMiss(b *testing.B) {
+	load := func(context.Context) (int, error) { return 0, nil }
+	o := options{Load: func(ctx context.Context, _ int) (int, error) { return load(ctx) }}
+	c, err := local.New(clustertest.Start(b, 1)[0], "products", o)
+	if err != nil {
+		b.Fatal(err)
+	}
+	key := 0
+	b.Run("Get", func(b *testing.B) {
+		for b.Loop() {
+			key++
+			_, _ = c.Get(b.Context(), key)
+		}
+	})
+	b.Run("GetOrLoad", func(b *testing.B) {
+		for b.Loop() {
+			key++
+			_, _ = c.GetOrLoad(b.Context(), key, load)
+		}
+	})
+}
+
 func TestDeleteByTextReportsImpossibleKeys(t *testing.T) {
 	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
 		c := open(t, n, options{Load: db.load})

@@ -341,14 +341,40 @@ func TestChosenHitQueriesWithinItsCall(t *testing.T) {
 	})
 }
 
-func TestHitWaitsForNoPlace(t *testing.T) {
-	withQueryingHits(t, func(t *testing.T, c *cache) {
+func TestFunctionNeedsNoPlace(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		db.takes = time.Second
+		c := filled(t, n, options{Load: db.load, Fresh: 10 * time.Second})
+		var callers sync.WaitGroup
+		defer callers.Wait()
 		for i := range callback.MaxLoaders {
-			begin(t.Context(), c, 100+i, returnsAfter(time.Second, 1))
+			callers.Go(func() { _, _ = c.Get(t.Context(), 100+i) })
 		}
-		begin(t.Context(), c, 0, hang).want(t, 1, nil, 0)
-		begin(t.Context(), c, 99, returnsAfter(0, 2)).want(t, 2, nil, time.Second)
+		synctest.Wait()
+		wantAtOnce(t, c, 1, 1)
+		begin(t.Context(), c, 0, returnsAfter(0, 2)).want(t, 2, nil, 0)
+		begin(t.Context(), c, 99, returnsAfter(0, 2)).want(t, 2, nil, 0)
+		db.wantQueries(t, callback.MaxLoaders)
 	})
+}
+
+func TestFaultyOptionFailsOnlyItsQuery(t *testing.T) {
+	for name, o := range map[string]options{
+		"LoadContext": {LoadContext: func(context.Context) context.Context { panic("no") }},
+		"KeyTags":     {KeyTags: func(int) []string { panic("no") }},
+		"Weigher":     {Weigher: func(int) int64 { panic("no") }},
+	} {
+		onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+			c := open(t, n, o)
+			for range callback.MaxOfKey + 1 {
+				x := begin(t.Context(), c, 1, db.row(1))
+				x.Wait()
+				if x.err == nil || !strings.Contains(x.err.Error(), "panicked with a string") || x.took > 0 {
+					t.Errorf("%s: got %v after %v, and recovered %v", name, x.err, x.took, x.panicked)
+				}
+			}
+		})
+	}
 }
 
 func TestFailedQueryOfAHitReturnsNoEndedValue(t *testing.T) {

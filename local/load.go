@@ -19,7 +19,8 @@ import (
 // time, and a second one if a change of the key has ended since the first began. A third waits until one of them has ended,
 // and all callers that arrive meanwhile share it.
 //
-// A cache runs a limited number of queries, and further misses wait. Without a cache, they would wait for a connection.
+// A cache runs a limited number of loaders, and further misses wait. Without a cache, they would wait for a connection.
+// The function of a GetOrLoad is not limited, because it ends with its call, and would run without a cache too.
 
 var errNoPlace = fmt.Errorf("%w: %d queries run already, and no place was free within LoadTimeout (does a nested read lack its loader's context?)", cluster.ErrOverloaded, callback.MaxLoaders)
 
@@ -43,16 +44,26 @@ func (c *Cache[K, V]) keysPerQuery() int {
 	return maxBatch
 }
 
+// keyFlights are the flights of one key that have not ended. Only the latest one can be waiting for its turn,
+// because it is not outdated before it has begun.
+type keyFlights[K comparable, V any] struct {
+	latest *flight[K, V] // the one that reads may join, or nil
+	count  int
+}
+
+func (k keyFlights[K, V]) isFull() bool { return k.count >= callback.MaxOfKey }
+
 // flight is the part of a query that is for one key.
 type flight[K comparable, V any] struct {
 	key   K // a copy
 	query *query[K, V]
 	names atomic.Pointer[[]journal.Name] // of the key; set before the loader runs
+	turn  chan struct{}                  // gets a signal when it may begin; nil: it need not wait
 
 	replaces *record[V] // in a refresh; any result ends it, also one that is not stored
 	heir     bid        // the best one of the calls of GetOrLoad that have joined; guarded like the result
 
-	done      chan struct{} // closed when one of the next two is set, which Cache.mu guards until then
+	// Cache.mu guards the result until the query is done.
 	record    *record[V]
 	err       error
 	isExcused bool // err is no failure of the source
@@ -65,14 +76,14 @@ func (f *flight[K, V]) wait() error {
 	if f == nil {
 		return nil
 	}
-	<-f.done
+	<-f.query.done
 	return f.err
 }
 
 // read is a caller's wait for one key. It is over when it has a record or an error.
 type read[K comparable, V any] struct {
 	key     K
-	caller  *caller[V]    // nil unless the call is a GetOrLoad
+	bid     *bid          // nil unless the call is a GetOrLoad
 	begun   time.Duration // on the node's clock
 	flight  *flight[K, V]
 	isOwn   bool   // the call has started the flight
@@ -88,15 +99,15 @@ func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View, loa
 	ctx, end := c.parts.Callbacks.Observe(ctx, callback.StepCall, "get", c.name)
 	failure := errNoReturn
 	defer func() { end.With(failure) }()
-	var by *caller[V]
+	var by *bid
 	if load != nil {
-		by = newCaller[V](ctx)
-		defer by.bid.withdraw()
+		by = newBid(ctx)
+		defer by.withdraw()
 	}
 	begun, earlier := c.parts.Clock.Uptime(), c.lastQuery.Load()
 	reads := make([]read[K, V], len(keys))
 	for i, key := range keys {
-		reads[i] = read[K, V]{key: key, caller: by, begun: begun, earlier: earlier}
+		reads[i] = read[K, V]{key: key, bid: by, begun: begun, earlier: earlier}
 	}
 	if len(reads) > 1 && c.o.LoadMany != nil {
 		c.awaitUnusable(ctx, reads, view)
@@ -129,7 +140,7 @@ func (c *Cache[K, V]) awaitUnusable(ctx context.Context, reads []read[K, V], vie
 	for i := range reads {
 		r := &reads[i]
 		c.mu.Lock()
-		r.flight = c.flights[r.key]
+		r.flight = c.flights[r.key].latest
 		waits := c.isUnusable(r, view) && !c.isLoading(callback.NestingOf(ctx), r.key)
 		c.mu.Unlock()
 		if waits {
@@ -150,22 +161,14 @@ func (c *Cache[K, V]) isUnusable(r *read[K, V], view journal.View) bool {
 
 // loadRound lets each read that is not over wait for one query, and reports whether all are over then.
 func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view journal.View, load func(context.Context) (V, error)) bool {
-	var free, busy []*read[K, V] // a busy key's next query has to wait, so it must not hold up other keys
-	for i := range reads {
-		r := &reads[i]
-		if r.isOver() {
-			continue
+	if len(reads) == 1 {
+		if err := c.joinOrStart(ctx, []*read[K, V]{&reads[0]}, view, load); err != nil {
+			reads[0].err = err
 		}
-		if c.ofKey.IsFull(r.key) {
-			busy = append(busy, r)
-		} else {
-			free = append(free, r)
-		}
-	}
-	c.startQueries(ctx, free, view)
-	c.startQueries(ctx, busy, view)
-	if r := &reads[0]; r.isOwn && load != nil {
-		r.caller.serve(ctx, r.flight.done, load)
+	} else {
+		free, busy := c.splitByTurn(reads)
+		c.startQueries(ctx, free, view)
+		c.startQueries(ctx, busy, view)
 	}
 	allOver := true
 	for i := range reads {
@@ -177,12 +180,31 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 	return allOver
 }
 
+// splitByTurn returns the reads that are not over. A busy key's next query has to wait, so it must not hold up other keys.
+func (c *Cache[K, V]) splitByTurn(reads []read[K, V]) (free, busy []*read[K, V]) {
+	free = make([]*read[K, V], 0, len(reads))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range reads {
+		r := &reads[i]
+		if r.isOver() {
+			continue
+		}
+		if c.flights[r.key].isFull() {
+			busy = append(busy, r)
+		} else {
+			free = append(free, r)
+		}
+	}
+	return free, busy
+}
+
 // startQueries gives each read a flight, a record or an error.
 func (c *Cache[K, V]) startQueries(ctx context.Context, reads []*read[K, V], view journal.View) {
 	perQuery := c.keysPerQuery()
 	for i := 0; i < len(reads); i += perQuery {
 		batch := reads[i:min(i+perQuery, len(reads))]
-		if err := c.joinOrStart(ctx, batch, view); err != nil {
+		if err := c.joinOrStart(ctx, batch, view, nil); err != nil {
 			for _, r := range reads[i:] {
 				r.err = err
 			}
@@ -192,68 +214,59 @@ func (c *Cache[K, V]) startQueries(ctx context.Context, reads []*read[K, V], vie
 }
 
 // joinOrStart gives each read a flight, a record or an error, and starts one query for the new flights.
-func (c *Cache[K, V]) joinOrStart(ctx context.Context, reads []*read[K, V], view journal.View) error {
-	nesting := callback.NestingOf(ctx)
-	if err := c.takePlace(ctx, nesting.Depth); err != nil {
+// If that is the query of a GetOrLoad, it returns when load has.
+func (c *Cache[K, V]) joinOrStart(ctx context.Context, reads []*read[K, V], view journal.View, load func(context.Context) (V, error)) error {
+	if err := c.parts.Gate.Check(ctx); err != nil {
 		return err
 	}
-	own := c.joinFlights(reads, view, nesting)
-	if len(own.flights) > 0 {
-		own.start(c.originOf(ctx, nesting))
-	} else {
-		c.freePlace(nesting.Depth)
+	nesting := callback.NestingOf(ctx)
+	own := c.newQuery(view.Tick != 0)
+	own.bid = reads[0].bid
+	if load == nil {
+		if err := own.takePlace(ctx, nesting.Depth); err != nil {
+			return err
+		}
+	}
+	own.joinFlights(reads, view, nesting)
+	switch {
+	case len(own.flights) == 0:
+		own.freePlace()
+	case load != nil:
+		own.callFunction(ctx, load)
+	default:
+		own.startFor(ctx, nesting)
 	}
 	return nil
 }
 
-// takePlace waits until a further query may run.
-func (c *Cache[K, V]) takePlace(ctx context.Context, depth int) error {
-	if err := c.parts.Gate.Check(ctx); err != nil {
-		return err
-	}
-	late := time.NewTimer(c.o.LoadTimeout)
-	defer late.Stop()
-	select {
-	case c.places.At(depth) <- struct{}{}:
-		return nil
-	case <-late.C:
-		return errNoPlace
-	case <-ctx.Done():
-		return c.parts.Gate.Ended(ctx)
-	}
-}
-
-func (c *Cache[K, V]) freePlace(depth int) { <-c.places.At(depth) }
-
-// joinFlights gives each read the flight of its key, and returns the query of the new ones.
-func (c *Cache[K, V]) joinFlights(reads []*read[K, V], view journal.View, nesting callback.Nesting) *query[K, V] {
+// joinFlights gives each read the flight of its key, and adds the new ones to the query.
+func (q *query[K, V]) joinFlights(reads []*read[K, V], view journal.View, nesting callback.Nesting) {
+	c := q.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	q := &query[K, V]{cache: c, caller: reads[0].caller, mayStore: view.Tick != 0}
 	for _, r := range reads {
 		r.record = c.current(r.key, view) // a flight may just have ended
 		if r.record != nil {
 			continue
 		}
-		r.flight = c.flights[r.key]
+		ofKey := c.flights[r.key]
+		r.flight = ofKey.latest
 		joins := r.flight != nil && !c.isOutdated(r.flight)
-		if (joins || c.ofKey.IsFull(r.key)) && c.isLoading(nesting, r.key) {
+		if (joins || ofKey.isFull()) && c.isLoading(nesting, r.key) {
 			r.err = callback.ErrSelfWait
 			continue
 		}
 		if !joins {
 			r.flight = q.addFlight(c.keys.clone(r.key))
-			c.flights[r.flight.key] = r.flight
 		}
 		r.isOwn = r.flight.query == q
-		if r.caller != nil {
-			r.caller.bid.withdraw()
+		if r.bid != nil {
+			r.bid.withdraw()
 			if joins {
-				r.caller.bid.offer(&r.flight.heir)
+				r.bid.offer(&r.flight.heir)
 			}
 		}
 	}
-	return q
 }
 
 // isLoading reports whether one of the loaders of a nesting is still loading a key. The caller holds mu.
@@ -284,7 +297,7 @@ func (c *Cache[K, V]) isOutdated(f *flight[K, V]) bool {
 // await waits for the flight of a read, and ends the read if it may take the result.
 func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.View) {
 	f := r.flight
-	if !awaitDone(ctx, f.done) {
+	if !awaitDone(ctx, f.query.done) {
 		r.err = c.parts.Gate.Ended(ctx)
 		return
 	}
@@ -295,8 +308,8 @@ func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.Vie
 	case isGivenUp && (c.parts.Clock.Uptime()-r.begun)/2 >= c.o.LoadTimeout:
 		r.err = errAllGaveUp
 	case isGivenUp:
-		if r.caller != nil { // a Get need not yield, because its query is never given up
-			r.caller.bid.yield(ctx, &f.heir, f.query.caller.bid.begun)
+		if r.bid != nil { // a Get need not yield, because its query is never given up
+			r.bid.yield(ctx, &f.heir, f.query.bid.begun)
 		}
 	case r.isOwn:
 		r.record, r.err = f.record, f.err
@@ -308,7 +321,7 @@ func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.Vie
 	}
 }
 
-// awaitDone reports whether done is closed by the end of ctx.
+// awaitDone reports whether done is closed, or has a signal, by the end of ctx.
 func awaitDone(ctx context.Context, done <-chan struct{}) bool {
 	select {
 	case <-done:

@@ -53,7 +53,7 @@ type Options[K comparable, V any] struct {
 	// Expired and invalidated values are released within about two minutes.
 	Size int
 	// Weigher returns about how many bytes a value takes. If Size is at least 1 MiB, the cache adds the bytes of the key
-	// and of its own record, also for a missing row.
+	// and of its own record, also for a missing row. A full cache of that size logs a warning if the weights are too low to be bytes.
 	Weigher func(V) int64
 	// TTL is how long a value is served at most. Each gets up to a tenth less, so that they do not expire together. Default DefaultTTL.
 	TTL time.Duration
@@ -113,7 +113,7 @@ func (o Options[K, V]) withDefaults() (Options[K, V], error) {
 		return o, fmt.Errorf("local: Fresh is %v: want less than TTL, which is %v", o.Fresh, o.TTL)
 	}
 	o.NegativeTTL = min(cmp.Or(o.NegativeTTL, min(DefaultNegativeTTL, cmp.Or(o.Fresh, o.TTL))), gate.MaxTTL)
-	o.LoadTimeout = cmp.Or(o.LoadTimeout, cluster.DefaultLoadTimeout)
+	o.LoadTimeout = min(cmp.Or(o.LoadTimeout, cluster.DefaultLoadTimeout), gate.MaxTTL)
 	o.ChangeTimeout = cmp.Or(o.ChangeTimeout, DefaultChangeTimeout)
 	return o, nil
 }

@@ -4,148 +4,104 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/journal"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
-
-var errHung = fmt.Errorf("local: the loader has not returned within LoadTimeout: %w", context.DeadlineExceeded)
 
 // query is one run of the loader, for the keys of its flights. Unless it is that of a GetOrLoad, it goes on if its caller
 // gives up, because others may wait.
 type query[K comparable, V any] struct {
+	run
 	cache    *Cache[K, V]
 	flights  []*flight[K, V]
-	caller   *caller[V] // nil unless it runs the function of a GetOrLoad
-	mayStore bool       // the caller has read the journal
-	isProbe  bool       // it is for Options.Verify, so no read joins it, and it stores nothing
+	mayStore bool // the caller has read the journal
+	isProbe  bool // it is for Options.Verify, so no read joins it, and it stores nothing
 
 	// begin sets these under Cache.mu, before the loader runs.
 	number uint64 // counts from 1
 	since  journal.Tick
-	began  time.Duration // on the node's clock
-
-	failed  sync.Once // guards failure until all flights have ended
-	failure error     // the first one
 }
 
-// addFlight adds a key, which must be a copy.
+func (c *Cache[K, V]) newQuery(mayStore bool) *query[K, V] {
+	q := &query[K, V]{cache: c, mayStore: mayStore}
+	q.runner, q.query, q.done = &c.runner, q, make(chan struct{})
+	return q
+}
+
+// addFlight adds a key, which must be a copy. The caller holds Cache.mu.
 func (q *query[K, V]) addFlight(key K) *flight[K, V] {
-	f := &flight[K, V]{key: key, query: q, done: make(chan struct{})}
+	f := &flight[K, V]{key: key, query: q}
 	q.flights = append(q.flights, f)
+	ofKey := q.cache.flights[key]
+	if ofKey.isFull() {
+		f.turn = make(chan struct{}, 1)
+		q.turns = append(q.turns, f.turn)
+	}
+	ofKey.count++
+	if !q.isProbe {
+		ofKey.latest = f
+	}
+	q.cache.flights[key] = ofKey
 	return f
 }
 
-// origin is what a query keeps of the call that has caused it.
-type origin struct {
-	values  context.Context  // from LoadContext. Without that, they are the caller's, and only for the Observer.
-	nesting callback.Nesting // the loaders that wait for the query
-	err     error            // LoadContext has panicked
-}
-
-// originOf reads the caller's context only until it returns.
-func (c *Cache[K, V]) originOf(ctx context.Context, nesting callback.Nesting) origin {
-	from := origin{values: ctx, nesting: nesting}
-	if c.o.LoadContext != nil {
-		from.err = c.parts.Callbacks.Call("LoadContext", func() error {
-			from.values = c.o.LoadContext(ctx)
-			return nil
-		})
-	}
-	if from.values == nil {
-		from.values = context.Background()
-	}
-	from.values, _ = requestctx.Keep(from.values)
-	return from
-}
-
-// start runs the query in the background, and frees its place at the end.
-func (q *query[K, V]) start(from origin) {
-	c, depth := q.cache, from.nesting.Depth
-	values, end := c.parts.Callbacks.Observe(from.values, callback.StepLoad, "load", c.name)
-	if c.o.LoadContext == nil {
-		values = context.Background()
-	}
-	err := from.err
-	if err == nil {
-		err = c.parts.Callbacks.SpawnOneOf(c.running.At(depth), &c.parts.Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
-			nested, leave := from.nesting.Enter(values, q)
-			defer leave()
-			q.watch(nested, ending, r)
-			c.freePlace(depth)
-			end.With(q.failure)
-		})
-	}
-	if err != nil {
-		q.failAll(err)
-		c.freePlace(depth)
-		end.With(err)
-	}
-}
-
-// begin waits until each key may have a further query. No other query of these keys waits, so two never wait for each other.
+// begin notes what the loader can have seen.
 func (q *query[K, V]) begin() {
 	c := q.cache
-	for _, f := range q.flights {
-		c.ofKey.Take(f.key)
-	}
+	c.counts.Loads.Add(uint64(len(q.flights)))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	q.number, q.since, q.began = c.lastQuery.Add(1), c.parts.Journal.Tick(), c.parts.Clock.Uptime()
+	q.number, q.since = c.lastQuery.Add(1), c.parts.Journal.Tick()
 }
 
-// watch runs the loader, and ends the flights without it if it is overdue.
-func (q *query[K, V]) watch(values, ending context.Context, r *callback.Run) {
-	c := q.cache
-	q.begin()
-	c.counts.Loads.Add(uint64(len(q.flights)))
-	ctx, cancel := context.WithTimeout(values, c.o.LoadTimeout)
-	defer cancel()
-	defer context.AfterFunc(ending, cancel)()
-	r.Start(c.o.LoadTimeout, func() { q.run(ctx) })
-	select {
-	case <-r.Returned:
-	case <-r.Overdue.C:
-		c.parts.Log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", c.name, "LoadTimeout", c.o.LoadTimeout)
-		q.failAll(errHung)
+func (q *query[K, V]) callLoader(ctx context.Context) error {
+	if q.cache.o.Load == nil || len(q.flights) > 1 {
+		return q.parts.Callbacks.CallHere("LoadMany, or a function of its options", func() error { return q.loadMany(ctx) })
 	}
+	return q.parts.Callbacks.CallHere("Load, or a function of its options", func() error { return q.loadOne(ctx) })
 }
 
-// run ends all flights. It calls functions of the application, which may panic.
-func (q *query[K, V]) run(ctx context.Context) {
-	c := q.cache
-	name, load := "Load", q.loadOne
-	if q.caller == nil && c.o.Load == nil || len(q.flights) > 1 {
-		name, load = "LoadMany", q.loadMany
-	}
-	if err := c.parts.Callbacks.Call(name+", or a function of its options", func() error { return load(ctx) }); err != nil {
-		q.failAll(err)
-	}
+// callFunction runs the query of a GetOrLoad. A panic of load passes, and one of the options' functions becomes an error.
+func (q *query[K, V]) callFunction(caller context.Context, load func(context.Context) (V, error)) {
+	const options = "a function of local.Options"
+	q.runInCall(caller, func(ctx context.Context) error {
+		var names []journal.Name
+		err := q.parts.Callbacks.CallHere(options, func() error {
+			names = q.cache.namesOf(q.flights[0])
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		v, err := load(q.withLag(ctx, names))
+		if gone := q.bid.whyGone(caller); gone != nil {
+			return gone
+		}
+		return q.parts.Callbacks.CallHere(options, func() error { return q.takeResult(names, v, err) })
+	})
 }
 
 func (q *query[K, V]) loadOne(ctx context.Context) error {
 	f := q.flights[0]
 	names := q.cache.namesOf(f)
-	v, err := q.callLoader(q.withLag(ctx, names), f.key)
+	v, err := q.cache.o.Load(q.withLag(ctx, names), f.key)
+	return q.takeResult(names, v, err)
+}
+
+// takeResult ends the only flight with a value or a missing row. It returns any other error.
+func (q *query[K, V]) takeResult(names []journal.Name, v V, err error) error {
 	missing := cluster.IsMiss(err) || errors.Is(err, sql.ErrNoRows)
 	if err != nil && !missing {
 		return err
 	}
+	f := q.flights[0]
 	q.succeed(f, q.newRecord(f.key, names, v, missing))
 	return nil
-}
-
-func (q *query[K, V]) callLoader(ctx context.Context, key K) (V, error) {
-	if q.caller != nil {
-		return q.caller.relay(ctx)
-	}
-	return q.cache.o.Load(ctx, key)
 }
 
 func (q *query[K, V]) loadMany(ctx context.Context) error {
@@ -235,6 +191,7 @@ func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) 
 	}
 	if !missing && o.Weigher != nil {
 		r.weight = o.Weigher(v)
+		q.cache.checkWeight(v, r.weight)
 	}
 	switch {
 	case o.Tags == nil || names == nil:
@@ -267,57 +224,65 @@ func spread(d time.Duration) time.Duration { return d - rand.N(d/10+1) }
 // succeed ends a flight with a result, and stores that if no change names it.
 func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 	c := q.cache
-	q.end(f, func() {
-		f.record = r
-		if q.isProbe {
-			return
-		}
-		switch {
-		case r.names == nil: // it is counted
-		case !c.confirm(r, q.since) || !q.mayStore:
-			c.counts.LoadsMarked.Add(1)
-		case r.expires <= q.began:
-			c.records.remove(f.key)
-		case !c.records.add(f.key, c.keys.stringBytes(f.key), r):
-			c.counts.NotStored.Add(1)
-		}
-		c.records.discard(f.key, f.replaces)
-	})
-}
-
-// failAll ends the flights that have no result yet.
-func (q *query[K, V]) failAll(err error) {
-	if errors.Is(err, context.Canceled) && q.cache.parts.Gate.IsShut() {
-		err = cluster.ErrClosed
-	}
-	q.failed.Do(func() { q.failure = err })
-	for _, f := range q.flights {
-		q.end(f, func() {
-			f.err = err
-			isSlowRefresh := f.replaces != nil && q.cache.parts.Clock.Uptime()-q.began >= slowFailure
-			f.isExcused = err == givenUp{context.Canceled} && !isSlowRefresh
-			if !f.isExcused {
-				q.cache.counts.LoadFailures.Add(1)
-			}
-		})
-	}
-}
-
-// end lets conclude give a flight its result, and wakes its callers. Only the first result counts.
-func (q *query[K, V]) end(f *flight[K, V], conclude func()) {
-	c := q.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if f.hasEnded() {
+	if f.hasEnded() { // it was abandoned
 		return
 	}
-	if q.number != 0 {
-		c.counts.LoadTime.Add(int64(c.parts.Clock.Uptime() - q.began))
-		c.ofKey.Free(f.key)
+	f.record = r
+	c.removeFlight(f)
+	if q.isProbe {
+		return
 	}
-	conclude()
-	if c.flights[f.key] == f { // or a newer one has taken its place
+	switch {
+	case r.names == nil: // it is counted
+	case !c.confirm(r, q.since) || !q.mayStore:
+		c.counts.LoadsMarked.Add(1)
+	case r.expires <= q.began:
+		c.records.remove(f.key)
+	case !c.records.add(f.key, c.keys.stringBytes(f.key), r):
+		c.counts.NotStored.Add(1)
+	}
+	if f.replaces != nil {
+		c.records.discard(f.key, f.replaces)
+	}
+}
+
+// endFlights gives err to the flights that have no result.
+func (q *query[K, V]) endFlights(err error, took time.Duration) {
+	c := q.cache
+	c.counts.LoadTime.Add(int64(took) * int64(len(q.flights)))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err == nil && c.followsHits && len(q.flights) == 1 {
+		c.pace.note(took, q.began+took)
+	}
+	for _, f := range q.flights {
+		if f.hasEnded() {
+			continue
+		}
+		f.err = err
+		isSlowRefresh := f.replaces != nil && took >= slowFailure
+		f.isExcused = err == givenUp{context.Canceled} && !isSlowRefresh
+		if !f.isExcused {
+			c.counts.LoadFailures.Add(1)
+		}
+		c.removeFlight(f)
+	}
+}
+
+// removeFlight makes room for the next query of a key. The caller holds mu.
+func (c *Cache[K, V]) removeFlight(f *flight[K, V]) {
+	ofKey := c.flights[f.key]
+	ofKey.count--
+	if ofKey.count == 0 {
 		delete(c.flights, f.key)
+		return
 	}
-	close(f.done)
+	if ofKey.latest == f {
+		ofKey.latest = nil
+	} else if ofKey.latest != nil {
+		tasks.Signal(ofKey.latest.turn)
+	}
+	c.flights[f.key] = ofKey
 }

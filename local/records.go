@@ -2,6 +2,7 @@ package local
 
 import (
 	"container/list"
+	"reflect"
 	"sync/atomic"
 	"time"
 	"unsafe"
@@ -122,6 +123,32 @@ func (all *records[K, V]) weigh(keyBytes int, r *record[V]) int64 {
 	own := int64(recordBytes + 2*int(unsafe.Sizeof(key)) + keyBytes + 8*len(r.names))
 	value := max(r.weight, int64(unsafe.Sizeof(r.value)))
 	return max(value, value+own) // the sum may overflow
+}
+
+// checkWeight warns once if a cache that counts bytes is full, and its Weigher seems to count something else.
+func (c *Cache[K, V]) checkWeight(v V, weight int64) {
+	if c.o.Size < minBytes || c.counts.Local.Evictions.Load() == 0 || c.warnedOfWeigher.Load() {
+		return
+	}
+	least := leastBytes(reflect.ValueOf(v))
+	if weight < least/2 && !c.warnedOfWeigher.Swap(true) {
+		c.parts.Log.Warn("cluster: the Weigher of a full local cache seems to count rows. A Size of 1 MiB or more counts bytes, "+
+			"with about 370 for each entry, so far fewer values fit. Return bytes, or remove the Weigher to count entries",
+			"cache", c.name, "Size", c.o.Size, "entries", c.records.held.entries.Load())
+	}
+}
+
+// leastBytes returns what a value takes, without following its pointers.
+func leastBytes(v reflect.Value) int64 {
+	switch v.Kind() {
+	case reflect.Invalid:
+		return 0
+	case reflect.String:
+		return int64(v.Len())
+	case reflect.Slice, reflect.Map:
+		return int64(v.Len()) * int64(v.Type().Elem().Size())
+	}
+	return int64(v.Type().Size())
 }
 
 // makeRoom evicts until a weight fits. Only a record that was still alive counts as evicted.

@@ -28,7 +28,7 @@ func (c *Cache[K, V]) refresh(ctx context.Context, hits []hit[K, V], now time.Du
 	if len(claimed) == 0 {
 		return
 	}
-	from := c.originOf(ctx, callback.Nesting{})
+	from := c.runner.originOf(ctx, callback.Nesting{})
 	for len(claimed) > 0 {
 		batch := claimed[:min(len(claimed), c.keysPerQuery())]
 		claimed = claimed[len(batch):]
@@ -49,14 +49,14 @@ func (c *Cache[K, V]) claim(h hit[K, V], now time.Duration) bool {
 }
 
 func (c *Cache[K, V]) runRefresh(from origin, batch []hit[K, V]) {
-	q := &query[K, V]{cache: c}
+	q := c.newQuery(true)
 	view := c.parts.Journal.Sync(c.parts.Tasks.Context())
 	for i, f := range q.startAgain(from, view, batch...) {
 		c.finishRefresh(batch[i], f)
 	}
 }
 
-// finishRefresh waits for a flight of startAgain, and gives back the claim of its key.
+// finishRefresh waits for a flight of addAgain, and gives back the claim of its key.
 func (c *Cache[K, V]) finishRefresh(h hit[K, V], f *flight[K, V]) {
 	err := f.wait()
 	if err != nil && (f.isExcused || c.parts.Gate.IsShut()) {
@@ -66,32 +66,34 @@ func (c *Cache[K, V]) finishRefresh(h hit[K, V], f *flight[K, V]) {
 }
 
 // startAgain starts a new query for the keys of some hits, which must be copies, and returns their flights.
-// A flight is nil if its value has ended or is being loaded, or if no place is free.
+// They are nil if no place is free.
 func (q *query[K, V]) startAgain(from origin, view journal.View, hits ...hit[K, V]) []*flight[K, V] {
+	if !q.takeFreePlace(0) {
+		return make([]*flight[K, V], len(hits))
+	}
+	flights := q.addAgain(view, hits...)
+	if len(q.flights) > 0 {
+		q.start(from)
+	} else {
+		q.freePlace()
+	}
+	return flights
+}
+
+// addAgain adds the flights of some hits. One is nil if its value has ended or is being loaded.
+func (q *query[K, V]) addAgain(view journal.View, hits ...hit[K, V]) []*flight[K, V] {
 	c := q.cache
 	flights := make([]*flight[K, V], len(hits))
-	select {
-	case c.places.At(from.nesting.Depth) <- struct{}{}:
-	default:
-		return flights
-	}
-	q.mayStore = true
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	for i, h := range hits {
-		if c.current(h.key, view) != h.record || c.flights[h.key] != nil || c.ofKey.IsUsed(h.key) {
+		if c.current(h.key, view) != h.record || c.flights[h.key].count > 0 {
 			continue
 		}
 		flights[i] = q.addFlight(h.key)
 		if !q.isProbe {
 			flights[i].replaces = h.record
-			c.flights[h.key] = flights[i]
 		}
 	}
-	c.mu.Unlock()
-	if len(q.flights) == 0 {
-		c.freePlace(from.nesting.Depth)
-		return flights
-	}
-	q.start(from)
 	return flights
 }

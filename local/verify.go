@@ -29,15 +29,16 @@ func (c *Cache[K, V]) isToVerify(r *record[V], now time.Duration) bool {
 
 func (c *Cache[K, V]) verifyInBackground(ctx context.Context, h hit[K, V]) {
 	chosen := hit[K, V]{c.keys.clone(h.key), h.record}
-	from := c.originOf(ctx, callback.Nesting{})
+	from := c.runner.originOf(ctx, callback.Nesting{})
 	c.parts.Tasks.Go(func(ending context.Context) { // ends after a query and ChangeTimeout
-		q := &query[K, V]{cache: c, isProbe: true}
+		q := c.newQuery(false)
+		q.isProbe = true
 		flights := q.startAgain(from, c.parts.Journal.Sync(ending), chosen)
 		c.verify(ending, chosen, flights[0])
 	})
 }
 
-// verify waits for a flight of startAgain. The source may just have changed, so it compares only if no change follows.
+// verify waits for a flight of addAgain. The source may just have changed, so it compares only if no change follows.
 func (c *Cache[K, V]) verify(ending context.Context, cached hit[K, V], f *flight[K, V]) {
 	if f == nil || cached.record.isVerifying.Swap(true) {
 		return

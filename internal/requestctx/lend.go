@@ -43,6 +43,16 @@ func WithCancel(ctx context.Context) (context.Context, context.CancelFunc) {
 	return derive(ctx, context.WithCancel)
 }
 
+// AfterFunc is context.AfterFunc for the context of a caller. Once stop has returned, nothing reads ctx.
+func AfterFunc(ctx context.Context, f func()) (stop func()) {
+	l := newLoan(ctx)
+	stopWaiting := context.AfterFunc(l, f)
+	return func() {
+		stopWaiting()
+		l.takeBack()
+	}
+}
+
 func derive(ctx context.Context, with func(context.Context) (context.Context, context.CancelFunc)) (context.Context, context.CancelFunc) {
 	if !Recycled(ctx) {
 		return with(ctx)

@@ -110,14 +110,19 @@ func (c *Runner) Call(name string, f func() error) (err error) {
 	go func() { // a goroutine of its own, which f may end
 		defer close(done)
 		err = ErrNoReturn
-		defer func() {
-			if p := recover(); p != nil {
-				err = fmt.Errorf("cluster: %s panicked with a %T", name, p)
-				c.log.Error("cluster: a function of the application has panicked", "function", name, "type", fmt.Sprintf("%T", p), "stack", string(debug.Stack()))
-			}
-		}()
-		err = f()
+		err = c.CallHere(name, f)
 	}()
 	<-done
 	return err
+}
+
+// CallHere is Call on the caller's goroutine, which f may end.
+func (c *Runner) CallHere(name string, f func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("cluster: %s panicked with a %T", name, p)
+			c.log.Error("cluster: a function of the application has panicked", "function", name, "type", fmt.Sprintf("%T", p), "stack", string(debug.Stack()))
+		}
+	}()
+	return f()
 }

@@ -94,21 +94,6 @@ func (l *KeyLimit[K]) TryTake(key K, most int) bool {
 	return true
 }
 
-// IsFull reports whether Take would wait now.
-func (l *KeyLimit[K]) IsFull(key K) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.byKey[key]
-	return p != nil && p.users >= MaxOfKey
-}
-
-// IsUsed reports whether any place of a key is taken.
-func (l *KeyLimit[K]) IsUsed(key K) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.byKey[key] != nil
-}
-
 // Free gives a place back.
 func (l *KeyLimit[K]) Free(key K) {
 	l.mu.Lock()

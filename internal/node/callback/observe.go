@@ -34,6 +34,9 @@ func (e Ending) With(err error) {
 	}
 }
 
+// HasObserver reports whether Observe uses its context.
+func (c *Runner) HasObserver() bool { return c.observer != nil }
+
 // Observe tells the Observer, if there is one, that a step begins.
 func (c *Runner) Observe(ctx context.Context, kind StepKind, name, cacheName string) (context.Context, Ending) {
 	if c.observer == nil {
