@@ -1,16 +1,16 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick tables one beside recovery base build node micro vet
+.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick tables one beside turns recovery base build node micro vet
 
-bench: build node ## all published tables and charts, in 37 minutes at most, or 54 with TRACES; rewrites results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),53m15s -traces "$(TRACES)",36m45s) -node $(BIN)/peercache $(ARGS)
+bench: build node ## all published tables and charts, in 38 minutes at most, or 55 with TRACES; rewrites results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),54m05s -traces "$(TRACES)",37m35s) -node $(BIN)/peercache $(ARGS)
 
 bench-all: build ## everything, 5 rounds; writes results/all/
 	$(BIN)/bench -at-most 4h -out results/all $(ARGS)
 
-bench-database: build ## caches in front of PostgreSQL, and local hits, in 13 minutes at most; replaces their tables in results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -bench local,database,database12,changes,changes12 -at-most 12m50s -update $(ARGS)
+bench-database: build ## caches in front of PostgreSQL, and local hits and misses, in 14 minutes at most; replaces their tables in results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -bench local,misses,database,database12,changes,changes12 -at-most 13m40s -update $(ARGS)
 
 bench-reads: build ## sessions, delay and redis, 5 rounds; replaces their tables in results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,two,five,tenfold,delay,redis -time 400ms -update $(ARGS)
@@ -40,6 +40,10 @@ beside: build base ## the same with the library of another commit first: make be
 	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
 	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
+
+turns: build base ## the local caches of another commit take turns with ours: make turns BASE=da0d2a72 BENCH=database12
+	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench $(BENCH) -base $(BIN)/bench-base -only local -out results/one $(ARGS)
 
 recovery: $(if $(BASE),base) ## many replicas pause and resume; with BASE, the library of that commit is measured first
 	$(if $(BASE),$(GO) run -modfile $(BIN)/base/bench/go.mod ./recovery $(ARGS))

@@ -40,6 +40,7 @@ type visit struct {
 var (
 	smallCatalogue = visit{"A small catalogue", storefront.Traffic{Rate: 500, ChangeEvery: 100}, 1}
 	longTail       = visit{"A long tail", storefront.Traffic{Rate: 500, ChangeEvery: 100}, 1}
+	busyLongTail   = visit{"Three times the rate", storefront.Traffic{Rate: 1500, ChangeEvery: 100}, 1}
 	expensiveQuery = visit{"An expensive query", storefront.Traffic{Rate: 100, ChangeEvery: 100, Expensive: true}, 2}
 	emptyRequests  = visit{"Empty requests", storefront.Traffic{Rate: 500, ChangeEvery: 100, Empty: true}, 0.3}
 )
@@ -52,6 +53,9 @@ func risingChanges() (list []visit) {
 	}
 	return list
 }
+
+// baseLocal is the local cache of Options.Base. It takes turns with ours, so that drift affects both alike.
+const baseLocal = "local, base"
 
 // storefronts compares caches in front of PostgreSQL.
 type storefronts struct {
@@ -68,11 +72,12 @@ type catalogueVisits struct {
 	visits     []visit
 }
 
-func pagesOfAShop(replicas int) storefronts {
+// pagesOfAShop runs further cases after the long tail, on its caches.
+func pagesOfAShop(replicas int, further ...visit) storefronts {
 	return storefronts{
 		replicas,
 		[][]string{{storefront.Shared}, {storefront.NoCache, storefront.Redis, storefront.RedisCaching}, {storefront.Local}},
-		[]catalogueVisits{{fewCategories, []visit{smallCatalogue, expensiveQuery, emptyRequests}}, {allCategories, []visit{longTail}}},
+		[]catalogueVisits{{fewCategories, []visit{smallCatalogue, expensiveQuery, emptyRequests}}, {allCategories, append([]visit{longTail}, further...)}},
 	}
 }
 
@@ -95,6 +100,9 @@ func (s storefronts) measure(ctx context.Context, r *Run) error {
 			kinds = slices.DeleteFunc(slices.Clone(kinds), func(kind string) bool { return !r.wanted(kind) })
 			if len(c.visits) == 0 || len(kinds) == 0 {
 				continue
+			}
+			if r.Base != "" && slices.Contains(kinds, storefront.Local) {
+				kinds = append(kinds, baseLocal)
 			}
 			if err := s.runHeat(ctx, r, db, c, kinds); err != nil {
 				return err
@@ -142,6 +150,8 @@ func (s storefronts) start(ctx context.Context, r *Run, kind string) *deployment
 	case storefront.RedisCaching:
 		l.servers = 1
 		return r.start(ctx, rival(product.RedisCaching, false), l)
+	case baseLocal:
+		l.program = r.Base
 	}
 	l.backups, l.near = 1, true
 	return r.start(ctx, rival(product.Peercache, true), l)
@@ -196,6 +206,9 @@ type storefrontSite struct {
 func (s *storefrontSite) open(ctx context.Context, catalogue catalogueVisits, quick bool) error {
 	err := together(s.clients, func(i int, c *proc.Child) error {
 		config := storefront.Config{Kind: s.kind, Database: s.db.Address, Categories: catalogue.categories, Index: i, Replicas: len(s.clients)}
+		if s.kind == baseLocal {
+			config.Kind = storefront.Local
+		}
 		return ask(ctx, c, member.DoOpenStorefront, config, nil, openFor)
 	})
 	if err != nil {

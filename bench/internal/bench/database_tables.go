@@ -16,6 +16,7 @@ var storefrontWorkloads = []workload{
 	{"database12", smallCatalogue.name, "The same, 12 replicas"},
 	{"database", longTail.name, "A long tail, 3 replicas"},
 	{"database12", longTail.name, "The same, 12 replicas"},
+	{"database12", busyLongTail.name, "The same at three times the rate"},
 	{"database", expensiveQuery.name, "An expensive query, 3 replicas"},
 	{"database12", expensiveQuery.name, "The same, 12 replicas"},
 }
@@ -81,6 +82,16 @@ func changesSummary(all results) *report.Table {
 			line = append(line, cell(none, cpuFigure), cell(ours, cpuFigure), quotient(ours, none, cpuFigure))
 		}
 		t.Rows = append(t.Rows, line)
+	}
+	return t
+}
+
+func missesSummary(all results) *report.Table {
+	t := &report.Table{Head: []string{"a miss", "CPU ns", "÷ otter", "allocations"}}
+	otter := all.row(local.OtterMiss, "")
+	for _, name := range local.MissNames() {
+		row := all.row(name, "")
+		t.Add(name, cell(row, getCPUFigure), quotient(row, otter, getCPUFigure), allocations(row))
 	}
 	return t
 }

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	localRole = "local"
-	hitFigure = "ns_per_get"
+	localRole    = "local"
+	hitFigure    = "ns_per_get"
+	getCPUFigure = "cpu_ns_per_get"
 )
 
 var hitCallers = []int{1, 2, 8}
@@ -26,9 +27,18 @@ func hits(ctx context.Context, r *Run) error {
 	if r.Quick {
 		entries = 20_000
 	}
+	return r.compareGets(ctx, local.Names(), local.Base, entries, hitCallers)
+}
+
+// misses measures one caller, who asks a full cache for ever new keys.
+func misses(ctx context.Context, r *Run) error {
+	return r.compareGets(ctx, local.MissNames(), local.OtterMiss, 10_000, []int{1})
+}
+
+func (r *Run) compareGets(ctx context.Context, names []string, base string, entries int, callers []int) error {
 	var field []*entrant
-	for _, name := range local.Names() {
-		if !r.wanted(name) && name != local.Base {
+	for _, name := range names {
+		if !r.wanted(name) && name != base {
 			continue
 		}
 		c, err := r.Group.Start(localRole, proc.Options{Name: name})
@@ -48,16 +58,15 @@ func hits(ctx context.Context, r *Run) error {
 	whole := r.Time
 	r.Time /= 2
 	defer func() { r.Time = whole }()
-	callers := hitCallers
 	if err := r.contest(ctx, field, callers); err != nil {
 		return err
 	}
-	for _, row := range rows(field, find(field, local.Base, "", false), callers) {
+	for _, row := range rows(field, find(field, base, "", false), callers) {
 		row.P50, row.P99, row.P999 = 0, 0, 0 // single gets are not timed
 		row.CPU, row.TLS = 0, nil            // there is nothing to encrypt
 		for _, m := range find(field, row.Product, "", false).got[row.Callers] {
 			row.Record(hitFigure, 1e9/m.PerSecond())
-			row.Record("cpu_ns_per_get", float64(m.CPU)/float64(m.Ops))
+			row.Record(getCPUFigure, float64(m.CPU)/float64(m.Ops))
 		}
 		r.Add(row)
 	}

@@ -24,8 +24,9 @@ func Published() []Step {
 	const short, medium = 200 * time.Millisecond, 250 * time.Millisecond
 	return []Step{
 		{Name: "local", Takes: 20 * time.Second, only: "otter|peercache, local"},
+		{Name: "misses", Takes: 10 * time.Second},
 		{Name: "database", Takes: 215 * time.Second, turn: 1500 * time.Millisecond},
-		{Name: "database12", Takes: 275 * time.Second, turn: 1500 * time.Millisecond},
+		{Name: "database12", Takes: 315 * time.Second, turn: 1500 * time.Millisecond},
 		{Name: "changes", Takes: 65 * time.Second, turn: time.Second},
 		{Name: "changes12", Takes: 75 * time.Second, turn: time.Second},
 		{Name: "idle", Takes: 110 * time.Second, turn: time.Second},

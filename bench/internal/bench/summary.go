@@ -27,6 +27,7 @@ var summaries = []summary{
 	{"changes", changesBenches, changesSummary},
 	listing("idle", caseOf, []shown{{"CPU ms per second", idleCPUFigure}, {"wakes per second", wakesFigure}, {"packets per second", packetsFigure}}),
 	{"hits", []string{"local"}, hitsSummary},
+	{"misses", []string{"misses"}, missesSummary},
 	{"workloads", benchesOf(workloads), workloadsSummary},
 	{"views", benchesOf(visitedSites), viewsSummary},
 	listing("sessions", label, []shown{

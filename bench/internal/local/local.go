@@ -5,6 +5,7 @@ package local
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,10 +45,12 @@ const (
 	OtterWithTTL = "otter v2 with a TTL"
 )
 
-var makers = []struct {
+type maker struct {
 	name string
 	open func(keys []string) (*store, error)
-}{
+}
+
+var makers = []maker{
 	{Base, openMap},
 	{"peercache, owned", openOwned},
 	{"peercache, near", openNear},
@@ -62,9 +65,11 @@ var makers = []struct {
 }
 
 // Names lists the caches.
-func Names() []string {
+func Names() []string { return namesOf(makers) }
+
+func namesOf(list []maker) []string {
 	var names []string
-	for _, m := range makers {
+	for _, m := range list {
 		names = append(names, m.name)
 	}
 	return names
@@ -87,7 +92,7 @@ func New() (map[string]proc.Handler, func()) {
 }
 
 func (p *process) open(q Question) (any, error) {
-	for _, m := range makers {
+	for _, m := range slices.Concat(makers, missMakers) {
 		if m.name != q.Name {
 			continue
 		}

@@ -9,6 +9,7 @@ package proc
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,6 +45,8 @@ type answer struct {
 type Options struct {
 	// Name stands before the lines that the child writes to stderr.
 	Name string
+	// Program, if not empty, is another build of this program.
+	Program string
 	// CPU, if not nil, is the only processor that the child runs on.
 	CPU *int
 	// OwnNetwork gives the child a network that nobody else is on (Linux, where
@@ -73,7 +76,7 @@ func Start(role string, o Options) (*Child, error) {
 	if err != nil {
 		return nil, fmt.Errorf("proc: %w", err)
 	}
-	cmd := exec.Command(exe)
+	cmd := exec.Command(cmp.Or(o.Program, exe))
 	cmd.Env = append(os.Environ(), roleVar+"="+role, nameVar+"="+o.Name)
 	if o.CPU != nil {
 		cmd.Env = append(cmd.Env, fmt.Sprintf("%s=%d", cpuVar, *o.CPU))
