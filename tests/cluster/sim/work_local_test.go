@@ -87,6 +87,8 @@ func (x *locals) callers() []caller {
 		{1, 100 * time.Millisecond, x.readView},
 		{1, 200 * time.Millisecond, x.giveUp},
 		{1, time.Second, x.changeOnce},
+		{1, 200 * time.Millisecond, x.readInAHurry},
+		{1, 200 * time.Millisecond, x.readNested},
 	}
 	if x.w.with("fresh") {
 		list = append(list, caller{1, 200 * time.Millisecond, x.readToken})
@@ -156,14 +158,45 @@ func (x *locals) read(s *story, p *process, key string) {
 	}
 	x.reads.Add(1)
 	s.claimInTime("a read of the "+c.Name(), s.begun, localReadTakes)
+	x.claimRead(s, "the "+c.Name(), key, got, err)
+}
+
+func (x *locals) claimRead(s *story, read, key string, got int, err error) {
 	switch {
 	case err == nil:
-		x.db.claimNotBehind(s, announced, "the "+c.Name(), key, got)
+		x.db.claimNotBehind(s, announced, read, key, got)
 	case errors.Is(err, cluster.ErrClosed):
 		s.failed("a local read", err)
 	default:
 		s.claim("local reads succeed", timely, false, "%v", err)
 	}
+}
+
+// readInAHurry has less time than most queries take.
+func (x *locals) readInAHurry(s *story) {
+	a, key := x.on(s.pick()), oneOf(s.r, rowKeys...)
+	ctx, cancel := within(rand.N(queryTakes))
+	defer cancel()
+	got, err := orAbsent(oneOf(s.r, a.rows, a.lists).GetOrLoad(ctx, key, func(ctx context.Context) (int, error) { return x.db.load(ctx, key) }))
+	x.reads.Add(1)
+	if !errors.Is(err, context.DeadlineExceeded) {
+		x.claimRead(s, "a hurried read", key, got, err)
+	}
+}
+
+// readNested reads a list whose function reads the same cache, with its own context or the request's. Both keys have one tag.
+func (x *locals) readNested(s *story) {
+	c, key, usesRequest := x.on(s.pick()).lists, oneOf(s.r, rowKeys...), s.oneIn(2)
+	request, cancel := within(time.Second)
+	defer cancel()
+	got, err := orAbsent(c.GetOrLoad(request, "outer/"+key, func(ctx context.Context) (int, error) {
+		if usesRequest {
+			ctx = request
+		}
+		return c.GetOrLoad(ctx, key, func(ctx context.Context) (int, error) { return x.db.load(ctx, key) })
+	}))
+	x.reads.Add(1)
+	x.claimRead(s, "a nested read", key, got, err)
 }
 
 // giveUp reads beside callers that give up. Their functions return a row that is behind every other.
