@@ -17,6 +17,7 @@ import (
 var (
 	planText   = flag.String("plan", "", "the plan that TestSim plays; with -seed or -seeds, once for each seed")
 	mustCover  = flag.Bool("bind", false, "fail unless each workload has binding checks under a crash, a pause, a partition and a deploy")
+	onlyWith   = flag.String("workload", "", "skip the drawn plans that lack this workload")
 	shrinkRuns = flag.Int("shrink", 0, "how many runs may go into shrinking each plan that fails")
 )
 
@@ -26,6 +27,8 @@ func eachSeed(t *testing.T, run func(*testing.T, plan)) {
 		seed := cmp.Or(*harness.Seed, 1) + i
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			switch {
+			case *planText == "" && *onlyWith != "" && !slices.Contains(draw(seed).settings().workloads, *onlyWith):
+				t.Skip("its plan lacks the workload")
 			case *planText == "":
 				run(t, draw(seed))
 			case *harness.Seed == 0 && *harness.Seeds == 0:
