@@ -155,3 +155,17 @@ func TestLoadContextThatEndsItsGoroutineFreesTheKey(t *testing.T) {
 		wantAtOnce(t, c, 1, 0)
 	})
 }
+
+func TestLoaderThatPanicsWithNilFails(t *testing.T) {
+	t.Setenv("GODEBUG", "panicnil=1")
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		c := open(t, n, options{Load: func(context.Context, int) (int, error) {
+			time.Sleep(time.Millisecond)
+			panic(nil)
+		}})
+		_, err := c.Get(withDeadline(t, time.Second), 1)
+		if s := c.Stats(); !errors.Is(err, callback.ErrNoReturn) || s.Loads != 1 {
+			t.Errorf("got %v after %d queries", err, s.Loads)
+		}
+	})
+}

@@ -118,6 +118,7 @@ func (c *Runner) Call(name string, f func() error) (err error) {
 
 // CallHere is Call on the caller's goroutine, which f may end.
 func (c *Runner) CallHere(name string, f func() error) (err error) {
+	err = ErrNoReturn // it stays after panic(nil) with GODEBUG=panicnil=1
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("cluster: %s panicked with a %T", name, p)
