@@ -35,7 +35,7 @@ type Cache[K comparable, V any] struct {
 	refreshes   *loading.Refreshes // nil without Fresh
 	verifier    verifier
 	pausedUntil atomic.Int64 // on the node's clock; pauseAfter changes it under mu
-	pace        pace
+	failedTry   atomic.Int64 // on the node's clock: when the last failed query of a hurried hit began
 
 	runner          runner
 	lastQuery       atomic.Uint64 // the number of the last query that has begun

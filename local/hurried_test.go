@@ -2,6 +2,7 @@ package local_test
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -94,7 +95,7 @@ func TestHurriedCallersTryOnceAMinute(t *testing.T) {
 		readWithin(t, c, 0, time.Second, queryTakes)
 		readWithin(t, c, 1, time.Second, queryTakes)
 		for tries, begun := 0, time.Now(); tries < 3; {
-			time.Sleep(time.Second)
+			time.Sleep(2 * time.Second) // a value is due up to a second early
 			called := time.Now()
 			if _, hasQueried := readWithin(t, c, 0, patience, queryTakes); hasQueried {
 				tries++
@@ -105,6 +106,52 @@ func TestHurriedCallersTryOnceAMinute(t *testing.T) {
 		}
 		if age, _ := readWithin(t, c, 1, time.Second, queryTakes); age > 1 {
 			t.Error("the try has paused the refreshes of patient callers")
+		}
+	})
+}
+
+func TestHurriedTryCountsOnlyErrorsOfTheSource(t *testing.T) {
+	isDown := func(context.Context) (int, error) { return 0, errors.New("down") }
+	for failures, load := range []function{returnsAfter(30*time.Millisecond, 2), isDown} {
+		onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+			c := open(t, n, options{Fresh: 2 * time.Minute})
+			begin(t.Context(), c, 0, returnsAfter(30*time.Millisecond, 1)).wantValue(t, 1)
+			time.Sleep(4 * time.Minute)
+			begin(withDeadline(t, 50*time.Millisecond), c, 0, load).wantValue(t, 1)
+			if s := c.Stats(); s.Loads != 2 || int(s.LoadFailures) != failures || int(s.RefreshFailures) != failures {
+				t.Errorf("want 2 loads and %d failures, and the counters are %+v", failures, s)
+			}
+		})
+	}
+}
+
+func TestSlowQueriesOfOtherKeysStopNoRefresh(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		c := open(t, n, options{Fresh: 10 * time.Second})
+		for second := range 200 {
+			if age, _ := readWithin(t, c, 0, time.Second, time.Millisecond); age > 11 {
+				t.Fatalf("a value is %d s old", age)
+			}
+			if second%30 == 0 {
+				readWithin(t, c, 100+second, time.Minute, 3*time.Second)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+func TestCheapMissesHideNoHurriedCaller(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		const queryTakes = 30 * time.Millisecond
+		c := open(t, n, options{Fresh: 10 * time.Second})
+		readWithin(t, c, 0, time.Second, queryTakes)
+		time.Sleep(10 * time.Second)
+		for key := range 20 {
+			readWithin(t, c, 100+key, time.Second, time.Millisecond)
+		}
+		_, hasQueried := readWithin(t, c, 0, 20*time.Millisecond, queryTakes)
+		if age, _ := readWithin(t, c, 0, time.Second, queryTakes); hasQueried || age > 1 {
+			t.Errorf("a patient caller got a value of %d s, and the hurried one has queried: %v", age, hasQueried)
 		}
 	})
 }

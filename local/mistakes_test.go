@@ -18,7 +18,7 @@ func TestSimNeedsRulesOfQueries(t *testing.T) {
 	found.By(t, "local/hit-returns-ended-value", TestFailedQueryOfAHitReturnsNoEndedValue, "got 1, <nil>")
 	found.By(t, "local/timeout-pauses-nothing", TestPageWaitsForOneTimeout, "has waited 20 times")
 	found.By(t, "local/hurried-caller-refreshes", TestHurriedCallersLeaveTheRefreshToOthers, "a patient caller got")
-	found.By(t, "local/slow-pace-lasts", TestRefreshesResumeAfterSlowQueries, "a value is .* old")
+	found.By(t, "local/slow-query-lasts", TestRefreshesResumeAfterSlowQueries, "a value is .* old")
 	found.By(t, "local/verifies-first-hit", TestVerifyFindsTheLastRowsOfAPage, "none of .* has differed")
 	found.By(t, "local/missing-row-is-never-due", TestMissingRowOutlastsAnOutage, "is forgotten")
 	found.By(t, "local/failing-keys-take-all-places", TestFailingKeysLeavePlacesForTheOthers, "healthy values get")

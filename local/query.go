@@ -17,10 +17,11 @@ import (
 // gives up, because others may wait.
 type query[K comparable, V any] struct {
 	run
-	cache    *Cache[K, V]
-	flights  []*flight[K, V]
-	mayStore bool // the caller has read the journal
-	isProbe  bool // it is for Options.Verify, so no read joins it, and it stores nothing
+	cache     *Cache[K, V]
+	flights   []*flight[K, V]
+	mayStore  bool // the caller has read the journal
+	isProbe   bool // it is for Options.Verify, so no read joins it, and it stores nothing
+	isHurried bool // it is that of a hit whose caller probably has too little time
 
 	// begin sets these under Cache.mu, before the loader runs.
 	number uint64 // counts from 1
@@ -182,6 +183,9 @@ func (q *query[K, V]) withLag(ctx context.Context, keys ...[]journal.Name) conte
 func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) *record[V] {
 	o, own := &q.cache.o, journal.Names(q.cache.name)
 	r := &record[V]{missing: missing, names: names, expires: q.began + o.NegativeTTL}
+	if len(q.flights) == 1 {
+		r.took = q.parts.Clock.Uptime() - q.began
+	}
 	if !missing {
 		r.value = v
 		r.expires = q.expiryOf(key, v)
@@ -254,21 +258,26 @@ func (q *query[K, V]) endFlights(err error, took time.Duration) {
 	c.counts.LoadTime.Add(int64(took) * int64(len(q.flights)))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err == nil && c.followsHits && len(q.flights) == 1 {
-		c.pace.note(took, q.began+took)
-	}
 	for _, f := range q.flights {
 		if f.hasEnded() {
 			continue
 		}
 		f.err = err
-		isSlowRefresh := f.replaces != nil && took >= slowFailure
-		f.isExcused = err == givenUp{context.Canceled} && !isSlowRefresh
+		f.isExcused = q.excuses(f, took)
 		if !f.isExcused {
 			c.counts.LoadFailures.Add(1)
 		}
 		c.removeFlight(f)
 	}
+}
+
+// excuses reports whether the error of a flight says nothing about the source. The caller holds Cache.mu.
+func (q *query[K, V]) excuses(f *flight[K, V], took time.Duration) bool {
+	if _, isGivenUp := f.err.(givenUp); isGivenUp && q.isHurried {
+		return true
+	}
+	isSlowRefresh := f.replaces != nil && took >= slowFailure
+	return f.err == givenUp{context.Canceled} && !isSlowRefresh
 }
 
 // removeFlight makes room for the next query of a key. The caller holds mu.
