@@ -486,3 +486,19 @@ func TestRefreshThatIsCanceledLateHasFailed(t *testing.T) {
 		})
 	}
 }
+
+func TestDeadlineBeforeTheTurnIsNoLoadFailure(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		c := open(t, n, options{})
+		for range callback.MaxOfKey {
+			defer begin(t.Context(), c, 1, returnsAfter(5*time.Second, 1)).Wait()
+			if err := c.Delete(t.Context(), 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		begin(withDeadline(t, time.Second), c, 1, hang).want(t, 0, context.DeadlineExceeded, time.Second)
+		if s := c.Stats(); s.Loads != callback.MaxOfKey || s.LoadFailures != 0 {
+			t.Errorf("%d of %d loads have failed", s.LoadFailures, s.Loads)
+		}
+	})
+}

@@ -273,7 +273,8 @@ func (q *query[K, V]) endFlights(err error, took time.Duration) {
 
 // excuses reports whether the error of a flight says nothing about the source. The caller holds Cache.mu.
 func (q *query[K, V]) excuses(f *flight[K, V], took time.Duration) bool {
-	if _, isGivenUp := f.err.(givenUp); isGivenUp && q.isHurried {
+	hasBegun := q.number != 0
+	if _, isGivenUp := f.err.(givenUp); isGivenUp && (q.isHurried || !hasBegun) {
 		return true
 	}
 	isSlowRefresh := f.replaces != nil && took >= slowFailure
