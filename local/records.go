@@ -128,7 +128,7 @@ func (all *records[K, V]) weigh(keyBytes int, r *record[V]) int64 {
 
 // checkWeight warns once if a cache that counts bytes is full, and its Weigher seems to count something else.
 func (c *Cache[K, V]) checkWeight(v V, weight int64) {
-	if c.o.Size < minBytes || c.counts.Local.Evictions.Load() == 0 || c.warnedOfWeigher.Load() {
+	if weight <= 0 || c.o.Size < minBytes || c.counts.Local.Evictions.Load() == 0 || c.warnedOfWeigher.Load() {
 		return
 	}
 	least := leastBytes(reflect.ValueOf(v))

@@ -121,6 +121,7 @@ func TestWeigherThatCountsRowsOfALargeSizeIsLogged(t *testing.T) {
 		"lists of rows":    {warningsOfWeigher(t, size, many, make([]int, 50), 50), 1},
 		"bytes":            {warningsOfWeigher(t, size, many, []byte("tea"), 3), 0},
 		"small rows":       {warningsOfWeigher(t, size, many, 7, 8), 0},
+		"empty values":     {warningsOfWeigher(t, size, many, new([]byte), 0), 0},
 		"all fit":          {warningsOfWeigher(t, size, 100, 7, 1), 0},
 		"Size counts rows": {warningsOfWeigher(t, 10, 100, 7, 1), 0},
 	} {
