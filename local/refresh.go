@@ -28,7 +28,7 @@ func (c *Cache[K, V]) refresh(ctx context.Context, hits []hit[K, V], now time.Du
 	if len(claimed) == 0 {
 		return
 	}
-	from := c.runner.originOf(ctx, callback.Nesting{})
+	from := c.runner.originOf(ctx, callback.Nesting{}, c.parts.Callbacks.Call) // a Goexit here would keep the claims
 	for len(claimed) > 0 {
 		batch := claimed[:min(len(claimed), c.keysPerQuery())]
 		claimed = claimed[len(batch):]

@@ -249,3 +249,24 @@ func TestMissingRowOutlastsAnOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestLoadContextThatEndsItsGoroutineFreesTheRefresh(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		var exits atomic.Bool
+		c := open(t, n, options{Load: db.load, Fresh: 10 * time.Second, LoadContext: func(context.Context) context.Context {
+			if exits.Swap(false) {
+				runtime.Goexit()
+			}
+			return context.Background()
+		}})
+		db.reloaded(t, c, 1)
+		db.version.Add(1)
+		exits.Store(true)
+		for range 2 {
+			time.Sleep(10 * time.Second)
+			go func() { _, _ = c.Get(t.Context(), 1) }()
+			synctest.Wait()
+		}
+		wantAtOnce(t, c, 1, 1)
+	})
+}

@@ -29,7 +29,7 @@ func (c *Cache[K, V]) isToVerify(r *record[V], now time.Duration) bool {
 
 func (c *Cache[K, V]) verifyInBackground(ctx context.Context, h hit[K, V]) {
 	chosen := hit[K, V]{c.keys.clone(h.key), h.record}
-	from := c.runner.originOf(ctx, callback.Nesting{})
+	from := c.runner.originOf(ctx, callback.Nesting{}, c.parts.Callbacks.CallHere)
 	c.parts.Tasks.Go(func(ending context.Context) { // ends after a query and ChangeTimeout
 		q := c.newQuery(false)
 		q.isProbe = true
