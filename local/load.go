@@ -223,7 +223,7 @@ func (c *Cache[K, V]) joinOrStart(ctx context.Context, reads []*read[K, V], view
 	own := c.newQuery(view.Tick != 0)
 	own.bid = reads[0].bid
 	if load == nil {
-		if err := own.takePlace(ctx, nesting.Depth); err != nil {
+		if err := own.takePlace(ctx, nesting.Depth, c.o.LoadTimeout); err != nil {
 			return err
 		}
 	}
@@ -234,7 +234,9 @@ func (c *Cache[K, V]) joinOrStart(ctx context.Context, reads []*read[K, V], view
 	case load != nil:
 		own.callFunction(ctx, load)
 	default:
-		own.startFor(ctx, nesting)
+		own.from.err = callback.ErrNoReturn // it stays if LoadContext ends this goroutine
+		defer own.start()
+		own.from = own.originOf(ctx, nesting, c.parts.Callbacks.CallHere)
 	}
 	return nil
 }

@@ -68,12 +68,13 @@ func (c *Cache[K, V]) finishRefresh(h hit[K, V], f *flight[K, V]) {
 // startAgain starts a new query for the keys of some hits, which must be copies, and returns their flights.
 // They are nil if no place is free.
 func (q *query[K, V]) startAgain(from origin, view journal.View, hits ...hit[K, V]) []*flight[K, V] {
-	if !q.takeFreePlace(0) {
+	if q.takePlace(context.Background(), 0, 0) != nil {
 		return make([]*flight[K, V], len(hits))
 	}
 	flights := q.addAgain(view, hits...)
 	if len(q.flights) > 0 {
-		q.start(from)
+		q.from = from
+		q.start()
 	} else {
 		q.freePlace()
 	}
