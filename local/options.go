@@ -25,10 +25,12 @@ const (
 const maxChangeTimeout = 10 * time.Minute
 
 // Options are the settings of a cache. Get and GetMany need Load or LoadMany, and all else has a default.
-// The functions are called from many goroutines at the same time.
+// The functions are called from many goroutines at the same time. In a GetOrLoad they run on the caller's goroutine,
+// so one that hangs holds the call beyond its deadline. LoadContext does so in any miss.
 type Options[K comparable, V any] struct {
 	// Load queries one value. If the source has none, it returns cluster.ErrNotFound or sql.ErrNoRows.
 	// Keep keys out of its errors, because other waiting callers receive them.
+	// Its goroutine is reused, like that of LoadMany, so leave no locked thread or profiler labels behind.
 	Load func(ctx context.Context, key K) (V, error)
 	// LoadMany queries up to 1,000 values, and leaves out those that the source lacks. Without Load it also serves Get.
 	//
