@@ -7,7 +7,8 @@
 //	products, err := local.New(node, "products", local.Options[int64, Product]{LoadMany: loadProducts})
 //
 //	p, err := products.Get(ctx, 7)
-//	err = node.Change(ctx, tx.Commit, products.ForKeys(7))
+//	commit := func(context.Context) error { return tx.Commit() }
+//	err = node.Change(ctx, commit, products.ForKeys(7))
 //
 // Code that queries at the place of the call needs no loader, and uses [Cache.GetOrLoad].
 //
