@@ -8,6 +8,7 @@ type Allowance struct {
 	most  int64
 	used  atomic.Int64
 	extra atomic.Int64 // counts against the bound, but is no part of Used
+	large atomic.Int64 // the part of used that was charged in large amounts
 }
 
 // NewAllowance returns an Allowance with that bound.
@@ -25,6 +26,23 @@ func (a *Allowance) Used() int64 {
 // beyond it together.
 func (a *Allowance) full() bool { return a != nil && a.load() >= a.most }
 
+// largeCharge is the size from which a call counts as large.
+const largeCharge = 16 << 10
+
+// fullFor is full for a call with a value of that size. Small calls always have a quarter of the bound
+// to themselves, beyond the bound if large ones have taken it all.
+func (a *Allowance) fullFor(size int) bool { return a != nil && a.reaches(a.most, size) }
+
+// fullForLoad is fullFor for the result of a loader. Those take only half, because they can wait, and a write would fail.
+func (a *Allowance) fullForLoad(size int) bool {
+	return a != nil && a.reaches(max(a.most/2-int64(size), a.most/8), size)
+}
+
+func (a *Allowance) reaches(bound int64, size int) bool {
+	load := a.load()
+	return load >= bound && (size >= largeCharge || load-a.large.Load() >= bound/4)
+}
+
 // load returns all that counts against the bound.
 func (a *Allowance) load() int64 { return a.used.Load() + a.extra.Load() }
 
@@ -40,7 +58,11 @@ func (a *Allowance) charge(n int) { a.release(-n) }
 
 // release gives n back.
 func (a *Allowance) release(n int) {
-	if a != nil {
-		a.used.Add(-int64(n))
+	if a == nil {
+		return
+	}
+	a.used.Add(-int64(n))
+	if max(n, -n) >= largeCharge {
+		a.large.Add(-int64(n))
 	}
 }

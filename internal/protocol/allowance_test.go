@@ -64,3 +64,31 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeCallsLeaveRoom(t *testing.T) {
+	const room, large, small = 100 * largeCharge, 2 * largeCharge, 1000
+	fill := func(a *Allowance, size int, isFull func(int) bool) (taken int) {
+		for ; !isFull(size); taken += size {
+			a.charge(size)
+		}
+		return taken
+	}
+	a := NewAllowance(room)
+	if taken := fill(a, large, a.fullForLoad); taken > room/2 || taken < room/2-2*large {
+		t.Errorf("the results of loaders take %d of %d", taken, room)
+	}
+	if fill(a, large, a.fullFor); a.Used() != room {
+		t.Errorf("with large writes, %d of %d are in use", a.Used(), room)
+	}
+	ofLoads := fill(a, small, a.fullForLoad)
+	ofWrites := fill(a, small, a.fullFor)
+	if ofLoads == 0 || ofWrites < room/10 || a.Used() > room+room/4+small {
+		t.Errorf("beyond %d, small results take %d, and small writes %d", room, ofLoads, ofWrites)
+	}
+	for range room / large {
+		a.release(large)
+	}
+	if fill(a, small, a.fullFor); a.Used() < room || a.Used() > room+small {
+		t.Errorf("without large calls, small ones take %d of %d", a.Used(), room)
+	}
+}

@@ -101,7 +101,7 @@ func (s *server) load(g Get, now time.Duration, out *Out) {
 			return
 		}
 	}
-	if s.shared.Writes.full() || len(k.queue) >= s.shared.MaxQueued {
+	if s.shared.Writes.fullFor(0) || len(k.queue) >= s.shared.MaxQueued {
 		out.answer(Answer{Call: g.Call, Status: Overloaded})
 		s.keys.tidy(k)
 		return
@@ -173,6 +173,10 @@ func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 	l := k.findLoad(r.Turn, r.From)
 	if l == nil || l.over != 0 && r.Err != nil {
 		out.answer(refused)
+		return
+	}
+	if len(r.Value) > 0 && s.shared.Writes.fullForLoad(costOf(r.Ref, len(r.Value))) {
+		out.answer(Answer{Call: r.Call, Status: Overloaded}) // the turn goes on, and its holder tries again
 		return
 	}
 	if l.over != 0 {
@@ -279,6 +283,7 @@ func (s *server) tickLoads(k *key, now time.Duration, out *Out) {
 			heldUp := l.loader == 0 // a lease holder or a backup does not answer
 			if heldUp || k.outrun && s.checkOutdated(k, l) {
 				a.Status = Unavailable
+				a.HeldBack = heldUp && k.write != nil && k.write.versioned() // by a backup
 			}
 			out.answer(a)
 			return true

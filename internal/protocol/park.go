@@ -19,7 +19,7 @@ type parked struct {
 // park lets a call wait. A read that is held back and finds no room is sent again by its caller, because it
 // would be a hit without that write.
 func (s *server) park(p parked, out *Out) {
-	if len(s.parked) >= s.shared.MaxParked || s.shared.Writes.full() {
+	if len(s.parked) >= s.shared.MaxParked || s.shared.Writes.fullFor(p.cost) {
 		a := Answer{Call: p.call, Status: Overloaded}
 		if s.Active() {
 			a.Status, a.HeldBack = NotExecuted, true

@@ -69,6 +69,14 @@ func (p *Pending) Flush() {
 	}
 }
 
+// KeepOpen lets the call outlast its timeout, of which the other side learns nothing. Whenever its time is over, it gets
+// as much more as the function returns. That runs under the connection's lock, so it must take none. It may be nil.
+func (p *Pending) KeepOpen(more func() time.Duration) {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	p.k.more = more
+}
+
 // EndsBefore waits until the call has ended or the timer fires, and reports whether the call was first.
 func (p *Pending) EndsBefore(timer <-chan time.Time) bool {
 	if len(p.k.done) > 0 || p.ended { // cheaper than a select
@@ -120,7 +128,7 @@ func (c *Conn) recycle(k *call) {
 	if len(k.slow) > 0 {
 		<-k.slow
 	}
-	k.body, k.err = nil, nil
+	k.body, k.err, k.more = nil, nil, nil
 	c.records.Put(k)
 }
 

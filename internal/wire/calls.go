@@ -11,6 +11,8 @@ type call struct {
 	began time.Duration // on the connection's clock, like the other times
 	over  time.Duration // its deadline
 
+	more func() time.Duration // see Pending.KeepOpen; may be nil
+
 	slow     chan struct{} // gets one notice at slowAt, under Conn.mu, if the call is still in flight
 	slowAt   time.Duration // never, unless the call has a patience
 	patience time.Duration

@@ -76,6 +76,9 @@ type Config struct {
 	Logger *slog.Logger
 	// Strained reports whether peers may be silent for a lack of processors. They then get as long as if this side were late. Optional.
 	Strained func() bool
+	// Flowed is called on a connection's reader whenever another 32 KiB have arrived, here or by a receipt
+	// at the peer. It must take no lock. Optional.
+	Flowed func(*Conn)
 	// Dial makes connections. Default: a net.Dialer.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 

@@ -44,6 +44,9 @@ func (c *Conn) overdue() {
 			k.slowAt, slow = never, true
 			k.slow <- struct{}{}
 		}
+		if k.over <= now && k.more != nil {
+			k.over = now + k.more()
+		}
 		if k.over > now {
 			next = min(next, k.over, k.slowAt)
 		}

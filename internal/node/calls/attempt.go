@@ -119,7 +119,10 @@ func (e *Engine) beginRemoteRead(ctx context.Context, o *Op, t *attempt, when ga
 		want.Tags = nil
 	}
 	body := codec.AppendGet(room[:0], o.Namespace.Name, o.Key, &want)
-	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.Left(), when.SlowAfter)
+	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, o.timeAtOwner(when), when.SlowAfter)
+	if err == nil {
+		o.patience.keepOpen(&t.request, t.owner.Peer, when.Deadline)
+	}
 	return err
 }
 

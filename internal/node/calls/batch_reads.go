@@ -68,7 +68,9 @@ func (b *Batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when gate.
 			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Read, Err: t.err}, View: t.view}
 		}
 		for _, c := range g.calls {
-			b.deliver(c, g.owner, t.err)
+			if c.patience == nil { // the others go on alone
+				b.deliver(c, g.owner, t.err)
+			}
 		}
 		return gate.Outcome{}
 	})
@@ -99,8 +101,12 @@ func (b *Batch) beginTogether(ctx context.Context, g readGroup, slowAfter time.D
 		*buf = codec.AppendString(*buf, c.Key)
 	}
 	t := groupAttempt{attempt{owner: g.owner}, buf}
-	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, e.cfg.Gate.Timeout(ctx), slowAfter)
+	when := first.patience.limit(gate.Timing{Now: now, Deadline: now + e.cfg.Gate.Timeout(ctx)})
+	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, when.Left(), slowAfter)
 	t.sent = t.err == nil
+	if t.sent {
+		first.patience.keepOpen(&t.request, g.owner.Peer, when.Deadline)
+	}
 	t.request.Flush()
 	return t
 }

@@ -62,7 +62,7 @@ func (r *ManyRead) Release() {
 // sends one request to each owner, and a request of its own for each key that is still
 // missing then.
 //
-// With a function load, the owners say at once which keys this node is to load. load then gets the keys that were not in memory.
+// A function load gets the keys that were not in memory instead, and begins with AskForTurns.
 func (e *Engine) ReadMany(ctx context.Context, ns *registry.Namespace, keys []string, timeout time.Duration, load func(context.Context, *ManyRead, []int)) *ManyRead {
 	r := e.newManyRead(ns, keys, codec.Want{Near: e.cfg.NearTTL, Load: load != nil, Bare: load == nil})
 	missing := make([]int, 0, len(keys)) // in this node's memory
@@ -83,9 +83,10 @@ func (e *Engine) ReadMany(ctx context.Context, ns *registry.Namespace, keys []st
 		return r
 	}
 	ctx, end := e.cfg.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(codec.KindGetMany), ns.Name)
-	r.askWithin(ctx, missing, timeout)
 	if load != nil {
 		load(ctx, r, missing)
+	} else {
+		r.askWithin(ctx, missing, timeout)
 	}
 	for _, i := range missing {
 		r.Errs[i] = Counted(ns, &r.Got[i], r.Errs[i])
@@ -114,10 +115,22 @@ func (r *ManyRead) Reloading(i int) Op {
 func (r *ManyRead) ask(ctx context.Context, keys []int) {
 	ctx, cancel := requestctx.WithTimeout(ctx, r.engine.cfg.RequestTimeout)
 	defer cancel()
+	r.askInBatch(ctx, keys, nil)
+}
+
+// AskForTurns asks the owners for the values of some keys. They say at once which ones this node is to load.
+func (r *ManyRead) AskForTurns(ctx context.Context, keys []int, p *Patience) {
+	stop := r.engine.RenewTurns(len(keys), func(i int) Op { return r.Op(keys[i]) })
+	defer stop()
+	r.askInBatch(ctx, keys, p)
+}
+
+func (r *ManyRead) askInBatch(ctx context.Context, keys []int, p *Patience) {
 	b := r.engine.NewBatch(tasks.KeysAtATime)
 	for _, i := range keys {
 		if r.Errs[i] == nil { // otherwise the key is bad
-			b.AddRead(r.Op(i), &r.Got[i], &r.Errs[i])
+			o := r.Op(i)
+			b.AddRead(o.With(p), &r.Got[i], &r.Errs[i])
 		}
 	}
 	b.Run(ctx)

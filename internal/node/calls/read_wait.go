@@ -39,7 +39,7 @@ func (r *ManyRead) askWithin(ctx context.Context, keys []int, timeout time.Durat
 	e := r.engine
 	begun := e.cfg.Clock.Uptime()
 	r.ask(ctx, keys)
-	if timeout == 0 || r.want.Load { // the loader stands in for a silent owner
+	if timeout == 0 {
 		return
 	}
 	left := min(begun+timeout-e.cfg.Clock.Uptime(), e.cfg.Gate.TimeoutWith(ctx, timeout))

@@ -3,11 +3,10 @@ package loading
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/calls"
-	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -53,7 +52,7 @@ func (ls *Loads) runBatch(ctx context.Context, by *caller, batch []*Load, done f
 			}
 		})
 		marked := slices.ContainsFunc(awaited[:count], func(x *Load) bool { return x.Found.Basis == MarkedBasis })
-		ls.askAgain(ctx, awaited[count:], marked)
+		ls.askAgain(ctx, by, awaited[count:], marked)
 		awaited = ls.startBatch(ctx, by, awaited[count:])
 	}
 	for i, x := range batch {
@@ -83,18 +82,21 @@ func (ls *Loads) startBatch(ctx context.Context, by *caller, batch []*Load) (awa
 
 // askAgain asks for awaited keys without waiting. So those whose loads have stored nothing get their turns together.
 // If the last results were marked, no key waits for another reader any more, who could not pass its result on.
-func (ls *Loads) askAgain(ctx context.Context, awaited []*Load, marked bool) {
-	asking, cancel := requestctx.WithTimeout(ctx, ownerTimeoutOf(ctx))
-	defer cancel()
+func (ls *Loads) askAgain(ctx context.Context, by *caller, awaited []*Load, marked bool) {
+	if len(awaited) == 0 {
+		return
+	}
+	patience := by.patience(awaited[0].Namespace, ownerTimeoutOf(ctx))
+	stop := ls.cfg.Calls.RenewTurns(len(awaited), func(i int) calls.Op { return awaited[i].Op })
+	defer stop()
 	tasks.EachKey(len(awaited), func(i int) {
 		x := awaited[i]
 		x.Err = cmp.Or(ls.sharedFailure(x.Namespace, x.Found.Awaited), ls.cfg.Gate.Check(ctx))
-		x.Found = calls.Found{}
-		if o := x.Op; x.Err == nil {
-			x.Err = ls.cfg.Calls.Read(asking, &o, &x.Found)
-			x.takeAnswer(ctx)
+		x.Found, x.singly = calls.Found{}, false
+		if o := x.With(patience); x.Err == nil {
+			x.Err = ls.cfg.Calls.Read(ctx, &o, &x.Found)
+			ls.takeAnswer(ctx, x)
 		}
-		x.singly = x.Found.Loading
 		if x.singly && marked {
 			x.Turn = newTurn(x.Op)
 		}
@@ -102,26 +104,38 @@ func (ls *Loads) askAgain(ctx context.Context, awaited []*Load, marked bool) {
 }
 
 // takeAnswer gives a load the turn that its owner has granted, or one without a lease if no owner answers.
-func (x *Load) takeAnswer(ctx context.Context) {
-	x.Turn = grantedTurn(x.Op, &x.Found)
-	if x.HasLongKey() || ctx.Err() == nil && errors.Is(x.Err, failure.ErrUnavailable) {
+func (ls *Loads) takeAnswer(ctx context.Context, x *Load) {
+	x.Turn, x.singly = grantedTurn(x.Op, &x.Found), x.Found.Loading
+	isLate := ctx.Err() == nil && isOwnersFault(x.Err)
+	switch {
+	case x.HasLongKey():
 		x.Turn = newTurn(x.Op)
+	case isLate && x.Namespace.LoadTime.Recent() == 0 && ls.cfg.Calls.ValuesFlow(&x.Op):
+		x.singly = true // only a single read finds out what a load is worth
+	case isLate:
+		x.Turn = newStandIn(x.Op)
 	}
 }
 
-// LoadMissing loads the keys of a GetMany that have no value. The owners have said which of them this node is to load.
+// LoadMissing loads the keys of a GetMany that have no value. The owners say which of them this node is to load.
 func (ls *Loads) LoadMissing(ctx context.Context, r *calls.ManyRead, missing []int, l *Loader) {
+	by := ls.newCaller(ctx, l)
+	silent := ls.cfg.Gate.Timeout(context.Background())
+	if !by.deadline.IsZero() {
+		silent = min(silent, time.Until(by.deadline)/partOfTime)
+	}
+	r.AskForTurns(ctx, missing, by.patience(r.Namespace, silent))
 	var batch []*Load
 	var indexes []int
 	for _, i := range missing {
 		if r.Got[i].Version != 0 {
 			continue
 		}
-		x := &Load{Op: r.Op(i), singly: r.Got[i].Loading, Found: r.Got[i], Err: r.Errs[i]}
-		x.takeAnswer(ctx)
+		x := &Load{Op: r.Op(i), Found: r.Got[i], Err: r.Errs[i]}
+		ls.takeAnswer(ctx, x)
 		batch, indexes = append(batch, x), append(indexes, i)
 	}
-	ls.runFor(ctx, r, indexes, batch, l)
+	ls.runFor(ctx, r, indexes, batch, by)
 }
 
 // Reload loads those keys of a GetMany again whose values the caller cannot use.
@@ -136,19 +150,18 @@ func (ls *Loads) Reload(ctx context.Context, r *calls.ManyRead, unusable []int, 
 	for _, x := range batch {
 		x.Found.Awaited = nil // without a turn it asks again, and does not share a failure
 	}
-	ls.runFor(ctx, r, unusable, batch, l)
+	ls.runFor(ctx, r, unusable, batch, ls.newCaller(ctx, l))
 }
 
 // runFor is runBatch for the keys of a GetMany at these indexes.
-func (ls *Loads) runFor(ctx context.Context, r *calls.ManyRead, indexes []int, batch []*Load, l *Loader) {
-	by := &caller{Loader: l, loads: ls}
+func (ls *Loads) runFor(ctx context.Context, r *calls.ManyRead, indexes []int, batch []*Load, by *caller) {
 	defer by.leave()
 	ls.runBatch(ctx, by, batch, func(j int, x *Load) { r.Got[indexes[j]], r.Errs[indexes[j]] = x.Found, x.Err })
 }
 
 // LoadUnstored runs a loader without asking the owner, so its result is not stored. The key of o must be a copy.
 func (ls *Loads) LoadUnstored(ctx context.Context, o *calls.Op, l *Loader) (calls.Found, error) {
-	by := &caller{Loader: l, loads: ls}
+	by := ls.newCaller(ctx, l)
 	defer by.leave()
 	by.detach(ctx)
 	t := newTurn(*o)

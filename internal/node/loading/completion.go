@@ -93,7 +93,7 @@ func (ls *Loads) RunCompletions(ctx context.Context, cs *Completions, l *Loader,
 		}
 		batch[i] = &x.Load
 	}
-	by := &caller{Loader: l, loads: ls}
+	by := ls.newCaller(ctx, l)
 	defer by.leave()
 	ls.runBatch(ctx, by, batch, func(i int, _ *Load) {
 		x := list[i]

@@ -3,7 +3,7 @@
 // It may call gate, callback and calls, and gives a result to the owner itself, through slots or its peer.
 //
 //   - turn.go loads one key, and batch.go several.
-//   - run.go runs the loader, and gives its result to the owner. caller.go makes its context.
+//   - run.go runs the loader, and result.go gives its result to the owner. caller.go makes its context.
 //   - marked.go keeps the result to this node while the key is being changed, or has too many queries.
 //   - refresh.go and completion.go replace a value that is old, or that lacks a field.
 package loading
@@ -59,7 +59,7 @@ type Loader struct {
 	Running *callback.Limit // limits how many run at the same time
 
 	// Marks says of some keys whether they are being changed (marked.go). It is nil without Options.ChangeTimeout.
-	Marks func(ctx context.Context, hashes ...uint64) []Marks
+	Marks func(ctx context.Context, p *calls.Patience, hashes ...uint64) []Marks
 
 	BatchSize    int                                   // how many values one run may refresh
 	NewContext   func(context.Context) context.Context // Options.LoadContext

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
@@ -14,7 +15,6 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // In a cache with ChangeTimeout, a turn reads the marks of its key before it queries. If there is one, or if that
@@ -28,6 +28,9 @@ import (
 //
 // Only the result tells whether the marks of tags concern a key. So the turn keeps its lease for the query. If the
 // result is marked, it goes only to the turn's own callers, which came before the query, and the lease ends as above.
+
+// longestMarksWait is how long a turn waits for the busy owner of its marks. Nothing renews its lease meanwhile.
+const longestMarksWait = 700 * time.Millisecond
 
 // ErrMarked is what Loader.Marks says of a key that has a mark.
 var ErrMarked = errors.New("cluster: the key is being changed")
@@ -73,7 +76,7 @@ func (ls *Loads) startPrivately(by *caller, turns []*Turn) {
 	ls.cfg.Tasks.Go(func(context.Context) { // ends after a request, which has a deadline
 		tasks.EachKey(len(turns), func(i int) {
 			if t := turns[i]; t.Number != 0 {
-				ls.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
+				ls.returnTurn(context.WithoutCancel(by.values), t)
 			}
 		})
 	})
@@ -95,9 +98,9 @@ func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) 
 			marked = append(marked, t)
 		}
 	}
-	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.marksTimeout, ownerTimeout))
-	defer cancel()
-	for i, marks := range by.Marks(ctx, hashes...) {
+	patience := by.patience(turns[0].Namespace, cmp.Or(by.marksTimeout, ownerTimeout))
+	patience.Most = min(patience.Most, longestMarksWait)
+	for i, marks := range by.Marks(by.values, patience, hashes...) {
 		leased[i].Marks = &marks
 		if marks.Err == nil {
 			free = append(free, leased[i])
@@ -171,6 +174,7 @@ func (p *privateQueries) join(turns []*Turn) (queries, own, earlier []*Turn) {
 				earlier = append(earlier, query)
 			}
 			query = newTurn(t.Op)
+			query.standsIn = t.standsIn
 			p.latest[key] = query
 			own = append(own, query)
 		}

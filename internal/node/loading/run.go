@@ -11,11 +11,8 @@ import (
 
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
-	"github.com/peercache/peercache/internal/node/ring"
-	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -84,12 +81,18 @@ func failTurns(turns []*Turn, err error) {
 func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *callback.Run) {
 	ns, l := turns[0].Namespace, by.Loader
 	ns.Counts.Loads.Add(uint64(len(turns)))
+	for _, t := range turns {
+		if t.standsIn {
+			ns.Counts.StandIns.Add(1)
+		}
+	}
 	ctx, end := ls.cfg.Callbacks.Observe(ctx, callback.StepLoad, "load", ns.Name)
 	running, cancel := context.WithTimeout(ctx, l.Timeout)
 	defer cancel()
 	type result struct {
 		*Turn
 		Loaded
+		patience *calls.Patience
 	}
 	results := make(chan result, len(turns)) // so that a slow owner does not hold up the loader
 	began := ls.cfg.Clock.Uptime()
@@ -99,8 +102,13 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 		}
 		if !turns[i].ending.Swap(true) { // the first result counts
 			ls.ofKey.Free(turns[i].privateKey())
-			ns.Counts.LoadTime.Add(int64(ls.cfg.Clock.Uptime() - began))
-			results <- result{turns[i], r}
+			took := ls.cfg.Clock.Uptime() - began
+			ns.Counts.LoadTime.Add(int64(took))
+			wasCutShort := errors.Is(r.Err, ErrCallerLeft) || errors.Is(r.Err, context.Canceled) || errors.Is(r.Err, context.DeadlineExceeded)
+			if !wasCutShort {
+				ns.LoadTime.Add(took)
+			}
+			results <- result{turns[i], r, by.patienceOfResult(ns)}
 		}
 	}
 	failAll := func(err error) {
@@ -129,7 +137,7 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 	errs := make([]error, len(turns))
 	tasks.EachKey(len(turns), func(i int) {
 		next := <-results
-		ls.settle(context.WithoutCancel(ctx), next.Turn, l, &next.Loaded)
+		ls.settle(context.WithoutCancel(ctx), next.Turn, l, &next.Loaded, next.patience)
 		errs[i] = next.Turn.err
 	})
 	close(settled)
@@ -140,7 +148,7 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 // keepTurns tells the owners that the turns go on, until one of the channels is ready. It reports
 // whether that was ended.
 func (ls *Loads) keepTurns(turns []*Turn, ended <-chan struct{}, overdue <-chan time.Time) bool {
-	tick := time.NewTicker(stillLoadingEvery)
+	tick := time.NewTicker(calls.StillLoadingEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -159,13 +167,13 @@ func (ls *Loads) keepTurns(turns []*Turn, ended <-chan struct{}, overdue <-chan 
 }
 
 // settle ends a turn with its result.
-func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
+func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded, p *calls.Patience) {
 	defer close(t.done)
 	t.found, t.err = r.Found, r.Err
 	t.found.Source = calls.SourceLoaded
 	ns := t.Namespace
-	result := protocol.Loaded{TTL: calls.LeftUntil(r.Expires, ls.cfg.Clock.Uptime())}
-	result.Ended = result.TTL == protocol.AtOnce
+	var result protocol.Loaded
+	hasEnded := calls.LeftUntil(r.Expires, ls.cfg.Clock.Uptime()) == protocol.AtOnce
 	r.Unfit = cmp.Or(r.Unfit, gate.CheckKey(t.Key))
 	switch {
 	case t.hasMarkedTag(r):
@@ -174,7 +182,7 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 		if !t.Completes { // or a value that the source has lost would stay while any tag is marked
 			ls.expireOlder(ctx, t)
 		}
-		ls.endTurn(ctx, t, protocol.Loaded{Err: errUnfit})
+		ls.returnTurn(ctx, t)
 		return
 	case failure.IsMiss(r.Err) && t.Completes:
 		result.Err = errUnfit // the stored value stays
@@ -197,9 +205,9 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 	}
 	if t.Number != 0 {
 		ls.noteFailure(t)
-		ls.endTurn(ctx, t, result)
+		ls.storeResult(ctx, t, result, p)
 	}
-	if result.Ended { // the key has no value
+	if hasEnded { // the key has no value
 		t.found.Basis, t.found.Version = UnfitBasis, 0
 	}
 }
@@ -226,27 +234,4 @@ func (ls *Loads) expireOlder(ctx context.Context, t *Turn) {
 	defer cancel()
 	touch := t.Touching()
 	_, _ = ls.cfg.Calls.SendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.Want.Over})}, new(protocol.Answer))
-}
-
-// endTurn hands a result to the key's owner. If the owner does not answer, the result is not
-// stored.
-func (ls *Loads) endTurn(ctx context.Context, t *Turn, r protocol.Loaded) {
-	now := ls.cfg.Clock.Uptime()
-	r.From, r.Ref, r.Turn, r.Deadline = ls.cfg.ID, t.Ref(), t.Number, now+ownerTimeout
-	var a protocol.Answer
-	var err error
-	if t.Owner.Peer == nil {
-		start := func(c slots.Caller) protocol.Call { return ls.cfg.Slots.Loaded(c, r, now) }
-		err = ls.cfg.Calls.CallHere(ctx, &a, ownerTimeout, start, func(c protocol.Call) bool { return ls.cfg.Slots.GiveUp(ring.SlotOf(t.Hash), c) })
-	} else {
-		var reply []byte
-		reply, err = t.Owner.Peer.CallWithValue(ctx, codec.KindLoaded, codec.AppendLoaded(nil, t.Namespace.Name, t.Key, &r), ownerTimeout)
-		if err == nil {
-			err = ls.cfg.Calls.DecodeAnswer(reply, &a, t.Owner.ID)
-		}
-	}
-	if err == nil && a.Status == protocol.Written {
-		t.found.Version = a.Version
-		ls.cfg.Clock.Observe(a.Version)
-	}
 }

@@ -155,7 +155,12 @@ func (l *answerLane) use(c *wire.Conn) (unconfirmed []sentAnswer) {
 // run waits for the dial, and keeps the lane until it ends or is unused.
 func (l *answerLane) run(ctx context.Context) {
 	defer l.end()
+	isQueued := l.requests.Backlog().Bytes > 0 // then so is the invitation
 	c := l.awaitDial(ctx, answersWaitFor)
+	for waited := answersWaitFor; c == nil && isQueued && waited < DialFor; waited += answersWaitFor {
+		isQueued = l.requests.Backlog().Bytes > 0
+		c = l.awaitDial(ctx, answersWaitFor)
+	}
 	if c == nil {
 		l.use(nil)
 		c = l.awaitDial(ctx, invitationFor)

@@ -34,7 +34,8 @@ func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 }
 
 // CallWithValue is Call for a request that may be large, and that keeps no order with other frames.
-func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
+// For more, see wire.Pending.KeepOpen.
+func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration, more func() time.Duration) ([]byte, error) {
 	c := p.connForValue(p.Conn(), len(body))
 	if c == nil {
 		c = cmp.Or(p.bulk.lane.awaitDial(ctx), p.Conn())
@@ -43,6 +44,7 @@ func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, t
 	if err != nil {
 		return nil, err
 	}
+	r.KeepOpen(more)
 	r.Flush()
 	return r.Finish()
 }

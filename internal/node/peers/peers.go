@@ -98,7 +98,7 @@ func New(cfg Config) *Peers {
 	s.wire = wire.Config{
 		Protocol: cmp.Or(cfg.Speaks, codec.Protocol), Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
-		Flusher: wire.NewFlusher(), Receipts: true, Strained: s.strained.Load, Beat: cfg.Tasks.Beat,
+		Flusher: wire.NewFlusher(), Receipts: true, Strained: s.strained.Load, Flowed: s.onFlow, Beat: cfg.Tasks.Beat,
 	}
 	if cfg.Client {
 		s.wire.Hello = append(s.wire.Hello, helloClient)

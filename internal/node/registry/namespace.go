@@ -34,6 +34,7 @@ type Namespace struct {
 	Alone     tasks.Shared // loaders without a turn
 	Abandoned atomic.Int64 // how many loaders still run after their deadline
 	Hung      atomic.Int64 // how often this node has heard that a loader was abandoned
+	LoadTime  LoadTime
 	Updates   tasks.Queues // calls of Update that wait for others
 	Streaks   Streaks      // which keys need a permit for an Update
 

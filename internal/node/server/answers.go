@@ -61,8 +61,10 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 	fitToOlderCaller(c, a)
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
-	if full := s.replyWith(s.cfg.Peers.Reply, c, id, *buf); full && mayPutOff(a) {
+	if full := s.replyWith(s.cfg.Peers.Reply, c, id, *buf); full && a.Status == protocol.Found {
 		s.putOff(c, id)
+	} else if full {
+		s.cfg.Peers.CountDropped()
 	}
 	s.buffers.Give(buf)
 }
@@ -81,22 +83,22 @@ type replier func(c *wire.Conn, id uint32, body []byte) error
 // large values, and pieces of slots are asked for on a lane.
 func (s *Server) replierFor(kind wire.Kind) replier {
 	switch kind {
-	case codec.KindKeys, codec.KindTaggedKeys, codec.KindAsk:
+	case codec.KindKeys, codec.KindTaggedKeys:
 		return s.cfg.Peers.Reply
 	}
 	return (*wire.Conn).Reply
 }
 
-// replyWith sends an answer. If that fails, the connection has ended or its queue is full.
-// The caller notices by its deadline.
+// replyWith sends an answer, unless the connection's queue is full. If the connection has ended, the caller knows.
 func (s *Server) replyWith(send replier, c *wire.Conn, id uint32, body []byte) (full bool) {
 	s.traces.answered(c, id, nil)
 	err := send(c, id, body)
-	if err != nil {
+	full = errors.Is(err, wire.ErrOverloaded)
+	if err != nil && !full {
 		s.cfg.Peers.CountDropped()
 		s.cfg.Log.Debug("cluster: answer dropped", "err", err)
 	}
-	return errors.Is(err, wire.ErrOverloaded)
+	return full
 }
 
 // appendAnswer encodes an answer.

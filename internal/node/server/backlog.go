@@ -1,12 +1,14 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -31,7 +33,8 @@ func IsPutOff(err error) bool {
 	return errors.As(err, &refused) && refused.Code == codePutOff
 }
 
-// mayPutOff reports whether an answer has a value that can be read again. A loader's result may be stored nowhere.
+// mayPutOff reports whether an answer has a value that can be read again. A loader's result may be stored nowhere,
+// so it is put off only if the queue is full.
 func mayPutOff(a *protocol.Answer) bool { return a.Status == protocol.Found && !a.Loaded }
 
 // hasNoRoom reports whether an answer of that size would wait for too long.
@@ -45,10 +48,34 @@ func (s *Server) putOff(c *wire.Conn, id uint32) {
 		s.reply(c, id, &protocol.Answer{Status: protocol.NotExecuted})
 		return
 	}
+	s.refuseForRoom(c, id)
+}
+
+func (s *Server) refuseForRoom(c *wire.Conn, id uint32) {
 	s.traces.answered(c, id, errPutOff)
 	if c.Fail(id, codePutOff, "") != nil {
 		s.cfg.Peers.CountDropped()
 	}
+}
+
+// replyLater keeps the answer to an Ask until the connection has room, because a handler may not be safe to run twice.
+// If too many such answers wait, it tells the caller so.
+func (s *Server) replyLater(c *wire.Conn, id uint32, reply []byte, deadline time.Duration) {
+	if s.slowBytes.Load()+int64(len(reply)) > maxSlowBytes/2 {
+		s.refuseForRoom(c, id)
+		return
+	}
+	s.inBackground(reply, func(reply []byte, onReader bool) {
+		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), deadline-s.cfg.Clock.Uptime())
+		defer cancel()
+		for !onReader && ctx.Err() == nil {
+			tasks.Sleep(ctx, slots.TickEvery)
+			if full := s.replyWith(s.cfg.Peers.Reply, c, id, reply); !full {
+				return
+			}
+		}
+		s.refuseForRoom(c, id)
+	})
 }
 
 // putOffAsBackup puts off a single read if this node only backs its key up, and has other data to send. It reports whether it has.

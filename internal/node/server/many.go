@@ -74,18 +74,26 @@ func (m *manyCall) reply(s *Server) {
 		s.putOff(m.conn, m.id)
 		return
 	}
+	full := m.send(s, func(a *protocol.Answer) bool { return noRoom && mayPutOff(a) && len(a.Value) >= longAnswer })
+	if full && m.send(s, func(a *protocol.Answer) bool { return a.Status == protocol.Found }) {
+		s.cfg.Peers.CountDropped()
+	}
+}
+
+// send sends the answers, but lets the reader ask again for some keys. It reports whether the connection's queue is full.
+func (m *manyCall) send(s *Server, putsOff func(*protocol.Answer) bool) (full bool) {
 	buf := s.buffers.Take()
 	defer s.buffers.Give(buf)
 	for i := range m.answers { // nobody changes them any longer
 		a := &m.answers[i]
-		if noRoom && mayPutOff(a) && len(a.Value) >= longAnswer {
+		if putsOff(a) {
 			*a = protocol.Answer{Status: protocol.NotExecuted}
 		}
 		fitToOlderCaller(m.conn, a)
 		from := len(*buf)
 		*buf = codec.InsertLength(s.appendAnswer(*buf, a), from)
 	}
-	s.replyWith(s.cfg.Peers.Reply, m.conn, m.id, *buf)
+	return s.replyWith(s.cfg.Peers.Reply, m.conn, m.id, *buf)
 }
 
 func beginsOrEndsLoad(a protocol.Answer) bool {

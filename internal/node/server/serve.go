@@ -88,8 +88,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		id := r.ID
 		err = s.cfg.Changes(from, r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindChanges, id, reply, err) })
 	case codec.KindAsk:
-		id := r.ID
-		err = s.cfg.Ask(s.traces.contextOf(s.cfg.Tasks.Context(), c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindAsk, id, reply, err) })
+		err = s.onAsk(from, c, r)
 	default:
 		err = s.onWrite(from, c, r)
 	}
@@ -98,10 +97,23 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 
 // finish answers a request with a reply, or refuses it.
 func (s *Server) finish(from protocol.Member, c *wire.Conn, kind wire.Kind, id uint32, reply []byte, err error) {
-	if err == nil && id != 0 {
-		s.replyWith(s.replierFor(kind), c, id, reply)
+	if err != nil || id == 0 {
+		s.refuse(from, c, id, err)
+	} else if full := s.replyWith(s.replierFor(kind), c, id, reply); full {
+		s.cfg.Peers.CountDropped()
 	}
-	s.refuse(from, c, id, err)
+}
+
+// onAsk hands a request to the application.
+func (s *Server) onAsk(from protocol.Member, c *wire.Conn, r wire.Request) error {
+	id, deadline := r.ID, s.cfg.Clock.Uptime()+s.timeForWrite(r)
+	return s.cfg.Ask(s.traces.contextOf(s.cfg.Tasks.Context(), c, id), r.Body, func(reply []byte, err error) {
+		if err != nil || id == 0 {
+			s.refuse(from, c, id, err)
+		} else if full := s.replyWith(s.cfg.Peers.Reply, c, id, reply); full {
+			s.replyLater(c, id, reply, deadline)
+		}
+	})
 }
 
 // refuse answers a request that is malformed or that cannot be executed.

@@ -125,12 +125,12 @@ func (ms *marks) decode(entry string, f *calls.Found, err error) ([]heldMark, er
 	return liveMarks(f.Value, ms.markBytes(entry), time.Now().Add(left)), nil
 }
 
-// read returns what the marks say of each key's hash.
-func (ms *marks) read(ctx context.Context, hashes ...uint64) []loading.Marks {
+// read returns what the marks say of each key's hash. p may be nil.
+func (ms *marks) read(ctx context.Context, p *calls.Patience, hashes ...uint64) []loading.Marks {
 	if len(hashes) == 0 {
 		return nil
 	}
-	live, errs := ms.readEntries(ctx, hashes...)
+	live, errs := ms.readEntries(ctx, p, hashes...)
 	ofCache := withMarks(loading.Marks{Err: errs[0]}, live[0])
 	all := make([]loading.Marks, len(hashes))
 	for i := range all {
@@ -158,7 +158,7 @@ func withMarks(m loading.Marks, live []heldMark) loading.Marks {
 
 // readEntries returns the marks of the cache and then those of each key's hash, or why they are not known.
 // A backup may answer with an entry, but only an owner with a miss.
-func (ms *marks) readEntries(ctx context.Context, hashes ...uint64) ([][]heldMark, []error) {
+func (ms *marks) readEntries(ctx context.Context, p *calls.Patience, hashes ...uint64) ([][]heldMark, []error) {
 	live := make([][]heldMark, 1+len(hashes))
 	ns, err := ms.register()
 	if err != nil {
@@ -176,7 +176,7 @@ func (ms *marks) readEntries(ctx context.Context, hashes ...uint64) ([][]heldMar
 		hash := ns.Hasher.Hash(entry)
 		if ms.parts.Memory.Find(ns, hash, entry, &got[i].Hit) == 0 || ms.parts.Gate.IsShut() {
 			got[i] = calls.Found{}
-			b.AddRead(*calls.Reading(ns, hash, entry, codec.Want{Near: protocol.NoLease}), &got[i], &errs[i])
+			b.AddRead(calls.Reading(ns, hash, entry, codec.Want{Near: protocol.NoLease}).With(p), &got[i], &errs[i])
 		}
 	}
 	b.Run(ctx)

@@ -60,7 +60,7 @@ func (u *update[V]) awaitMarks(ctx context.Context, hash uint64) error {
 		return held.id != lately && (named || slices.ContainsFunc(first, held.continues))
 	}
 	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); ; {
-		live, errs := u.c.marks.readEntries(ctx, hash)
+		live, errs := u.c.marks.readEntries(ctx, nil, hash)
 		err := cmp.Or(errs...)
 		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
 			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
@@ -100,7 +100,7 @@ func (u *update[V]) missAgain(ctx context.Context, r *round, f *calls.Found) err
 	}
 	c := u.c
 	before := c.miss(ctx, u.key)
-	marks := c.marks.read(ctx, r.hash)[0]
+	marks := c.marks.read(ctx, nil, r.hash)[0]
 	if before.Basis == (protocol.Basis{}) || marks.Err != nil {
 		return nil
 	}

@@ -1,0 +1,91 @@
+package loading
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// A result that does not reach its owner is loaded again. So it waits for room, on the connection and at the owner,
+// as long as a load is worth. Its turn is renewed meanwhile, and its callers wait, which bounds the memory of such results.
+
+// longResult is the size from which a result may be slow on its way, although its owner is healthy.
+const longResult = 4 << 10
+
+// storeResult ends a turn with a value, or with a miss or an error.
+func (ls *Loads) storeResult(ctx context.Context, t *Turn, r protocol.Loaded, p *calls.Patience) {
+	isLong := len(r.Value) >= longResult
+	waitsFor := func() time.Duration { // it takes no lock
+		isOverdue := t.Owner.Peer != nil && t.Owner.Peer.Overdue()
+		if !isLong || isOverdue || ls.cfg.Tasks.Context().Err() != nil {
+			return 0
+		}
+		return min(p.Left(), gate.FirstRetry)
+	}
+	for pause := backoff.New(gate.FirstRetry, ownerTimeout); ; {
+		for t.Owner.Peer != nil && waitsFor() > 0 && t.Owner.Peer.IsCongested(len(r.Value)) {
+			tasks.Sleep(ls.cfg.Tasks.Context(), gate.FirstRetry)
+		}
+		r.TTL = calls.LeftUntil(t.found.Expires, ls.cfg.Clock.Uptime())
+		r.Ended = r.TTL == protocol.AtOnce
+		status, err := ls.endTurn(ctx, t, r, waitsFor)
+		lacksRoom := status == protocol.Overloaded || errors.Is(err, wire.ErrOverloaded)
+		lacksAuthority := status == protocol.NotExecuted && isLong && t.Want.Over == 0 // as happens to an owner in a burst
+		if !lacksRoom && !lacksAuthority {
+			if err != nil {
+				t.Namespace.Counts.StandIns.Add(1)
+			}
+			return
+		}
+		left := p.Begun + p.Silent - ls.cfg.Clock.Uptime()
+		if waitsFor() > 0 {
+			left = max(left, p.Left())
+		}
+		next := pause.Next()
+		if left < next {
+			t.Namespace.Counts.StandIns.Add(1)
+			ls.returnTurn(ctx, t)
+			return
+		}
+		tasks.Sleep(ls.cfg.Tasks.Context(), next)
+	}
+}
+
+// returnTurn ends a turn without a result. The readers that wait for it query for themselves.
+func (ls *Loads) returnTurn(ctx context.Context, t *Turn) {
+	_, _ = ls.endTurn(ctx, t, protocol.Loaded{Err: errUnfit}, nil) // otherwise the turn expires
+}
+
+// endTurn hands a result to the key's owner. If the owner does not answer, the result is not
+// stored. For waitsFor, see wire.Pending.KeepOpen.
+func (ls *Loads) endTurn(ctx context.Context, t *Turn, r protocol.Loaded, waitsFor func() time.Duration) (protocol.Status, error) {
+	now := ls.cfg.Clock.Uptime()
+	r.From, r.Ref, r.Turn, r.Deadline = ls.cfg.ID, t.Ref(), t.Number, now+ownerTimeout
+	var a protocol.Answer
+	var err error
+	if t.Owner.Peer == nil {
+		start := func(c slots.Caller) protocol.Call { return ls.cfg.Slots.Loaded(c, r, now) }
+		err = ls.cfg.Calls.CallHere(ctx, &a, ownerTimeout, start, func(c protocol.Call) bool { return ls.cfg.Slots.GiveUp(ring.SlotOf(t.Hash), c) })
+	} else {
+		var reply []byte
+		reply, err = t.Owner.Peer.CallWithValue(ctx, codec.KindLoaded, codec.AppendLoaded(nil, t.Namespace.Name, t.Key, &r), ownerTimeout, waitsFor)
+		if err == nil {
+			err = ls.cfg.Calls.DecodeAnswer(reply, &a, t.Owner.ID)
+		}
+	}
+	if err == nil && a.Status == protocol.Written {
+		t.found.Version = a.Version
+		ls.cfg.Clock.Observe(a.Version)
+	}
+	return a.Status, err
+}

@@ -1,0 +1,30 @@
+package registry
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// LoadTime is how long the loaders of a cache have lately taken on this node. It is safe for concurrent use.
+type LoadTime struct {
+	recent   atomic.Int64 // a moving average; of two samples at the same moment, one may be lost
+	probedAt atomic.Int64
+}
+
+// Recent returns 0 before the first load has ended.
+func (l *LoadTime) Recent() time.Duration { return time.Duration(l.recent.Load()) }
+
+// Add notes the duration of a load.
+func (l *LoadTime) Add(took time.Duration) {
+	if recent := l.Recent(); recent != 0 {
+		took = recent + (took-recent)/4
+	}
+	l.recent.Store(int64(max(took, 1)))
+}
+
+// ClaimProbe picks one caller in each period, which then runs a loader to measure it.
+func (l *LoadTime) ClaimProbe(now, period time.Duration) bool {
+	last := l.probedAt.Load()
+	isDue := last == 0 || now >= time.Duration(last)+period
+	return isDue && l.probedAt.CompareAndSwap(last, int64(now))
+}
