@@ -63,6 +63,8 @@ type CacheStats struct {
 	// LoadsMarked are those of Loads whose result was not stored, because a Change of the key was under way, or
 	// because this could not be ruled out. A shared cache also counts a load that had to queue behind other queries of its key.
 	LoadsMarked uint64 `json:"loads_marked"`
+	// LoadsStandIn are those of Loads that stood in for a silent or busy owner, or whose result it did not take in time.
+	LoadsStandIn uint64 `json:"loads_stand_in"`
 	// TagsForgotten counts invalidated tags that did not fit into this node's memory. The cache's
 	// older tagged entries are removed with them.
 	TagsForgotten uint64 `json:"tags_forgotten"`
@@ -135,7 +137,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		RefreshFailures: c.RefreshFailures.Load(), RemovalsPending: int(c.RemovalsPending.Load()), RemovalsDropped: c.RemovalsDropped.Load(),
 		LoadTime: time.Duration(c.LoadTime.Load()), MissesEvicted: c.MissesEvicted.Load(), HitsUnusable: c.HitsUnusable.Load(),
 		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
-		Incomplete: c.Incomplete.Load(), LoadsMarked: c.LoadsMarked.Load(),
+		Incomplete: c.Incomplete.Load(), LoadsMarked: c.LoadsMarked.Load(), LoadsStandIn: c.StandIns.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
 		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),
 	}

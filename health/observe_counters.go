@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -94,6 +95,10 @@ func (o *observer) observeCounters(r *reading, x *facts) {
 	for cache, c := range r.applicationCaches {
 		if c.Protected && c.CopiesMissing > 0 {
 			o.hold(finding{Name: copiesMissing, Subject: cache, Detail: fmt.Sprintf("%s had no room for about %s entries of %s.", o.Node, words.Number(c.CopiesMissing), cache)})
+		}
+		base := cacheIn(&o.lastWindow, cache)
+		if standIns := excess(c.LoadsStandIn, base.LoadsStandIn); standIns > 0 && 10*standIns >= excess(c.Loads, base.Loads) {
+			o.hold(finding{Name: loadsStandIn, Subject: cmp.Or(cache, "(others)")})
 		}
 		if c != cacheIn(&o.last, cache) {
 			o.observeCache(cache, c)

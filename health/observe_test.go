@@ -100,6 +100,33 @@ func TestEveryCounterIsTold(t *testing.T) {
 	}
 }
 
+func TestOnlyALastingShareOfStandInsCounts(t *testing.T) {
+	for _, c := range []struct {
+		percent uint64
+		lasts   time.Duration
+		want    string
+	}{
+		{100, 10 * time.Second, ""},
+		{9, time.Hour, ""},
+		{10, time.Hour, "amber Loaded values of c are not stored"},
+	} {
+		d := newDesk()
+		var counted cacheStats
+		var worst string
+		for at := time.Duration(0); at < 3*time.Minute; at += 2 * time.Second {
+			if at < c.lasts {
+				counted.Loads += 100
+				counted.LoadsStandIn += c.percent
+			}
+			v := d.read(2*time.Second, reading{Stats: cluster.Stats{Caches: map[string]cacheStats{"c": counted}}})
+			worst = max(worst, summary(v.Conditions))
+		}
+		if worst != c.want {
+			t.Errorf("%d %% for %v: it says %q, want %q", c.percent, c.lasts, worst, c.want)
+		}
+	}
+}
+
 func TestStateCountsOnlyIfItLasts(t *testing.T) {
 	for want, r := range map[string]reading{
 		"red Not ready: a":                       {notReady: errors.New("cluster: joining")},

@@ -284,6 +284,12 @@ var table = []rule{
 		next:  "Check the loader's database.",
 	},
 	{
+		name: loadsStandIn, level: Amber, about: aCache, after: 2 * time.Minute,
+		title: "Loaded values of {subjects} are not stored",
+		means: "At least 10 % of the loads stand in for an owner that is silent or too busy, so their keys are loaded again.",
+		next:  "Give the nodes more CPU and bandwidth, or make the values smaller.",
+	},
+	{
 		name: refusalsInDoubt, level: Amber, noun: "write", about: aCache, lasts: 15 * time.Minute, hiddenBy: manyRefusalsInDoubt,
 		title: "{count} refused in doubt",
 		means: "KeepDeleted refused writes because it could not rule out a deletion.",

@@ -101,6 +101,8 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.LoadsShared) }),
 	ofCache(counter, "loads_marked_total", "Loads not stored because a Change of the key, a tag or the cache may have been in progress. A shared cache also counts loads that queued behind other queries for their key.",
 		func(s *cluster.CacheStats) float64 { return float64(s.LoadsMarked) }),
+	ofCache(counter, "loads_stand_in_total", "Loads that stood in for a silent or busy owner, or whose result it did not take in time.",
+		func(s *cluster.CacheStats) float64 { return float64(s.LoadsStandIn) }),
 	ofCache(counter, "refreshes_failed_total", "Refreshes whose loader failed or took too long. The old value is still served.",
 		func(s *cluster.CacheStats) float64 { return float64(s.RefreshFailures) }),
 	ofCache(gauge, "waiters", "Calls of Wait and Watch in progress.",
