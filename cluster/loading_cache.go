@@ -12,7 +12,9 @@ import (
 	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
-// NewLoadingCache opens a shared cache in front of a database. It needs Options.Load or LoadMany. It is like [NewCache],
+var errNoLoader = errors.New("cluster: Get and GetMany of a NewLoadingCache need Options.Load or LoadMany: set one, or call GetOrLoad")
+
+// NewLoadingCache opens a shared cache in front of a database. It is like [NewCache],
 // but has the defaults of package local, and its own codec:
 //
 //   - LoadContext: a loader sees none of its caller's context values, such as a transaction.
@@ -20,6 +22,8 @@ import (
 //   - TTL: an hour. With TTLOf or Fresh there is no default, and Fresh alone logs a warning.
 //   - NegativeTTL: a minute, or TTL or Fresh if that is shorter. So name the key of an inserted row in its Change too.
 //   - ChangeTimeout: 5 s, which allows [Node.Change].
+//
+// Without Options.Load and LoadMany, use [Cache.GetOrLoad]. Get and GetMany then fail.
 //
 // A negative duration turns its option off, except LoadTimeout, which cannot be off.
 // If Load or the function of a GetOrLoad returns sql.ErrNoRows, the source has no value, and the callers get [ErrNotFound].
@@ -32,9 +36,6 @@ import (
 func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if n == nil {
 		return nil, errors.New("cluster: NewLoadingCache needs a node")
-	}
-	if o.Load == nil && o.LoadMany == nil {
-		return nil, errors.New("cluster: NewLoadingCache needs Options.Load or LoadMany")
 	}
 	if o.Fresh > 0 && o.TTL == 0 && o.TTLOf == nil {
 		node.Of(n).Parts().Config.Logger.Warn("cluster: a cache has Fresh but no TTL, so a seldom-read value can be of any age. "+
@@ -55,6 +56,7 @@ func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], erro
 	c, err := openCache(n, name, checked)
 	if err == nil {
 		c.noRowsIsMiss = true
+		c.lacksLoader = o.Load == nil && o.LoadMany == nil
 	}
 	return c, err
 }

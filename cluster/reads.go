@@ -18,6 +18,9 @@ import (
 //
 // If the key is too long for the cache, a loader still answers. Its result is not stored.
 func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
+	if c.lacksLoader {
+		return *new(V), c.cache.FailRead(errNoLoader)
+	}
 	v, err := c.cache.Get(ctx, key)
 	if err != nil { // saves a hit one call
 		err = c.adviseRead(ctx, err)
@@ -32,6 +35,7 @@ func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 // load also refreshes a value that is older than Options.Fresh. It may use the request's variables, so that
 // happens within the call, unless Options.DetachGetOrLoad is set. The call returns the new value, or the
 // old one if load fails or ctx ends, unless that has expired by then. Other callers get the old value meanwhile.
+// A caller whose deadline leaves less time than two recent loads took gets the old value at once.
 //
 // After a miss, load goes on if ctx ends. With a context of Gin, Fiber or fasthttp it is canceled instead,
 // and its result is dropped. With any other context it must not use memory that a later request overwrites.
@@ -47,6 +51,9 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 // GetMany returns the values of the others, and a *KeysError. Below Config.Fence all keys fail.
 // If 64 of its calls of Load wait for a later key of the same GetMany, they fail after LoadTimeout.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
+	if c.lacksLoader {
+		return nil, c.cache.FailRead(errNoLoader)
+	}
 	values, err := c.cache.GetMany(ctx, keys)
 	return values, c.adviseRead(ctx, err)
 }

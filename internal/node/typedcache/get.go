@@ -32,6 +32,9 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 	return c.get(ctx, key, l, bareMiss, &f)
 }
 
+// FailRead counts a read that cannot be made, and returns its error.
+func (c *Cache[V]) FailRead(err error) error { return calls.Counted(c.known(), nil, err) }
+
 // missKind says what a caller needs to know of a key without a value.
 type missKind bool
 

@@ -309,7 +309,6 @@ func TestLoadingCacheRefusesWhatCannotWork(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		n := harness.StartNodes(t, 1, nil)[0]
 		wantRefused(t, nil, cluster.Options[int]{Load: returns(1)}, "NewLoadingCache needs a node")
-		wantRefused(t, n, cluster.Options[int]{}, "needs Options.Load or LoadMany")
 		wantRefused(t, n, cluster.Options[int]{Load: returns(1), LoadTimeout: -1}, "LoadTimeout")
 		_, err := cluster.NewLoadingCache(n, "kept", cluster.Options[int]{Load: returns(1), NeverEvict: true})
 		if err == nil || !strings.HasSuffix(err.Error(), "cannot have a loader") {
