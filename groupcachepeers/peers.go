@@ -13,9 +13,11 @@
 //	thumbnails := groupcache.NewGroup("thumbnails", 64<<20, getter)
 //
 // Every process creates the same groups. The owner of a key runs the getter, and the others
-// ask it. A process runs its own getter if the owner has not answered within
-// Config.RequestTimeout, has no such group, or returns an error. It also does so for values longer
-// than Config.MaxValue. A getter may take up to cluster.DefaultLoadTimeout at the owner.
+// ask it. They wait for up to cluster.DefaultLoadTimeout, unless the owner seems to hang.
+//
+// A process runs its own getter if the owner does not answer, has no such group, or returns an error. It also does so for
+// values longer than Config.MaxValue. The node's log names the cause. At the owner, the getter's context
+// has no values, because nothing takes the place of HTTPPool.Context.
 //
 // The values are groupcache's: they are in its memory, and cannot be changed or deleted. For
 // values that change use a cluster.Cache.
@@ -25,13 +27,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"strings"
+	"sync"
 
 	"github.com/golang/groupcache"
 	pb "github.com/golang/groupcache/groupcachepb"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/quietlog"
 )
 
 // service is the name under which nodes answer for their groups.
@@ -80,8 +86,40 @@ func (p peer) Get(ctx context.Context, _ *pb.GetRequest, out *pb.GetResponse) (e
 	if ctx.Value(answering{p.request}) != nil {
 		return errMoved
 	}
-	out.Value, err = p.node.Ask(ctx, p.name, service, p.request)
+	out.Value, err = node.Of(p.node).Asks.AskPatiently(ctx, p.name, service, p.request)
+	if err != nil && ctx.Err() == nil {
+		p.logFallback(err)
+	}
 	return err
+}
+
+// fallbackLog is the log of a node, with one line for each cause in some seconds.
+type fallbackLog struct {
+	once sync.Once
+	*slog.Logger
+}
+
+func (p peer) logFallback(err error) {
+	n := node.Of(p.node)
+	log := node.Attached[fallbackLog](n)
+	log.once.Do(func() { log.Logger = quietlog.New(n.Parts().Config.Logger, 1, quietlog.Message) })
+	group, _, _ := strings.Cut(p.request, "/")
+	log.Warn("groupcachepeers: this process runs the getter for another one's key, because "+causeOf(err), "group", group, "owner", p.name)
+}
+
+// causeOf describes why the owner has not sent a value. It never quotes the error, which may be the getter's and have a key.
+func causeOf(err error) string {
+	switch text := err.Error(); {
+	case errors.Is(err, cluster.ErrUnavailable), errors.Is(err, cluster.ErrOverloaded), errors.Is(err, cluster.ErrClosed):
+		return "the owner has not answered"
+	case strings.Contains(text, "Config.MaxValue"):
+		return "the value is longer than Config.MaxValue"
+	case strings.Contains(text, "has no group"):
+		return "the owner has no such group"
+	case strings.Contains(text, errMoved.Error()):
+		return "the key has just moved"
+	}
+	return "the getter has failed at the owner, where its context has no values"
 }
 
 // serve answers what other nodes ask.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 var groups atomic.Int64
@@ -106,6 +107,42 @@ func TestErrors(t *testing.T) {
 		}
 		if c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("error %v, want %q", err, c.want)
+		}
+	}
+}
+
+// The getter outlasts the time of any other request.
+func TestSlowGetterIsAskedOnce(t *testing.T) {
+	const requestTimeout = 100 * time.Millisecond
+	nodes := start(t, 2, func(c *cluster.Config) { c.RequestTimeout = requestTimeout })
+	g := newGroup(func(context.Context, string) (string, error) {
+		time.Sleep(3 * requestTimeout)
+		return "v", nil
+	})
+	v, _, err := ask(context.Background(), nodes[0], g.Name(), remoteKey(nodes[0], g.Name()))
+	if requests := g.Stats.ServerRequests.Get(); v != "v" || requests != 1 {
+		t.Errorf("got %q, %v after %d requests", v, err, requests)
+	}
+}
+
+func TestFallbacksAreLoggedWithoutTheKey(t *testing.T) {
+	const maxValue = 100_000
+	var log harness.NodeLog
+	nodes := start(t, 2, harness.LogTo(&log), func(c *cluster.Config) { c.MaxValue = maxValue })
+	fails := newGroup(func(_ context.Context, key string) (string, error) { return "", fmt.Errorf("no row has %s", key) })
+	large := newGroup(func(context.Context, string) (string, error) { return strings.Repeat("v", maxValue+1), nil })
+	for group, cause := range map[string]string{
+		fails.Name(): "the getter has failed",
+		large.Name(): "longer than Config.MaxValue",
+		"nothing":    "no such group",
+	} {
+		key := remoteKey(nodes[0], group)
+		const requests = 10
+		for range requests {
+			_, _, _ = ask(context.Background(), nodes[0], group, key)
+		}
+		if lines := log.Count(cause); lines == 0 || lines == requests || log.Count(key) > 0 {
+			t.Errorf("want %q, but not for each request, and not %q. The log has:\n%s", cause, key, &log)
 		}
 	}
 }

@@ -22,7 +22,7 @@ var nodeLayers = []struct{ name, imports string }{
 	{"loading", "calls callback gate slots"},
 	{"listing", "calls asks callback gate server members roster peers slots"},
 	{"calls", "hotkeys callback gate server memory client members peers slots"},
-	{"asks", "callback gate members"},
+	{"asks", "callback gate server members peers"},
 	{"journal", "gate client members roster peers"},
 	{"hotkeys", ""},
 	{"callback", "gate"},

@@ -17,6 +17,10 @@ import (
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Config is what the package needs of the node.
@@ -65,6 +69,46 @@ type handler struct {
 
 // Ask is documented at cluster.Node.Ask.
 func (s *Services) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
+	p, err := s.peerFor(member, request)
+	if err != nil {
+		return nil, err
+	}
+	return ask(ctx, p, service, request, s.cfg.Gate.Timeout(ctx))
+}
+
+// AskPatiently is Ask for a service that may be slow, and safe to ask twice. It waits as long as the member's
+// function may take, unless the member seems to hang. It asks again only if the answer had no room.
+func (s *Services) AskPatiently(ctx context.Context, member, service, request string) ([]byte, error) {
+	p, err := s.peerFor(member, request)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := requestctx.WithTimeout(ctx, s.cfg.HandleTimeout)
+	defer cancel()
+	var hangs atomic.Bool
+	var watching sync.WaitGroup
+	watching.Go(func() { // ends with the call
+		for ctx.Err() == nil && !p.Overdue() {
+			tasks.Sleep(ctx, gate.LastRetry)
+		}
+		hangs.Store(ctx.Err() == nil)
+		cancel()
+	})
+	answer, err := ask(ctx, p, service, request, s.cfg.HandleTimeout)
+	for server.IsPutOff(err) {
+		tasks.Sleep(ctx, gate.LastRetry)
+		answer, err = ask(ctx, p, service, request, s.cfg.HandleTimeout)
+	}
+	cancel()
+	watching.Wait()
+	if err != nil && hangs.Load() {
+		return nil, fmt.Errorf("%w: %s seems to hang", failure.ErrUnavailable, member)
+	}
+	return answer, err
+}
+
+// peerFor returns the member to which a request may be sent.
+func (s *Services) peerFor(member, request string) (*peers.Peer, error) {
 	if s.cfg.Gate.IsShut() {
 		return nil, failure.ErrClosed
 	}
@@ -76,9 +120,16 @@ func (s *Services) Ask(ctx context.Context, member, service, request string) ([]
 	if !ok || v.Holders[i].Peer == nil {
 		return nil, fmt.Errorf("%w: no other active member is called %q", failure.ErrUnavailable, member)
 	}
-	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), s.cfg.Gate.Timeout(ctx))
+	return v.Holders[i].Peer, nil
+}
+
+func ask(ctx context.Context, p *peers.Peer, service, request string, timeout time.Duration) ([]byte, error) {
+	b, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), timeout)
+	if server.IsPutOff(err) {
+		return nil, fmt.Errorf("%w: %s has no room for the answer: %w", failure.ErrOverloaded, p.Name, err)
+	}
 	if err != nil {
-		return nil, failure.CallError(err, member)
+		return nil, failure.CallError(err, p.Name)
 	}
 	return b, nil
 }
