@@ -16,6 +16,7 @@
 //	audits_test.go      the steps that demand something at one point of a run
 //	reports_test.go     the steps that check Stats and logs
 //	stops_test.go       the steps that stop all nodes, and start them again
+//	bursts_test.go      draws bursts of large values on narrow links, and counts the loads
 //	written_test.go     plays the plans in testdata
 //	draw_test.go        draws a plan from a seed
 //	draw_usual_test.go  draws what users run, and the faults that the guarantees cover
