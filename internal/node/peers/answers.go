@@ -78,7 +78,7 @@ func (s *Peers) Reply(c *wire.Conn, id uint32, body []byte) error {
 }
 
 func holdsUpOthers(c *wire.Conn, size int) bool {
-	return c.Backlog().Bytes > 0 || c.TimeFor(size) > longWait
+	return c.Backlog().Bytes > 0 || size > manyBytes || c.TimeFor(size) > longWait
 }
 
 // ReplyBacklog returns what a Reply of that size would wait behind.
