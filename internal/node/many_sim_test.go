@@ -96,3 +96,30 @@ func TestSimGetManyWaitsForAHandoff(t *testing.T) {
 		}
 	})
 }
+
+// A node has got a lease that it never uses. Its later batches must let that expire.
+func TestSimBatchDoesNotRenewAnEarlierLease(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		s.Settled()
+		load := func(context.Context, string) ([]byte, error) { return []byte("value"), nil }
+		caches := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "leased", cluster.Options[[]byte]{Load: load})
+		inside := node.Of(nodes[0].Node).Inside()
+		if _, err := caches[0].Get(context.Background(), "another"); err != nil {
+			s.Errorf("the first read: %v", err)
+		}
+		ns := node.Behind(caches[0]).Namespace()
+		read := *calls.Reading(ns, ns.Hasher.Hash("key"), "key", codec.Want{Load: true})
+		var found calls.Found
+		if err := inside.Calls.Read(context.Background(), &read, &found); found.Grant == nil {
+			s.Errorf("no lease: %v", err)
+		}
+		begun := time.Now()
+		time.Sleep(time.Millisecond)
+		stop := inside.Calls.RenewTurns(1, func(int) calls.Op { return read })
+		defer stop()
+		if _, err := caches[1].Get(context.Background(), "key"); err != nil || time.Since(begun) > 2*time.Second {
+			s.Errorf("the next reader has waited for %v: %v", time.Since(begun), err)
+		}
+	})
+}

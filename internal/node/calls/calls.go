@@ -81,14 +81,14 @@ type Engine struct {
 	batches sync.Pool // of *batch
 	timers  timerPool
 	flights flights
-	grants  *lru.Cache[uint64, TurnID] // by the hash of the key
+	grants  *lru.Cache[uint64, lastGrant] // by the hash of the key
 }
 
 // New returns an engine.
 func New(cfg Config) *Engine {
 	e := &Engine{cfg: cfg}
 	e.locals.New = func() any { return make(server.LocalCall, 1) }
-	e.grants, _ = lru.New[uint64, TurnID](recentGrants) // fails only for a size below 1
+	e.grants, _ = lru.New[uint64, lastGrant](recentGrants) // fails only for a size below 1
 	return e
 }
 

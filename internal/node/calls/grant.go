@@ -3,6 +3,7 @@ package calls
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -21,6 +22,12 @@ type TurnID struct {
 	Owner  protocol.Member
 	Hash   uint64
 	Number uint64
+}
+
+// lastGrant is the last turn that this node has got for a key.
+type lastGrant struct {
+	TurnID
+	at time.Duration
 }
 
 // recentGrants is for how many keys a node knows its last turn. That matters only until the turn's first renewal.

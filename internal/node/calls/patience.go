@@ -161,27 +161,32 @@ func (e *Engine) ValuesFlow(o *Op) bool {
 }
 
 // RenewTurns keeps the turns that some keys of a call get while it still waits for its other keys. Call stop afterwards.
+// It leaves earlier turns alone, or a row of calls could keep one for ever that nobody uses.
 func (e *Engine) RenewTurns(count int, read func(i int) Op) (stop func()) {
-	stopped := make(chan struct{})
-	var renewing sync.WaitGroup
-	renewing.Go(func() { // ends with stop
-		for {
-			select {
-			case <-stopped:
-				return
-			case <-time.After(StillLoadingEvery):
-			}
-			for i := range count {
-				o := read(i)
-				owner := e.cfg.Members.View().Owner(ring.SlotOf(o.Hash))
-				if turn, ok := e.grants.Peek(o.Hash); ok && owner != nil && owner.ID == turn.Owner {
-					e.TellOfTurn(protocol.StillLoading, &o, Grant{Owner: owner, Number: turn.Number})
-				}
+	begun := e.cfg.Clock.Uptime()
+	var mu sync.Mutex // guards timer, which is nil after stop
+	var timer *time.Timer
+	mu.Lock()
+	defer mu.Unlock()
+	timer = time.AfterFunc(StillLoadingEvery, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if timer == nil {
+			return
+		}
+		for i := range count {
+			o := read(i)
+			owner := e.cfg.Members.View().Owner(ring.SlotOf(o.Hash))
+			if turn, ok := e.grants.Peek(o.Hash); ok && turn.at >= begun && owner != nil && owner.ID == turn.Owner {
+				e.TellOfTurn(protocol.StillLoading, &o, Grant{Owner: owner, Number: turn.Number})
 			}
 		}
+		timer.Reset(StillLoadingEvery)
 	})
 	return func() {
-		close(stopped)
-		renewing.Wait()
+		mu.Lock()
+		defer mu.Unlock()
+		timer.Stop()
+		timer = nil
 	}
 }

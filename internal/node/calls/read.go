@@ -126,7 +126,7 @@ func (e *Engine) heard(o *Op, h *members.Holder, a *protocol.Answer, err error, 
 		return fmt.Errorf("%w: %s speaks of a loader, and this call has none", failure.ErrUnavailable, h.Name)
 	case a.Status == protocol.YourTurn:
 		f.Grant = &Grant{Owner: h, Number: a.Turn}
-		e.grants.Add(o.Hash, TurnID{Owner: h.ID, Hash: o.Hash, Number: a.Turn})
+		e.grants.Add(o.Hash, lastGrant{TurnID{Owner: h.ID, Hash: o.Hash, Number: a.Turn}, e.cfg.Clock.Uptime()})
 	case a.Status == protocol.Loading:
 		f.Loading = true
 		f.Awaited = &TurnID{Owner: h.ID, Hash: o.Hash, Number: a.Turn}
