@@ -25,18 +25,25 @@ const longResult = 4 << 10
 // storeResult ends a turn with a value, or with a miss or an error.
 func (ls *Loads) storeResult(ctx context.Context, t *Turn, r protocol.Loaded, p *calls.Patience) {
 	isLong := len(r.Value) >= longResult
-	waitsFor := func() time.Duration { // it takes no lock
-		isOverdue := t.Owner.Peer != nil && t.Owner.Peer.Overdue()
-		if !isLong || isOverdue || ls.cfg.Tasks.Context().Err() != nil {
+	peer, expires := t.Owner.Peer, t.found.Expires
+	worth := func() time.Duration { // of further waiting; it takes no lock
+		hasEnded := calls.LeftUntil(expires, ls.cfg.Clock.Uptime()) == protocol.AtOnce
+		if hasEnded || peer != nil && peer.Overdue() || ls.cfg.Tasks.Context().Err() != nil {
 			return 0
 		}
-		return min(p.Left(), gate.FirstRetry)
+		return p.Left()
+	}
+	waitsFor := func() time.Duration { // without an answer
+		if !isLong || peer == nil || peer.FlowsFor() <= 0 && ls.cfg.Clock.Uptime() >= p.Begun+p.Silent {
+			return 0
+		}
+		return min(worth(), gate.FirstRetry)
 	}
 	for pause := backoff.New(gate.FirstRetry, ownerTimeout); ; {
-		for t.Owner.Peer != nil && waitsFor() > 0 && t.Owner.Peer.IsCongested(len(r.Value)) {
+		for waitsFor() > 0 && peer.IsCongested(len(r.Value)) {
 			tasks.Sleep(ls.cfg.Tasks.Context(), gate.FirstRetry)
 		}
-		r.TTL = calls.LeftUntil(t.found.Expires, ls.cfg.Clock.Uptime())
+		r.TTL = calls.LeftUntil(expires, ls.cfg.Clock.Uptime())
 		r.Ended = r.TTL == protocol.AtOnce
 		status, err := ls.endTurn(ctx, t, r, waitsFor)
 		lacksRoom := status == protocol.Overloaded || errors.Is(err, wire.ErrOverloaded)
@@ -47,12 +54,8 @@ func (ls *Loads) storeResult(ctx context.Context, t *Turn, r protocol.Loaded, p 
 			}
 			return
 		}
-		left := p.Begun + p.Silent - ls.cfg.Clock.Uptime()
-		if waitsFor() > 0 {
-			left = max(left, p.Left())
-		}
 		next := pause.Next()
-		if left < next {
+		if worth() < next || err != nil && waitsFor() <= 0 {
 			t.Namespace.Counts.StandIns.Add(1)
 			ls.returnTurn(ctx, t)
 			return

@@ -173,7 +173,6 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded, p *c
 	t.found.Source = calls.SourceLoaded
 	ns := t.Namespace
 	var result protocol.Loaded
-	hasEnded := calls.LeftUntil(r.Expires, ls.cfg.Clock.Uptime()) == protocol.AtOnce
 	r.Unfit = cmp.Or(r.Unfit, gate.CheckKey(t.Key))
 	switch {
 	case t.hasMarkedTag(r):
@@ -207,7 +206,7 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded, p *c
 		ls.noteFailure(t)
 		ls.storeResult(ctx, t, result, p)
 	}
-	if hasEnded { // the key has no value
+	if calls.LeftUntil(r.Expires, ls.cfg.Clock.Uptime()) == protocol.AtOnce { // the key has no value
 		t.found.Basis, t.found.Version = UnfitBasis, 0
 	}
 }

@@ -310,3 +310,44 @@ func TestSimLargeSetsLeaveRoom(t *testing.T) {
 		withGet(g, g.images[1], elsewhere[1:])
 	})
 }
+
+// Large values for a paused backup fill the owner's room, so it refuses a result. The caller has no time to try again.
+func TestSimRefusedResultLeavesItsCallerInTime(t *testing.T) {
+	slow.NotShort(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		g := newGallery(s, 20_000, time.Millisecond)
+		owner, paused := g.nodes[0], g.nodes[2]
+		keys := g.keysAwayFrom(g.nodes[1], owner, 8)
+		key := g.keysAwayFrom(paused, owner, 1)[0]
+		paused.Freeze()
+		defer paused.Thaw()
+		var sets sync.WaitGroup
+		defer sets.Wait()
+		for _, key := range keys {
+			sets.Go(func() { _ = g.images[0].Set(context.Background(), key, make([]byte, 3<<20)) })
+		}
+		time.Sleep(5 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+		defer cancel()
+		image, err := g.images[1].Get(ctx, key)
+		g.check(key, image, err)
+		if used := owner.Stats().Traffic.WritingBytes; used < cluster.DefaultMemory/16 {
+			s.Errorf("the large values take only %d bytes", used)
+		}
+	})
+}
+
+// The way to the owner is cut while the loader runs.
+func TestSimResultDoesNotWaitForASilentOwner(t *testing.T) {
+	slow.NotShort(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		g := newGallery(s, 20_000, 100*time.Millisecond)
+		keys := g.keysAwayFrom(g.nodes[1], g.nodes[0], 1)
+		time.AfterFunc(g.takes/2, func() { g.Net.Cut(g.nodes[1].Host.Name(), g.nodes[0].Host.Name(), sim.BlackHole) })
+		begun := time.Now()
+		withGet(g, g.images[1], keys)
+		if took := time.Since(begun); took > g.takes+ownerTimeout+harness.Slack {
+			s.Errorf("the read took %v", took)
+		}
+	})
+}
