@@ -92,3 +92,18 @@ func TestLargeCallsLeaveRoom(t *testing.T) {
 		t.Errorf("without large calls, small ones take %d of %d", a.Used(), room)
 	}
 }
+
+// A loader of an older release falls silent after its result was refused.
+func TestRefusedResultShortensItsTurn(t *testing.T) {
+	allowance := NewAllowance(100 * largeCharge)
+	n := serving(t, func(sh *Shared) { sh.Writes = allowance })
+	var out Out
+	n.slot.Get(loadBy(1, 1), now, &out)
+	n.slot.Get(loadBy(2, 2), now, &out)
+	id := turn(t, &out)
+	allowance.charge(60 * largeCharge)
+	n.ends(id, Loaded{Value: make([]byte, largeCharge)}, &out)
+	wantStatus(t, &out, map[Call]Status{100: Overloaded})
+	n.slot.Tick(now+refusedTurnFor, &out)
+	turn(t, &out)
+}

@@ -34,6 +34,10 @@ type load struct {
 // refresh that has failed it is also the time until the next one.
 const turnFor = time.Second
 
+// refusedTurnFor replaces turnFor after a result had no room. A loader that tries again renews its turn
+// sooner. One of an older release does neither.
+const refusedTurnFor = 400 * time.Millisecond
+
 // Loaded is the result of a loader.
 type Loaded struct {
 	Call     Call
@@ -176,6 +180,8 @@ func (s *server) Loaded(r *Loaded, now time.Duration, out *Out) {
 		return
 	}
 	if len(r.Value) > 0 && s.shared.Writes.fullForLoad(costOf(r.Ref, len(r.Value))) {
+		l.until = min(l.until, now+refusedTurnFor)
+		s.lookAt(l.until)
 		out.answer(Answer{Call: r.Call, Status: Overloaded}) // the turn goes on, and its holder tries again
 		return
 	}
