@@ -247,22 +247,26 @@ func TestSimReaderDoesNotWaitForASilentOwner(t *testing.T) {
 // The readers of one replica share a request that waits for another replica's load. One has no time for the slow value.
 func TestSimHurriedReaderLeavesAPatientOne(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		g := newGallery(s, 2_000_000, 100*time.Millisecond)
-		key := g.keysAwayFrom(g.nodes[1], g.nodes[0], 1)[0]
-		withGet(g, g.images[1], []string{"another"})
-		g.narrow(10, g.nodes[0])
-		var others sync.WaitGroup
-		defer others.Wait()
-		for _, c := range g.images[:2] {
-			others.Go(func() { withGet(g, c, []string{key}) })
-			time.Sleep(10 * time.Millisecond)
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		image, err := g.images[1].Get(ctx, key)
-		g.check(key, image, err)
-	})
+	for _, deadline := range []time.Duration{time.Second, 500 * time.Millisecond} {
+		t.Run(deadline.String(), func(t *testing.T) {
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				g := newGallery(s, 2_000_000, 100*time.Millisecond)
+				key := g.keysAwayFrom(g.nodes[1], g.nodes[0], 1)[0]
+				withGet(g, g.images[1], []string{"another"})
+				g.narrow(10, g.nodes[0])
+				var others sync.WaitGroup
+				defer others.Wait()
+				for _, c := range g.images[:2] {
+					others.Go(func() { withGet(g, c, []string{key}) })
+					time.Sleep(10 * time.Millisecond)
+				}
+				ctx, cancel := context.WithTimeout(context.Background(), deadline)
+				defer cancel()
+				image, err := g.images[1].Get(ctx, key)
+				g.check(key, image, err)
+			})
+		})
+	}
 }
 
 // A GetMany gets leases for its new keys at once, and runs its loader only when the slow values have arrived.
@@ -349,5 +353,24 @@ func TestSimResultDoesNotWaitForASilentOwner(t *testing.T) {
 		if took := time.Since(begun); took > g.takes+ownerTimeout+harness.Slack {
 			s.Errorf("the read took %v", took)
 		}
+	})
+}
+
+// The load takes most of the second reader's time, and is far slower than the last one.
+func TestSimHurriedReaderWaitsForASlowLoader(t *testing.T) {
+	slow.NotShort(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		g := newGallery(s, 1000, 10*time.Millisecond)
+		key := g.keysAwayFrom(g.nodes[1], g.nodes[0], 1)[0]
+		withGet(g, g.images[1], []string{"another"})
+		g.takes = 450 * time.Millisecond
+		var first sync.WaitGroup
+		defer first.Wait()
+		first.Go(func() { withGet(g, g.images[0], []string{key}) })
+		time.Sleep(10 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
+		defer cancel()
+		image, err := g.images[1].Get(ctx, key)
+		g.check(key, image, err)
 	})
 }
