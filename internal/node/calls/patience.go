@@ -62,6 +62,14 @@ func (p *Patience) Left() time.Duration {
 	return gate.FirstRetry
 }
 
+// leftForRead is Left for a call that counts as waiting. It leaves half of those places to other calls.
+func (p *Patience) leftForRead() time.Duration {
+	if p.Namespace.Waiting.IsHalfFull() {
+		return 0
+	}
+	return p.Left()
+}
+
 // timeAtOwner returns the timeout that a read names. An owner lets a read wait for another reader's load until just before
 // that. Its answer needs some time on a busy link, or the owner would seem silent.
 func (o *Op) timeAtOwner(when gate.Timing) time.Duration {
@@ -84,7 +92,7 @@ func (p *Patience) keepOpen(r *peers.Request, owner *peers.Peer, deadline time.D
 		if flows <= 0 {
 			return 0
 		}
-		return min(flows, p.Left())
+		return min(flows, p.leftForRead())
 	})
 }
 
@@ -114,7 +122,7 @@ func (e *Engine) attemptPatiently(ctx context.Context, o *Op, w *protocol.WriteC
 		err = e.attemptUntilAnswered(ctx, o, nil, a, t, first)
 	}
 	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); e.isBusy(o, t, err); {
-		left := p.Left()
+		left := p.leftForRead()
 		if left <= 0 {
 			break
 		}

@@ -34,6 +34,12 @@ func (w *Waiting) Enter() bool {
 	return false
 }
 
+// IsHalfFull reports whether calls should stop waiting longer than they must.
+func (w *Waiting) IsHalfFull() bool {
+	n := 2 * w.calls.Load()
+	return n > CallsPerProcessor && n > int64(CallsPerProcessor*runtime.GOMAXPROCS(0))
+}
+
 // mustYield counts a refusal, and reports whether there are far more of them than calls that end.
 func (w *Waiting) mustYield() bool {
 	if w.refused.Load() >= refusalsPerCall*CallsPerProcessor {
