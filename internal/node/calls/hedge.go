@@ -63,7 +63,8 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 	e.finish(others.ctx, o, a, t, deadline)
 	reply := t.ownersReply(a)
 	ownerPutOff.Store(reply == replyPutOff)
-	if !others.end(t.owner.Peer, reply, deadline-e.cfg.Clock.Uptime()) {
+	grace := reply.grace(deadline - e.cfg.Clock.Uptime())
+	if !others.end(t.owner.Peer, reply, o.patience.cutGrace(grace, deadline)) {
 		return
 	}
 
@@ -127,10 +128,10 @@ func startRace(ctx context.Context, second func(context.Context) bool) *race {
 }
 
 // end follows the end of the request to the owner, which is nil for this node. It waits for the second request, and
-// reports whether that has made up for the first. left is the time that the call still has.
-func (r *race) end(owner *peers.Peer, reply ownersReply, left time.Duration) (won bool) {
+// reports whether that has made up for the first. grace is the longest wait.
+func (r *race) end(owner *peers.Peer, reply ownersReply, grace time.Duration) (won bool) {
 	defer r.cancel()
-	answered, grace := reply != replyNone, reply.grace(left)
+	answered := reply != replyNone
 	if grace > 0 {
 		defer time.AfterFunc(grace, r.cancel).Stop()
 	} else {
@@ -170,7 +171,9 @@ func (b *Batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 
 	t.request.Ctx = others.ctx
 	putOff = b.finishTogether(g, &t)
-	others.end(g.owner.Peer, replyOf(putOff, g.isDone()), b.engine.cfg.Gate.Timeout(ctx))
+	reply, p := replyOf(putOff, g.isDone()), g.calls[0].patience
+	when := b.engine.cfg.Gate.TimingFromNow(ctx, 0)
+	others.end(g.owner.Peer, reply, p.cutGrace(reply.grace(when.Left()), p.limit(when).Deadline))
 	for i := range spare {
 		c := g.calls[i]
 		if !c.done && spare[i].counts {

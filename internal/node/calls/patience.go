@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,10 +48,15 @@ func (e *Engine) NewPatience(ns *registry.Namespace, silent, most time.Duration)
 	return &Patience{clock: e.cfg.Clock, Namespace: ns, Begun: e.cfg.Clock.Uptime(), Silent: silent, Most: min(most, gate.MaxTTL)}
 }
 
+// worth returns how long the whole wait may be, or 0 if no loader has run yet.
+func (p *Patience) worth() time.Duration {
+	return min(loadsWorth*p.Namespace.LoadTime.Recent(), p.Most)
+}
+
 // Left returns how much longer a busy owner is worth waiting for. It takes no lock.
 func (p *Patience) Left() time.Duration {
 	now := p.clock.Uptime()
-	worth := min(loadsWorth*p.Namespace.LoadTime.Recent(), p.Most)
+	worth := p.worth()
 	switch {
 	case worth > p.Silent:
 		return p.Begun + worth - now
@@ -104,6 +110,14 @@ func (p *Patience) limit(when gate.Timing) gate.Timing {
 	return when
 }
 
+// cutGrace ends the wait for a backup by the deadline. An answer that has arrived still counts. p may be nil.
+func (p *Patience) cutGrace(grace, deadline time.Duration) time.Duration {
+	if p == nil {
+		return grace
+	}
+	return min(grace, max(deadline-p.clock.Uptime(), 1))
+}
+
 // With returns a copy of a read that has a patience, or none if p is nil.
 func (o *Op) With(p *Patience) Op {
 	patient := *o
@@ -132,7 +146,7 @@ func (e *Engine) attemptPatiently(ctx context.Context, o *Op, w *protocol.WriteC
 		}
 		*t = attempt{}
 		when = e.cfg.Gate.TimingFromNow(ctx, 0)
-		when.Deadline = min(when.Deadline, when.Now+p.Silent)
+		when.Deadline = min(when.Deadline, when.Now+p.Silent, p.Begun+cmp.Or(p.worth(), p.Most))
 		err = e.attemptUntilAnswered(ctx, o, nil, a, t, when)
 	}
 	return err
