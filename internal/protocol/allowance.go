@@ -40,6 +40,9 @@ func (a *Allowance) fullForLoad(size int) bool {
 
 func (a *Allowance) reaches(bound int64, size int) bool {
 	load := a.load()
+	if load-a.most >= bound/2 { // a call that is admitted as small may be charged as large
+		return true
+	}
 	return load >= bound && (size >= largeCharge || load-a.large.Load() >= bound/4)
 }
 

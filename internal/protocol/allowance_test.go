@@ -107,3 +107,20 @@ func TestRefusedResultShortensItsTurn(t *testing.T) {
 	n.slot.Tick(now+refusedTurnFor, &out)
 	turn(t, &out)
 }
+
+// A write is charged a little more than its size at admission.
+func TestAlmostLargeCallsAreBounded(t *testing.T) {
+	const room, size = 100 * largeCharge, largeCharge - 1
+	a := NewAllowance(room)
+	fill := func(isFull func(int) bool) {
+		for !isFull(size) && a.Used() < 10*room {
+			a.charge(size + waitOverhead)
+		}
+	}
+	if fill(a.fullForLoad); a.fullFor(valueBytes) {
+		t.Errorf("results take %d of %d, and leave no room for a small write", a.Used(), room)
+	}
+	if fill(a.fullFor); a.Used() > room+room/2+2*size {
+		t.Errorf("writes take %d of %d", a.Used(), room)
+	}
+}
