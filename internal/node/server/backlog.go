@@ -53,7 +53,7 @@ func (s *Server) putOff(c *wire.Conn, id uint32) {
 
 func (s *Server) refuseForRoom(c *wire.Conn, id uint32) {
 	s.traces.answered(c, id, errPutOff)
-	if c.Fail(id, codePutOff, "") != nil {
+	if c.Fail(id, codePutOff, errPutOff.Error()) != nil {
 		s.cfg.Peers.CountDropped()
 	}
 }
