@@ -73,7 +73,7 @@ func (s *Services) Ask(ctx context.Context, member, service, request string) ([]
 	if err != nil {
 		return nil, err
 	}
-	return ask(ctx, p, service, request, s.cfg.Gate.Timeout(ctx))
+	return s.ask(ctx, p, service, request, nil)
 }
 
 // AskPatiently is Ask for a service that may be slow, and safe to ask twice. It waits as long as the member's
@@ -85,26 +85,20 @@ func (s *Services) AskPatiently(ctx context.Context, member, service, request st
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, s.cfg.HandleTimeout)
 	defer cancel()
-	var hangs atomic.Bool
-	var watching sync.WaitGroup
-	watching.Go(func() { // ends with the call
-		for ctx.Err() == nil && !p.Overdue() {
-			tasks.Sleep(ctx, gate.LastRetry)
+	more := func() time.Duration {
+		if p.Overdue() {
+			return 0
 		}
-		hangs.Store(ctx.Err() == nil)
-		cancel()
-	})
-	answer, err := ask(ctx, p, service, request, s.cfg.HandleTimeout)
-	for server.IsPutOff(err) {
+		return gate.LastRetry
+	}
+	for !p.Overdue() {
+		answer, err := s.ask(ctx, p, service, request, more)
+		if !server.IsPutOff(err) {
+			return answer, err
+		}
 		tasks.Sleep(ctx, gate.LastRetry)
-		answer, err = ask(ctx, p, service, request, s.cfg.HandleTimeout)
 	}
-	cancel()
-	watching.Wait()
-	if err != nil && hangs.Load() {
-		return nil, fmt.Errorf("%w: %s seems to hang", failure.ErrUnavailable, member)
-	}
-	return answer, err
+	return nil, fmt.Errorf("%w: %s seems to hang", failure.ErrUnavailable, member)
 }
 
 // peerFor returns the member to which a request may be sent.
@@ -123,8 +117,15 @@ func (s *Services) peerFor(member, request string) (*peers.Peer, error) {
 	return v.Holders[i].Peer, nil
 }
 
-func ask(ctx context.Context, p *peers.Peer, service, request string, timeout time.Duration) ([]byte, error) {
-	b, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), timeout)
+// ask makes one request. For more, see wire.Pending.KeepOpen.
+func (s *Services) ask(ctx context.Context, p *peers.Peer, service, request string, more func() time.Duration) ([]byte, error) {
+	r, err := p.Start(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), nil, s.cfg.Gate.Timeout(ctx), 0)
+	if err != nil {
+		return nil, failure.CallError(err, p.Name)
+	}
+	r.KeepOpen(more)
+	r.Flush()
+	b, err := r.Finish()
 	if server.IsPutOff(err) {
 		return nil, fmt.Errorf("%w: %s has no room for the answer: %w", failure.ErrOverloaded, p.Name, err)
 	}
