@@ -70,6 +70,24 @@ func TestPageOfDueRowsKeepsItsDeadline(t *testing.T) {
 	})
 }
 
+func TestHurriedCallerLeavesAValueOfABatch(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
+		const patience, queryTakes = 20 * time.Millisecond, 30 * time.Millisecond
+		loadMany := func(context.Context, []int) (map[int]int, error) {
+			time.Sleep(queryTakes)
+			return map[int]int{0: 0, 1: 0}, nil
+		}
+		c := open(t, n, options{Fresh: 10 * time.Second, LoadMany: loadMany})
+		if _, err := c.GetMany(t.Context(), []int{0, 1}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(11 * time.Second)
+		if _, hasQueried := readWithin(t, c, 0, patience, queryTakes); hasQueried {
+			t.Error("a caller has queried, although its time was too short")
+		}
+	})
+}
+
 func TestRefreshesResumeAfterSlowQueries(t *testing.T) {
 	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
 		const keys = 5

@@ -183,9 +183,7 @@ func (q *query[K, V]) withLag(ctx context.Context, keys ...[]journal.Name) conte
 func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) *record[V] {
 	o, own := &q.cache.o, journal.Names(q.cache.name)
 	r := &record[V]{missing: missing, names: names, expires: q.began + o.NegativeTTL}
-	if len(q.flights) == 1 {
-		r.took = q.parts.Clock.Uptime() - q.began
-	}
+	r.took = q.parts.Clock.Uptime() - q.began
 	if !missing {
 		r.value = v
 		r.expires = q.expiryOf(key, v)

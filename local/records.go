@@ -22,7 +22,7 @@ type record[V any] struct {
 	value       V
 	names       []journal.Name // by which a change ends it; nil: no change could name it
 	due         time.Duration  // when a hit refreshes it; 0: never
-	took        time.Duration  // by its query; 0 if that was for several keys
+	took        time.Duration  // by its query
 	weight      int64
 	queued      *list.Element
 	isNew       bool // it is in the small queue
