@@ -9,6 +9,8 @@ type Allowance struct {
 	used  atomic.Int64
 	extra atomic.Int64 // counts against the bound, but is no part of Used
 	large atomic.Int64 // the part of used that was charged in large amounts
+
+	largest atomic.Int64 // charge so far; one call may go beyond the bound by that much
 }
 
 // NewAllowance returns an Allowance with that bound.
@@ -40,7 +42,7 @@ func (a *Allowance) fullForLoad(size int) bool {
 
 func (a *Allowance) reaches(bound int64, size int) bool {
 	load := a.load()
-	if load-a.most >= bound/2 { // a call that is admitted as small may be charged as large
+	if load-a.most-a.largest.Load() >= bound/2 { // a call that is admitted as small may be charged as large
 		return true
 	}
 	return load >= bound && (size >= largeCharge || load-a.large.Load() >= bound/4)
@@ -67,5 +69,6 @@ func (a *Allowance) release(n int) {
 	a.used.Add(-int64(n))
 	if max(n, -n) >= largeCharge {
 		a.large.Add(-int64(n))
+		a.largest.Store(max(a.largest.Load(), int64(-n)))
 	}
 }

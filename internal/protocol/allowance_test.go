@@ -124,3 +124,14 @@ func TestAlmostLargeCallsAreBounded(t *testing.T) {
 		t.Errorf("writes take %d of %d", a.Used(), room)
 	}
 }
+
+func TestValueBeyondTheBoundLeavesRoomForSmallCalls(t *testing.T) {
+	const room, size = 1 << 20, 900_000
+	a := NewAllowance(room)
+	for !a.fullFor(size) {
+		a.charge(size)
+	}
+	if a.fullFor(valueBytes) {
+		t.Errorf("large writes take %d of %d, and leave no room for a small one", a.Used(), room)
+	}
+}
