@@ -224,7 +224,7 @@ var (
 	restoreFailed = desc("restore_failed_timestamp_seconds", "When this node started without its saved entries, unless it only rejoined after a crash. If the snapshot was kept, file is its name for -data-override.", "cause", "file")
 	messages      = desc("messages_total", "One-way messages sent to other nodes.", "kind")
 	revocations   = desc("revocation_duration_seconds", "How long writes waited for near copies to be invalidated.")
-	requests      = desc("request_duration_seconds", "Duration of requests to other nodes, including failed ones. A get that waits for a loader takes up to 250 ms.", "kind")
+	requests      = desc("request_duration_seconds", "Duration of requests to other nodes, including failed ones. A get that waits for a loader takes up to 250 ms, or longer while values arrive.", "kind")
 	peerConnected = desc("peer_connected", "1 if this node is connected to the peer.", "peer")
 	peerRelayed   = desc("peer_relayed", "1 if the peer is reachable only through a third node.", "peer")
 	peerFailures  = desc("peer_failures_total", "Requests that the peer did not answer.", "peer")

@@ -45,7 +45,6 @@ func (t *attempt) admit(o *Op, size int, when gate.Timing) bool {
 // notePutOff ends the attempt of a read whose value had no room. The last one's error is also that of a read without
 // an answer, so a loader stands in, and a read with more time goes on.
 func (t *attempt) notePutOff(o *Op, when gate.Timing) {
-	t.owner.Peer.NoteFlow()
 	t.err = errPutOff
 	if !o.hasTimeForAnother(when, when.Now-t.askedAt) {
 		t.barred = true

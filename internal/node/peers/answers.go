@@ -42,6 +42,8 @@ type answerLane struct {
 	token    uint64
 	dialed   chan *wire.Conn // has room for one
 
+	invitedLate bool // the invitation waits behind other data; set before run
+
 	mu           sync.Mutex // guards what follows
 	conn         *wire.Conn // nil before the dial, and after the end
 	mayWait      bool       // the dial is worth waiting for
@@ -109,6 +111,7 @@ func (s *Peers) answerLaneOf(c *wire.Conn) *answerLane {
 	if known, ok := s.answerLanes.LoadOrStore(c, l); ok {
 		return known.(*answerLane)
 	}
+	l.invitedLate = c.Backlog().Bytes > 0
 	invited := sendLaneStep(c, laneInvitation, l.token) == nil
 	running := s.cfg.Tasks.Go(l.run) // ends with the invitation or the lane
 	l.mayWait = invited && running
@@ -155,7 +158,7 @@ func (l *answerLane) use(c *wire.Conn) (unconfirmed []sentAnswer) {
 // run waits for the dial, and keeps the lane until it ends or is unused.
 func (l *answerLane) run(ctx context.Context) {
 	defer l.end()
-	isQueued := l.requests.Backlog().Bytes > 0 // then so is the invitation
+	isQueued := l.invitedLate
 	c := l.awaitDial(ctx, answersWaitFor)
 	for waited := answersWaitFor; c == nil && isQueued && waited < DialFor; waited += answersWaitFor {
 		isQueued = l.requests.Backlog().Bytes > 0
