@@ -38,11 +38,10 @@ func TestSimBusyLinksRecoverFromAPause(t *testing.T) {
 	})
 }
 
-// Links of 20 Mbit/s carry 7.5 MB a second together. A value crosses 5/3 of them on average, or 4/3 if
-// it is small enough for a backup to keep its own.
+// Links of 20 Mbit/s carry 7.5 MB a second together. A value crosses 5/3 of them on average.
 func TestSimTwiceTheLoadThatLinksCarry(t *testing.T) {
 	slow.Test(t)
-	for _, load := range []struct{ size, peak int }{{10_000, 562}, {50_000, 90}, {250_000, 18}} {
+	for _, load := range []struct{ size, peak int }{{10_000, 450}, {50_000, 90}, {250_000, 18}} {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			const seconds = 4
 			nodes := onSlowLinks(s, 20, 0)
