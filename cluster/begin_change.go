@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/typedcache"
+	"github.com/peercache/peercache/internal/node/change"
 )
 
 // BeginChange is the first half of [Node.Change]: it marks the targets and removes their values. Call it before you begin
@@ -19,7 +19,7 @@ import (
 // Do not queue writers behind a semaphore: after a long row lock, each would start just before its deadline. A long queue
 // of writers can also keep a whole shared cache empty, because each counts towards the limit on marks.
 func (n *Node) BeginChange(ctx context.Context, targets ...Target) (*PendingChange, error) {
-	pending, err := typedcache.BeginChange(ctx, node.Of(n).Typed, innerTargets(targets)...)
+	pending, err := node.Of(n).Changes.Begin(ctx, innerTargets(targets)...)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (n *Node) BeginChange(ctx context.Context, targets ...Target) (*PendingChan
 // PendingChange is a change between [Node.BeginChange] and its commit. Its methods may be called from any goroutine.
 // It keeps no context or goroutine, and if it is forgotten, its marks end after twice ChangeTimeout plus any SourceLag.
 type PendingChange struct {
-	pending any // a *typedcache.PendingChange, whose type would slow down the compilation of packages that name a Node
+	pending any // a *change.Pending, whose type would slow down the compilation of packages that name a Node
 }
 
 // Commit runs commit and ends the change, as [Node.Change] does. It takes more targets, such as those that only the
@@ -50,9 +50,9 @@ func (c *PendingChange) Commit(ctx context.Context, commit func(context.Context)
 func (c *PendingChange) Rollback() { innerChange(c).Rollback() }
 
 // innerChange is no method, because its result would show the type that the field hides.
-func innerChange(c *PendingChange) *typedcache.PendingChange {
+func innerChange(c *PendingChange) *change.Pending {
 	if c == nil || c.pending == nil {
-		return new(typedcache.PendingChange)
+		return new(change.Pending)
 	}
-	return c.pending.(*typedcache.PendingChange)
+	return c.pending.(*change.Pending)
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/typedcache"
+	"github.com/peercache/peercache/internal/node/change"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -37,13 +37,13 @@ import (
 // The promise does not cover a Set, nor a loader that reads a lagging standby without Options.SourceLag.
 // docs/guarantees.md has all exceptions.
 func (n *Node) Change(ctx context.Context, commit func(context.Context) error, targets ...Target) error {
-	return typedcache.Change(ctx, node.Of(n).Typed, commit, innerTargets(targets)...)
+	return node.Of(n).Changes.Run(ctx, commit, innerTargets(targets)...)
 }
 
-func innerTargets(targets []Target) []typedcache.Target {
-	list := make([]typedcache.Target, len(targets))
+func innerTargets(targets []Target) []change.Target {
+	list := make([]change.Target, len(targets))
 	for i := range targets {
-		list[i], _ = (*node.Behind(&targets[i])).(typedcache.Target) // a zero Target stays zero
+		list[i], _ = (*node.Behind(&targets[i])).(change.Target) // a zero Target stays zero
 	}
 	return list
 }
@@ -51,7 +51,7 @@ func innerTargets(targets []Target) []typedcache.Target {
 // Change is short for [Node.Change] with the target ForKeys(keys...). Without keys it still runs commit, and
 // protects nothing. To change the whole cache, use ForAll.
 func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
-	return c.cache.Change(ctx, commit, keys...)
+	return c.n.Change(ctx, commit, c.ForKeys(keys...))
 }
 
 // ChangedLately tells a loader, from its context, that it must read the primary database because a standby may lack
@@ -67,10 +67,10 @@ type Target struct {
 }
 
 // targetBox lets package local make a Target. Its name keeps it out of the API.
-// It holds a typedcache.Target, and hides that type as node.Handle does.
+// It holds a change.Target, and hides that type as node.Handle does.
 type targetBox = node.Box[any]
 
-func newTarget(inner typedcache.Target) (t Target) {
+func newTarget(inner change.Target) (t Target) {
 	*node.Behind(&t.targetBox) = inner
 	return t
 }

@@ -139,6 +139,6 @@ func (c *Cache[K, V]) removal(keys, tags []string, all bool) journal.Removal {
 }
 
 func (c *Cache[K, V]) target(r journal.Removal, err error) (t cluster.Target) {
-	*node.Behind(&t) = node.Of(c.node).Typed.LocalTarget(r, c.o.ChangeTimeout, err)
+	*node.Behind(&t) = node.Of(c.node).Changes.LocalTarget(r, c.o.ChangeTimeout, err)
 	return t
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/change"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
@@ -227,11 +228,15 @@ func (n *Node) connectCallers() {
 		RequestTimeout: cfg.RequestTimeout, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Members: n.members, Peers: n.peers,
 		Server: n.server, Tasks: n.tasks, Topics: &n.topics,
 	})
+	n.Changes = change.New(change.Config{
+		Budget: cfg.Memory, RequestTimeout: cfg.RequestTimeout, Authority: n.authority, Calls: n.calls, Clock: n.clock, Follower: n.follower,
+		Gate: n.Gate, Log: n.log, Members: n.members, Memory: &n.memory, Remover: n.remover, Tasks: n.tasks, Waits: n.waits,
+	})
 	n.Typed = typedcache.New(typedcache.Config{
 		Errors: cfg.Errors, NearTTL: cfg.NearTTL, Observer: cfg.Observer, RequestTimeout: cfg.RequestTimeout, Authority: n.authority,
 		Caches: n.caches, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Errands: &n.errands, Follower: n.follower, Gate: n.Gate,
 		ID: n.id, Listings: n.Listings, Loads: n.loads, Log: n.log, Members: n.members, Memory: &n.memory, Permits: n.permits,
-		Remover: n.remover, Store: n.store, Tasks: n.tasks, Waits: n.waits, WantsKeys: n.wantsKeys, Budget: cfg.Memory,
+		Remover: n.remover, Store: n.store, Tasks: n.tasks, Waits: n.waits, WantsKeys: n.wantsKeys, Changes: n.Changes,
 	})
 }
 

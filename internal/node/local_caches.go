@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/change"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -15,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
-	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 // Local caches keep their values to themselves, and share only their changes. This file connects them with the node.
@@ -70,17 +70,13 @@ func (e journalEntry) Get(ctx context.Context) ([]byte, error) {
 }
 
 func (e journalEntry) Edit(ctx context.Context, f func(old []byte) ([]byte, error)) error {
-	marks, err := typedcache.NewCache(e.n.Typed, registry.MarksCache, typedcache.Options[[]byte]{NeverEvict: true, WaitForFailover: true})
+	marks, err := e.n.Typed.OpenMarks()
 	if err != nil {
 		return err
 	}
-	return marks.Edit(ctx, registry.JournalKey, journalEdit(f))
-}
-
-type journalEdit func(old []byte) ([]byte, error)
-
-func (f journalEdit) Edit(e *typedcache.Entry[[]byte]) (write bool, err error) {
-	e.Value, err = f(e.Value)
-	e.Found = true
-	return err == nil, err
+	return marks.Edit(ctx, registry.JournalKey, func(entry *change.Entry) (write bool, err error) {
+		entry.Value, err = f(entry.Value)
+		entry.Found = true
+		return err == nil, err
+	})
 }

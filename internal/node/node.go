@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/change"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/datadir"
@@ -92,6 +93,7 @@ type Node struct {
 	remover   *removal.Remover
 	permits   *permits.Permits
 	waits     *waiting.Waits
+	Changes   *change.Changes
 	Typed     *typedcache.Caches
 
 	onLeave sync.Map // its keys are the functions of OnLeave

@@ -89,7 +89,7 @@ func (r *release) lacks(t trial) string {
 	switch {
 	case !r.has(t.program):
 		return t.program
-	case t.changes && !r.has(keyChanges):
+	case t.changes && !r.has(keyChanges) && !r.has(tagChanges):
 		return "Change"
 	case t.saves && !r.has(dataFolders):
 		return "data folders"

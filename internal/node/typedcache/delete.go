@@ -24,7 +24,7 @@ func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
 	if err := c.parts.Gate.Check(ctx); err != nil {
 		return c.unsent(err)
 	}
-	ns, err := c.register()
+	ns, err := c.Register()
 	if err != nil {
 		return c.unsent(err)
 	}
@@ -54,12 +54,12 @@ func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err erro
 
 // Clear is documented at cluster.Cache.Clear.
 func (c *Cache[V]) Clear(ctx context.Context) error {
-	ns, err := c.register()
+	ns, err := c.Register()
 	if err != nil {
 		return c.parts.Calls.Wrote(c.namespace(), err)
 	}
 	ns.Counts.Clears.Add(1)
-	return c.clear(ctx, ns, 0)
+	return c.ClearTag(ctx, ns, 0)
 }
 
 var errEmptyTag = errors.New("cluster: a tag is empty")
@@ -72,14 +72,14 @@ func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 		if tags[i] == "" {
 			errs[i] = c.parts.Calls.Wrote(ns, errEmptyTag)
 		} else {
-			errs[i] = c.clear(ctx, ns, ns.Tag(tags[i]))
+			errs[i] = c.ClearTag(ctx, ns, ns.Tag(tags[i]))
 		}
 	})
 	return c.parts.Errors.JoinPartial(tags, errs)
 }
 
-// clear clears the cache, or invalidates a tag if that is not 0. If that fails, the node may go on with it.
-func (c *Cache[V]) clear(ctx context.Context, ns *registry.Namespace, tag uint64) error {
+// ClearTag clears the cache, or invalidates a tag if that is not 0. If that fails, the node may go on with it.
+func (c *Cache[V]) ClearTag(ctx context.Context, ns *registry.Namespace, tag uint64) error {
 	start := c.beginRemoval()
 	err := c.parts.Remover.Clear(ctx, ns, protocol.Scope{Cache: ns.Number, Tag: tag}, c.WriteWait())
 	c.parts.Remover.GoOnClearing(start, ns, tag, err)

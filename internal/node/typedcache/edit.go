@@ -156,7 +156,7 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Edito
 func (u *update[V]) readAlone(ctx context.Context) (r *round, old V, err error) {
 	c := u.c
 	if err = c.parts.Gate.Check(ctx, u.key); err == nil {
-		u.namespace, err = c.register()
+		u.namespace, err = c.Register()
 	}
 	if err != nil {
 		return nil, old, c.unsent(err)

@@ -99,7 +99,7 @@ func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint6
 
 // loadAfter turns a read that was not sent into a load.
 func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loading.Loader, f *calls.Found) error {
-	ns, err := c.register()
+	ns, err := c.Register()
 	if err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 	}
 	if c.loader != nil {
 		var err error
-		if ns, err = c.register(); err != nil {
+		if ns, err = c.Register(); err != nil {
 			return nil, calls.Counted(c.namespace(), nil, err)
 		}
 	}

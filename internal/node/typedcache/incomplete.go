@@ -82,7 +82,7 @@ func (c *Cache[V]) completeMany(ctx context.Context, r *calls.ManyRead, values m
 // complete replaces those values in the list that it can load. They share a run of Options.LoadMany.
 func (c *Cache[V]) complete(ctx context.Context, l *loading.Loader, list []*lacking[V]) {
 	for round := 0; len(list) > 0 && round < maxCompletionRounds && ctx.Err() == nil; round++ {
-		ns, err := c.register()
+		ns, err := c.Register()
 		if err != nil {
 			return
 		}

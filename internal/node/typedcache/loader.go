@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/change"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
@@ -29,7 +30,7 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 	l.NewContext = c.o.LoadContext
 	l.StrictContext = c.o.StrictContext
 	if c.marks != nil {
-		l.Marks = c.marks.read
+		l.Marks = c.marks.Read
 	}
 	l.BatchSize = 1
 	if many != nil {
@@ -116,4 +117,24 @@ func (c *Cache[V]) encodeLoaded(ctx context.Context, t *loading.Turn, v V, r *lo
 		return err
 	}
 	return c.parts.Gate.CheckValue(len(r.Value))
+}
+
+// changedLately reports whether a standby may lack a change of what a turn loads.
+func (c *Cache[V]) changedLately(t *loading.Turn) bool {
+	if t.Marks == nil {
+		return true
+	}
+	if c.parts.Clock.Uptime() < c.o.SourceLag { // a restart may have lost all marks
+		return true
+	}
+	if len(t.Marks.Tags) == 0 && len(t.Marks.Lately) == 0 {
+		return false
+	}
+	var tags []uint64
+	_ = c.parts.Callbacks.Call("KeyTags", func() error { // after a panic, the key has every tag
+		tags = c.tagsOfKey(t.Namespace, t.Key)
+		return nil
+	})
+	concernsKey := func(tag uint64) bool { return change.MayHave(tags, tag) }
+	return slices.ContainsFunc(t.Marks.Tags, concernsKey) || slices.ContainsFunc(t.Marks.Lately, concernsKey)
 }

@@ -72,11 +72,6 @@ func (c *Cache[V]) tagsOfKey(ns *registry.Namespace, key string) []uint64 {
 	return tags
 }
 
-// mayHave reports whether a tag is among those that tagsOfKey has returned.
-func mayHave(tags []uint64, tag uint64) bool {
-	return tag == everything || tags == nil || slices.Contains(tags, tag)
-}
-
 // namedTags returns those tags of a stored value that a call has named, for the next value. If it cannot be decoded, all count.
 func (c *Cache[V]) namedTags(ns *registry.Namespace, key string, value []byte, tags []uint64, next V) []uint64 {
 	if c.o.Tags == nil || len(tags) == 0 {

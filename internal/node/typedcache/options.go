@@ -86,10 +86,11 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 		c.codec, c.raw = defaultCodec[V]()
 	}
 	if o.ChangeTimeout > 0 {
-		var err error
-		if c.marks, err = openMarks(all, name, o.SourceLag); err != nil {
-			return nil, err
+		store, err := all.OpenMarks()
+		if err != nil {
+			return nil, fmt.Errorf("cluster: ChangeTimeout needs the cache %q: %w", registry.MarksCache, err)
 		}
+		c.marks = p.Changes.NewMarks(store, name, o.ChangeTimeout, o.SourceLag)
 	}
 	c.opened = openedWith(&o, c.raw)
 	c.reportLostField(name)

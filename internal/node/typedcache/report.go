@@ -38,7 +38,7 @@ func (c *Cache[V]) CountUndecodable(why error) {
 
 // CountRefused is documented at cluster.Cache.CountRefused.
 func (c *Cache[V]) CountRefused(why error) {
-	ns, err := c.register()
+	ns, err := c.Register()
 	if err != nil { // a cache that the node has no room for has no counters
 		return
 	}

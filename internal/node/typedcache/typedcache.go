@@ -1,5 +1,5 @@
 // Package typedcache has Cache[V], which stands behind cluster.Cache. It applies a cache's options, encodes and decodes
-// its values, and builds Update, Edit and Change from reads and conditional writes. It owns the state of each open cache.
+// its values, and builds Update and Edit from reads and conditional writes. It owns the state of each open cache.
 //
 // It may call the layers in Config, and read the view and the local store. It sends nothing itself, and never sees a slot.
 package typedcache
@@ -7,13 +7,13 @@ package typedcache
 import (
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/change"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -33,7 +33,6 @@ import (
 // Config is what the package needs of the node. cluster.Config explains the settings.
 type Config struct {
 	Errors         failure.ErrorTypes
-	Budget         int64 // Config.Memory
 	NearTTL        time.Duration
 	Observer       callback.Observer
 	RequestTimeout time.Duration
@@ -42,6 +41,7 @@ type Config struct {
 	Caches    *registry.Registry
 	Callbacks *callback.Runner
 	Calls     *calls.Engine
+	Changes   *change.Changes
 	Clock     *hlc.Clock
 	Errands   *tasks.Errands
 	Follower  *client.Follower
@@ -65,8 +65,6 @@ type Caches struct {
 	cfg        Config
 	types      sync.Map // by name: the reflect.Type of a cache's values
 	lostFields sync.Map // by the name of a cache, the field that JSON leaves out
-
-	viewOfLastCommit atomic.Pointer[members.View]
 }
 
 // New returns the caches of a node. None is open yet.

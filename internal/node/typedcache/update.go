@@ -60,7 +60,7 @@ func (u *update[V]) run(ctx context.Context) (v V, err error) {
 	}
 	for again := true; again; u.attempts++ {
 		if err = c.parts.Gate.Check(ctx, u.key); err == nil {
-			u.namespace, err = c.register()
+			u.namespace, err = c.Register()
 		}
 		if err != nil {
 			var none V

@@ -1,20 +1,13 @@
 package typedcache
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"time"
 
-	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
-	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
-	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -54,39 +47,7 @@ func (u *update[V]) awaitMarks(ctx context.Context, hash uint64) error {
 	if u.c.marks == nil || !u.last.marked && !u.last.bareMiss {
 		return nil
 	}
-	var first []heldMark
-	blocks := func(held heldMark) bool {
-		named := held.tag == everything || slices.Contains(u.last.tags, held.tag)
-		return held.id != lately && (named || slices.ContainsFunc(first, held.continues))
-	}
-	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); ; {
-		live, errs := u.c.marks.readEntries(ctx, nil, hash)
-		err := cmp.Or(errs...)
-		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
-			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
-		}
-		if err == nil && u.last.anyTag {
-			first, u.last.anyTag = live[0], false
-		}
-		if !errors.Is(err, loading.ErrMarked) && !slices.ContainsFunc(slices.Concat(live...), blocks) {
-			return err
-		}
-		tasks.Sleep(ctx, pause.Next())
-		if err := u.c.parts.Gate.Check(ctx); err != nil {
-			return err
-		}
-	}
-}
-
-// continues reports whether a mark may be one that was read earlier. That of a failed commit has lost its ID.
-func (held heldMark) continues(earlier heldMark) bool {
-	if earlier.id == lately || held.tag != earlier.tag {
-		return false
-	}
-	if held.id == unowned {
-		return time.Now().Before(earlier.end)
-	}
-	return held.id == earlier.id
+	return u.c.marks.Outwait(ctx, hash, u.last.tags, &u.last.anyTag)
 }
 
 // missAgain returns ErrNotFound if the key and its source still have no value, and then sets *f. It returns nil if
@@ -100,7 +61,7 @@ func (u *update[V]) missAgain(ctx context.Context, r *round, f *calls.Found) err
 	}
 	c := u.c
 	before := c.miss(ctx, u.key)
-	marks := c.marks.read(ctx, nil, r.hash)[0]
+	marks := c.marks.Read(ctx, nil, r.hash)[0]
 	if before.Basis == (protocol.Basis{}) || marks.Err != nil {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/change"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -107,8 +108,8 @@ const changePause = 500 * time.Millisecond
 // seenKey is what a waiter knows of a key.
 type seenKey struct {
 	waiting.State
-	marks []seenMarks // only of a key without a value
-	tags  []uint64    // see tagsOfKey
+	marks []change.SeenMarks // only of a key without a value
+	tags  []uint64           // see tagsOfKey
 }
 
 // next returns what a key has once it differs from *seen, or once one of the marks has ended. It updates *seen.
@@ -156,12 +157,12 @@ func (c *Cache[V]) outwaitChange(ctx context.Context, key string, seen *seenKey,
 //
 // It reads the marks after the key. So a Change that is not over by then either shows its mark, or removes the key later.
 func (c *Cache[V]) advance(ctx, patience context.Context, key string, seen *seenKey) (_ *waiting.Look, ended bool, _ error) {
-	whileMarked, stop := c.marks.untilOneEnds(patience, seen.marks)
-	l, err := c.nextLook(whileMarked, key, seen.State, seen.tags...)
+	whileMarked, stop := c.marks.UntilOneEnds(patience, seen.marks)
+	l, err := c.NextLook(whileMarked, key, seen.State, seen.tags...)
 	ended = err != nil && whileMarked.Err() != nil && ctx.Err() == nil
 	stop()
 	if ended {
-		l, err = c.nextLook(ctx, key, unread, seen.tags...)
+		l, err = c.NextLook(ctx, key, unread, seen.tags...)
 	}
 	if err != nil {
 		return nil, false, err
@@ -170,14 +171,14 @@ func (c *Cache[V]) advance(ctx, patience context.Context, key string, seen *seen
 	if c.marks != nil && l.Found.Version == 0 {
 		seen.Removals = l.Removals
 		seen.Removals.Watched = true
-		seen.marks = c.marks.look(ctx, c.known().Hasher.Hash(key), seen.tags)
+		seen.marks = c.marks.Look(ctx, c.known().Hasher.Hash(key), seen.tags)
 	}
 	return l, ended, nil
 }
 
-// nextLook returns the first look at a key that differs from a state.
+// NextLook returns the first look at a key that differs from a state.
 // The key must be a copy, because other waiters share the look.
-func (c *Cache[V]) nextLook(ctx context.Context, key string, seen waiting.State, tags ...uint64) (*waiting.Look, error) {
+func (c *Cache[V]) NextLook(ctx context.Context, key string, seen waiting.State, tags ...uint64) (*waiting.Look, error) {
 	doubt := errNoLook // why the last look has failed
 	for target := unread; ctx.Err() == nil; {
 		l, err := c.parts.Waits.Look(ctx, c.known(), key, target, tags...)

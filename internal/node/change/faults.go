@@ -1,4 +1,4 @@
-package typedcache
+package change
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func (x *change) whileInTouch(ctx context.Context) (_ context.Context, stop func
 }
 
 // warnIfCutOff logs a commit on a side of a partition that is no majority. It looks once for each table.
-func (all *Caches) warnIfCutOff() {
+func (all *Changes) warnIfCutOff() {
 	v := all.cfg.Members.View()
 	if all.viewOfLastCommit.Swap(v) == v {
 		return

@@ -1,4 +1,4 @@
-package typedcache
+package change
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 )
 
 // Change keeps caches from being behind their source, also if the process dies just after its commit. It marks its
-// targets (change_marks.go), removes their values, commits, and removes the marks. A load gets its lease, reads the
+// targets (marks.go), removes their values, commits, and removes the marks. A load gets its lease, reads the
 // marks of its key and of its cache, and only then queries (loading/marked.go). So a load is in one of three cases:
 //
 //   - It has read the marks before the mark was there. Then its lease is older than the removal. A Delete or a Clear
@@ -31,23 +31,19 @@ import (
 const maxChangeRounds = 5
 
 var (
-	errNoCommit = errors.New("cluster: a change needs a function that commits")
-	errNoTarget = errors.New("cluster: a change needs a target")
+	errNoCommit  = errors.New("cluster: a change needs a function that commits")
+	errNoTarget  = errors.New("cluster: a change needs a target")
+	errOtherNode = errors.New("cluster: a Target of this Change belongs to another Node")
 )
 
-// Change is documented at cluster.Node.Change.
-func Change(ctx context.Context, all *Caches, commit func(context.Context) error, targets ...Target) error {
+// Run is documented at cluster.Node.Change.
+func (all *Changes) Run(ctx context.Context, commit func(context.Context) error, targets ...Target) error {
 	return newChange(all).commit(ctx, commit, targets)
-}
-
-// Change is documented at cluster.Cache.Change.
-func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
-	return Change(ctx, c.all, commit, c.ForKeys(keys...))
 }
 
 // change is one change of the source. One goroutine at a time may use it.
 type change struct {
-	all     *Caches
+	all     *Changes
 	parts   *Config
 	caches  []*cacheChange
 	local   *journal.Change // nil without a target in a local cache
@@ -59,7 +55,7 @@ type change struct {
 	committed   bool          // the commit has returned nil
 }
 
-func newChange(all *Caches) *change { return &change{all: all, parts: &all.cfg, timeout: gate.MaxTTL} }
+func newChange(all *Changes) *change { return &change{all: all, parts: &all.cfg, timeout: gate.MaxTTL} }
 
 // commit adds some targets, marks all unless they are marked, runs the application's function, and ends the change.
 func (x *change) commit(ctx context.Context, commit func(context.Context) error, targets []Target) error {

@@ -1,4 +1,4 @@
-package typedcache
+package change
 
 import (
 	"bytes"
@@ -42,27 +42,29 @@ const (
 	maxMarkedKeys  = 1024 // of one Change in one cache
 	cacheMarksTTL  = 24 * time.Hour
 
-	everything = 0 // the tag of a mark that concerns all values
-	unowned    = 0 // the ID of marks that nobody will remove
-	lately     = 1 // the ID of marks whose Change has committed, see change_lag.go
+	unowned = 0 // the ID of marks that nobody will remove
+	lately  = 1 // the ID of marks whose Change has committed, see lag.go
 )
+
+// Everything is the tag of a mark or a target that concerns all values.
+const Everything = 0
 
 var errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or have failed, which is the limit", failure.ErrOverloaded, maxMarks)
 
-// marks is one cache's handle of the cache of marks.
-type marks struct {
-	*Cache[[]byte]
-	lag        time.Duration // that cache's Options.SourceLag
+// Marks is one cache's handle of the cache of marks.
+type Marks struct {
+	parts      *Config
+	store      Store
+	timeout    time.Duration // that cache's Options.ChangeTimeout
+	lag        time.Duration // and its Options.SourceLag
 	cacheEntry string        // the key of the entry for that cache's tags, and for everything
 	creating   atomic.Bool   // createCacheEntry runs
 }
 
-func openMarks(all *Caches, name string, lag time.Duration) (*marks, error) {
-	c, err := NewCache(all, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
-	if err != nil {
-		return nil, fmt.Errorf("cluster: ChangeTimeout needs the cache %q: %w", registry.MarksCache, err)
-	}
-	return &marks{Cache: c, lag: lag, cacheEntry: registry.CacheMarksPrefix + marksKey(ring.NewHasher(name).Hash(""))}, nil
+// NewMarks returns the marks of the cache with that name.
+func (all *Changes) NewMarks(store Store, name string, timeout, lag time.Duration) *Marks {
+	cacheEntry := registry.CacheMarksPrefix + marksKey(ring.NewHasher(name).Hash(""))
+	return &Marks{parts: &all.cfg, store: store, timeout: timeout, lag: lag, cacheEntry: cacheEntry}
 }
 
 // marksKey returns the key of the entry that has the marks of the key with that hash.
@@ -75,8 +77,13 @@ type heldMark struct {
 	tag uint64
 }
 
+// MayHave reports whether a tag is among those of a key without a value, where nil stands for every tag.
+func MayHave(tags []uint64, tag uint64) bool {
+	return tag == Everything || tags == nil || slices.Contains(tags, tag)
+}
+
 // markBytes returns the size of a mark in an entry.
-func (ms *marks) markBytes(entry string) int {
+func (ms *Marks) markBytes(entry string) int {
 	if entry == ms.cacheEntry {
 		return cacheMarkBytes
 	}
@@ -112,7 +119,7 @@ func encodeMarks(list []heldMark, markBytes int, entryEnd time.Time) []byte {
 }
 
 // decode returns the live marks that a read of an entry has found, or why they are not known.
-func (ms *marks) decode(entry string, f *calls.Found, err error) ([]heldMark, error) {
+func (ms *Marks) decode(entry string, f *calls.Found, err error) ([]heldMark, error) {
 	switch {
 	case failure.IsMiss(err) && f.Basis.Taken != 0:
 		return nil, nil
@@ -125,8 +132,8 @@ func (ms *marks) decode(entry string, f *calls.Found, err error) ([]heldMark, er
 	return liveMarks(f.Value, ms.markBytes(entry), time.Now().Add(left)), nil
 }
 
-// read returns what the marks say of each key's hash. p may be nil.
-func (ms *marks) read(ctx context.Context, p *calls.Patience, hashes ...uint64) []loading.Marks {
+// Read returns what the marks say of each key's hash. p may be nil.
+func (ms *Marks) Read(ctx context.Context, p *calls.Patience, hashes ...uint64) []loading.Marks {
 	if len(hashes) == 0 {
 		return nil
 	}
@@ -147,7 +154,7 @@ func withMarks(m loading.Marks, live []heldMark) loading.Marks {
 		switch {
 		case held.id == lately:
 			m.Lately = append(m.Lately, held.tag)
-		case held.tag == everything:
+		case held.tag == Everything:
 			m.Err = loading.ErrMarked
 		default:
 			m.Tags = append(m.Tags, held.tag)
@@ -158,9 +165,9 @@ func withMarks(m loading.Marks, live []heldMark) loading.Marks {
 
 // readEntries returns the marks of the cache and then those of each key's hash, or why they are not known.
 // A backup may answer with an entry, but only an owner with a miss.
-func (ms *marks) readEntries(ctx context.Context, p *calls.Patience, hashes ...uint64) ([][]heldMark, []error) {
+func (ms *Marks) readEntries(ctx context.Context, p *calls.Patience, hashes ...uint64) ([][]heldMark, []error) {
 	live := make([][]heldMark, 1+len(hashes))
-	ns, err := ms.register()
+	ns, err := ms.store.Register()
 	if err != nil {
 		return live, slices.Repeat([]error{err}, len(live))
 	}
@@ -190,26 +197,26 @@ func (ms *marks) readEntries(ctx context.Context, p *calls.Patience, hashes ...u
 }
 
 // createCacheEntry stores the cache's entry without marks, in the background. If that fails, the next load tries again.
-func (ms *marks) createCacheEntry() {
+func (ms *Marks) createCacheEntry() {
 	if !ms.parts.Members.View().Compat.CacheMarks() || ms.creating.Swap(true) {
 		return
 	}
 	ms.parts.Tasks.Go(func(ctx context.Context) { // ends with its write
 		defer ms.creating.Store(false)
-		_ = ms.Set(failure.WithRetries(ctx), ms.cacheEntry, nil, IfAbsent(), TTL(cacheMarksTTL))
+		_ = ms.store.CreateEmpty(failure.WithRetries(ctx), ms.cacheEntry, cacheMarksTTL)
 	})
 }
 
 // mark is the mark of one Change in one cache. One goroutine at a time may change it.
 type mark struct {
-	in      *marks
+	in      *Marks
 	id      uint64
 	entries []string // the keys, in the cache of marks, of all entries that may have it
 	tags    []uint64 // what it marks in the cache's entry
 	widened bool     // it marks everything, in place of its keys
 }
 
-func (ms *marks) newMark(ns *registry.Namespace, keys []string, tags []uint64) (*mark, error) {
+func (ms *Marks) newMark(ns *registry.Namespace, keys []string, tags []uint64) (*mark, error) {
 	entries := make([]string, len(keys))
 	for i, key := range keys {
 		entries[i] = marksKey(ns.Hasher.Hash(key))
@@ -241,10 +248,10 @@ func (m *mark) replace(earlier *mark) {
 }
 
 // roomForKeys returns how many keys the members can mark, if they have as much memory as this node.
-func (ms *marks) roomForKeys() int {
+func (ms *Marks) roomForKeys() int {
 	const entryBytes = cache.Overhead + 16 + keyMarkBytes // with a key of 16 digits
 	v := ms.parts.Members.View()
-	perMember := int(ms.o.Reserve * float64(ms.parts.Budget) / entryBytes)
+	perMember := int(ms.store.Reserve() * float64(ms.parts.Budget) / entryBytes)
 	return max(perMember, perMember*len(v.Holders)/(v.Backups+1))
 }
 
@@ -253,7 +260,7 @@ func (m *mark) widen() bool {
 	if m.widened || !m.in.parts.Members.View().Compat.CacheMarks() {
 		return false
 	}
-	m.widened, m.tags = true, []uint64{everything}
+	m.widened, m.tags = true, []uint64{Everything}
 	m.entries = append(m.entries, m.in.cacheEntry)
 	return true
 }
@@ -282,15 +289,15 @@ func (m *mark) editAll(ctx context.Context, entries []string, x markEdit) error 
 		if ctx.Err() != nil {
 			return m.in.parts.Gate.Ended(ctx)
 		}
-		ctx, cancel := context.WithTimeout(ctx, 2*m.in.WriteWait()) // the read and the write may each meet a failover
+		ctx, cancel := context.WithTimeout(ctx, 2*m.in.store.WriteWait()) // the read and the write may each meet a failover
 		defer cancel()
 		x := x
 		x.markBytes, x.maxBytes = m.in.markBytes(entry), m.in.parts.Gate.MaxValue()
-		return m.in.Edit(ctx, entry, x)
+		return m.in.store.Edit(ctx, entry, x.edit)
 	})
 }
 
-// markEdit is the Editor of an entry of marks. It also drops the marks that have ended.
+// markEdit is an edit of an entry of marks. It also drops the marks that have ended.
 type markEdit struct {
 	id       uint64
 	tags     []uint64
@@ -303,7 +310,7 @@ type markEdit struct {
 	markBytes, maxBytes int // of the entry
 }
 
-func (x markEdit) Edit(e *Entry[[]byte]) (write bool, err error) {
+func (x markEdit) edit(e *Entry) (write bool, err error) {
 	ofCache := x.markBytes == cacheMarkBytes
 	var list, own []heldMark
 	for _, held := range liveMarks(e.Value, x.markBytes, e.Expires) {
@@ -350,7 +357,7 @@ func (x markEdit) room() int { return min(maxMarks, x.maxBytes/x.markBytes) }
 // appendOwn adds the marks of the Change. Each load reads the cache's entry, so tags may fill only a quarter of
 // it. Beyond that the Change marks everything, and at last shares one mark with all others that find no room.
 func (x markEdit) appendOwn(list []heldMark, end time.Time) []heldMark {
-	own := heldMark{id: x.id, end: end, tag: everything}
+	own := heldMark{id: x.id, end: end, tag: Everything}
 	switch room := x.room(); {
 	case x.markBytes == keyMarkBytes:
 		return append(list, own)

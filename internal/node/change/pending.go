@@ -1,4 +1,4 @@
-package typedcache
+package change
 
 import (
 	"cmp"
@@ -15,13 +15,13 @@ import (
 
 var errChangeIsOver = fmt.Errorf("%w: the change has not begun, or Commit or Rollback has ended it", failure.ErrCommitNotRun)
 
-// PendingChange is documented at cluster.PendingChange.
-type PendingChange struct {
+// Pending is documented at cluster.PendingChange.
+type Pending struct {
 	change atomic.Pointer[change] // belongs to the call that takes it out
 }
 
-// BeginChange is documented at cluster.Node.BeginChange.
-func BeginChange(ctx context.Context, all *Caches, targets ...Target) (*PendingChange, error) {
+// Begin is documented at cluster.Node.BeginChange.
+func (all *Changes) Begin(ctx context.Context, targets ...Target) (*Pending, error) {
 	x := newChange(all)
 	if err := x.addTargets(ctx, targets); err != nil {
 		return nil, x.notRun(err)
@@ -33,13 +33,13 @@ func BeginChange(ctx context.Context, all *Caches, targets ...Target) (*PendingC
 	if err != nil {
 		return nil, err
 	}
-	p := new(PendingChange)
+	p := new(Pending)
 	p.change.Store(x)
 	return p, nil
 }
 
 // Commit is documented at cluster.PendingChange.Commit.
-func (p *PendingChange) Commit(ctx context.Context, commit func(context.Context) error, more ...Target) error {
+func (p *Pending) Commit(ctx context.Context, commit func(context.Context) error, more ...Target) error {
 	x := p.change.Swap(nil)
 	if x == nil {
 		return errChangeIsOver
@@ -48,7 +48,7 @@ func (p *PendingChange) Commit(ctx context.Context, commit func(context.Context)
 }
 
 // Rollback is documented at cluster.PendingChange.Rollback.
-func (p *PendingChange) Rollback() {
+func (p *Pending) Rollback() {
 	x := p.change.Swap(nil)
 	if x == nil {
 		return
@@ -88,7 +88,7 @@ func (x *change) lacks(t Target) bool {
 			has = of.Target
 		}
 	}
-	if slices.Contains(has.tags, everything) {
+	if slices.Contains(has.tags, Everything) {
 		return false
 	}
 	return !containsAll(has.keys, t.keys) || !containsAll(has.tags, t.tags)

@@ -1,11 +1,8 @@
-package typedcache
+package change
 
 import (
 	"context"
-	"slices"
 	"time"
-
-	"github.com/peercache/peercache/internal/node/loading"
 )
 
 // With Options.SourceLag, a standby may lack a commit for that long. So marks last that much longer, and after a
@@ -24,7 +21,7 @@ func (x markEdit) appendLately(list, own []heldMark) []heldMark {
 			held.end = end
 		}
 		if countLately(list) >= x.room()/8 {
-			held.tag = everything
+			held.tag = Everything
 		}
 		list = mergeAs(lately, list, held)
 	}
@@ -49,24 +46,4 @@ func (x *change) renewForLag(ctx context.Context) {
 		}
 		return nil
 	})
-}
-
-// changedLately reports whether a standby may lack a change of what a turn loads.
-func (c *Cache[V]) changedLately(t *loading.Turn) bool {
-	if t.Marks == nil {
-		return true
-	}
-	if c.parts.Clock.Uptime() < c.o.SourceLag { // a restart may have lost all marks
-		return true
-	}
-	if len(t.Marks.Tags) == 0 && len(t.Marks.Lately) == 0 {
-		return false
-	}
-	var tags []uint64
-	_ = c.parts.Callbacks.Call("KeyTags", func() error { // after a panic, the key has every tag
-		tags = c.tagsOfKey(t.Namespace, t.Key)
-		return nil
-	})
-	concernsKey := func(tag uint64) bool { return mayHave(tags, tag) }
-	return slices.ContainsFunc(t.Marks.Tags, concernsKey) || slices.ContainsFunc(t.Marks.Lately, concernsKey)
 }

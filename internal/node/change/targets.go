@@ -1,0 +1,133 @@
+package change
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Target is documented at cluster.Target.
+type Target struct {
+	cache Cache  // nil for a local cache
+	marks *Marks // of that cache; nil if it lacks Options.ChangeTimeout
+	local *localTarget
+	parts *Config // of its node
+	keys  []string
+	tags  []uint64 // their hashes, or Everything
+	err   error    // why Change must refuse it
+}
+
+// SharedTarget returns a target of a shared cache, and keeps the slices. With an error, Change refuses it.
+func (all *Changes) SharedTarget(cache Cache, marks *Marks, keys []string, tags []uint64, err error) Target {
+	return Target{cache: cache, marks: marks, parts: &all.cfg, keys: keys, tags: tags, err: err}
+}
+
+// cacheChange is the part of a Change that concerns one cache.
+type cacheChange struct {
+	Target
+	mark     *mark
+	removals []targetRemoval
+	clears   bool // and has counted that
+}
+
+// targetRemoval removes some values before the commit, when it waits for a failover, and again after it.
+type targetRemoval struct{ before, after func(context.Context) error }
+
+// addTargets checks some targets, and joins them with the others of their caches.
+func (x *change) addTargets(ctx context.Context, targets []Target) error {
+	if slices.ContainsFunc(targets, x.lacks) {
+		x.markedUntil = 0
+	}
+	for _, t := range targets {
+		if t.local != nil {
+			continue
+		}
+		if t.cache == nil {
+			return errors.New("cluster: a Target must come from ForKeys, ForTags or ForAll")
+		}
+		of := x.partIn(t)
+		of.keys = append(of.keys, t.keys...)
+		of.tags = append(of.tags, t.tags...)
+		of.err = cmp.Or(of.err, t.err)
+	}
+	for _, of := range x.caches {
+		if err := x.joinShared(ctx, of); err != nil {
+			return err
+		}
+	}
+	if err := x.joinLocal(targets); err != nil {
+		return err
+	}
+	if len(x.caches) == 0 && x.local == nil {
+		return errNoTarget
+	}
+	return x.parts.Gate.Check(ctx)
+}
+
+// partIn returns the part of the change that concerns the cache of a target, which may be a new one.
+func (x *change) partIn(t Target) *cacheChange {
+	for _, of := range x.caches {
+		if of.cache == t.cache {
+			return of
+		}
+	}
+	of := &cacheChange{Target: Target{cache: t.cache, marks: t.marks, parts: t.parts}}
+	x.caches = append(x.caches, of)
+	x.name = t.cache.Name()
+	return of
+}
+
+// joinShared checks one cache's part of a Change, and gives it its mark and its removals. They replace earlier ones.
+func (x *change) joinShared(ctx context.Context, of *cacheChange) error {
+	c := of.cache
+	if of.parts != x.parts {
+		return errOtherNode
+	}
+	if of.marks == nil {
+		return fmt.Errorf("cluster: Change needs Options.ChangeTimeout, which cache %q lacks", c.Name())
+	}
+	if err := cmp.Or(of.err, x.parts.Gate.Check(ctx, of.keys...)); err != nil {
+		return err
+	}
+	ns, err := c.Register()
+	if err != nil {
+		return err
+	}
+	x.timeout = min(x.timeout, of.marks.timeout)
+	wait := max(c.WriteWait(), x.parts.Gate.WriteTimeout())
+	of.removals = nil
+	slices.Sort(of.keys)
+	of.keys = slices.Compact(of.keys)
+	if len(of.keys) > 0 {
+		of.removals = append(of.removals, targetRemoval{
+			before: func(ctx context.Context) error { return x.parts.Calls.DeleteAll(ctx, ns, of.keys, wait) },
+			after:  func(ctx context.Context) error { return c.Delete(ctx, of.keys...) },
+		})
+	}
+	slices.Sort(of.tags)
+	of.tags = slices.Compact(of.tags)
+	for _, tag := range of.tags {
+		if tag == Everything && !of.clears {
+			of.clears = true
+			ns.Counts.Clears.Add(1)
+		}
+		scope := protocol.Scope{Cache: ns.Number, Tag: tag} // without a tag it is the whole cache
+		of.removals = append(of.removals, targetRemoval{
+			before: func(ctx context.Context) error { return x.parts.Remover.Clear(ctx, ns, scope, wait) },
+			after:  func(ctx context.Context) error { return c.ClearTag(ctx, ns, tag) },
+		})
+	}
+	m, err := of.marks.newMark(ns, of.keys, of.tags)
+	if err != nil {
+		return err
+	}
+	if of.mark != nil {
+		m.replace(of.mark)
+	}
+	of.mark = m
+	return nil
+}
