@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 const failoverAdvice = "; with Options.WaitForFailover, calls outlast a member that hangs"
@@ -15,12 +16,19 @@ const failoverAdvice = "; with Options.WaitForFailover, calls outlast a member t
 // advise names Options.WaitForFailover in the error of a call that the option would have given more time.
 // It also logs the first such error, because many applications ignore those of a cache.
 func (c *Cache[V]) advise(ctx context.Context, err error) error {
-	if err == nil || c.cache.InStore || c.cache.WriteWait() > 0 || registry.IsOwn(c.Name()) || !gaveUpEarly(ctx, c.n, err) {
+	if err == nil {
+		return nil
+	}
+	return withAdvice(ctx, c.n, c.cache.Core(), err)
+}
+
+func withAdvice(ctx context.Context, n *Node, c *typedcache.Core, err error) error {
+	if c.InStore || c.WriteWait() > 0 || registry.IsOwn(c.Name()) || !gaveUpEarly(ctx, n, err) {
 		return err
 	}
-	if !c.cache.Namespace().Counts.AdvisedToWait.Swap(true) {
+	if !c.Namespace().Counts.AdvisedToWait.Swap(true) {
 		const warning = "cluster: a call has timed out, and a write that does so may leave the old value" + failoverAdvice
-		node.Of(c.n).Parts().Config.Logger.Warn(warning, "cache", c.Name())
+		node.Of(n).Parts().Config.Logger.Warn(warning, "cache", c.Name())
 	}
 	switch e := err.(type) { // callers may make a type assertion, so these are not wrapped
 	case *PartialError:
@@ -33,7 +41,7 @@ func (c *Cache[V]) advise(ctx context.Context, err error) error {
 
 // adviseRead is advise for a call that runs the cache's loader, if there is one. The option gives a loader no more time.
 func (c *Cache[V]) adviseRead(ctx context.Context, err error) error {
-	if err == nil || c.cache.Namespace().Counts.HasLoader.Load() {
+	if err == nil || c.cache.Core().Namespace().Counts.HasLoader.Load() {
 		return err
 	}
 	return c.advise(ctx, err)

@@ -43,19 +43,19 @@ func openCache[V any](n *Node, name string, o typedcache.Options[V]) (*Cache[V],
 	if err != nil {
 		return nil, err
 	}
-	c.Namespace().Counts.IsShared.Store(true)
+	c.Core().Namespace().Counts.IsShared.Store(true)
 	return &Cache[V]{cache: c, n: n, cacheRef: node.RefTo(c)}, nil
 }
 
 // Name returns the cache's name.
 func (c *Cache[V]) Name() string {
-	return c.cache.Name()
+	return c.cache.Core().Name()
 }
 
 // Stats returns this node's counters for the cache. All handles of a name share them. For a cache
 // that nobody has written to yet, see Stats.Unwritten.
 func (c *Cache[V]) Stats() CacheStats {
-	return cacheStats(node.Of(c.n).Parts(), c.cache.Namespace())
+	return cacheStats(node.Of(c.n).Parts(), c.cache.Core().Namespace())
 }
 
 // Codec turns values into bytes and back. Its methods are called from many

@@ -77,14 +77,14 @@ func newTarget(inner change.Target) (t Target) {
 
 // ForKeys returns a target for some keys, which Change removes as Delete does. Without keys it names nothing.
 // Change skips a key that is too long, because the cache cannot hold it.
-func (c *Cache[V]) ForKeys(keys ...string) Target { return newTarget(c.cache.ForKeys(keys...)) }
+func (c *Cache[V]) ForKeys(keys ...string) Target { return newTarget(c.cache.Core().ForKeys(keys...)) }
 
 // ForTags returns a target for the values that have one of the tags before the commit, see Options.Tags. A loader's
 // ErrNotFound counts as having every tag, but see Options.KeyTags. Change removes the values as InvalidateTags does,
 // so it waits for every member. Without tags it names nothing.
 //
 // Only the tags of Options.Tags and KeyTags protect a loaded value. A cache that loads values without them logs a warning.
-func (c *Cache[V]) ForTags(tags ...string) Target { return newTarget(c.cache.ForTags(tags...)) }
+func (c *Cache[V]) ForTags(tags ...string) Target { return newTarget(c.cache.Core().ForTags(tags...)) }
 
 // ForAll returns a target for all keys of the cache. Change removes them as Clear does, so it waits for every member.
-func (c *Cache[V]) ForAll() Target { return newTarget(c.cache.ForAll()) }
+func (c *Cache[V]) ForAll() Target { return newTarget(c.cache.Core().ForAll()) }

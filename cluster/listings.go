@@ -15,7 +15,7 @@ import (
 // A listing asks every member, and takes longer the more entries all caches hold. Just after a partition or a pause,
 // it may include deleted keys.
 func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
-	return c.cache.Keys(ctx)
+	return c.cache.Core().Keys(ctx)
 }
 
 // KeysPage returns some keys that have a value, and the cursor of the next page. The first cursor
@@ -36,7 +36,7 @@ func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
 // If a member is too old to list keys, it is an errors.ErrUnsupported. After an error,
 // next is the cursor that was given, so the call can be repeated.
 func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {
-	return c.cache.KeysPage(ctx, cursor, count)
+	return c.cache.Core().KeysPage(ctx, cursor, count)
 }
 
 // KeysWithTag lists the keys whose values have a tag, with the promises and the errors of Keys. Every
@@ -49,7 +49,7 @@ func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys
 //
 // For values that were stored without tags, see Options.BackfillTags.
 func (c *Cache[V]) KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error] {
-	return c.cache.KeysWithTag(ctx, tag)
+	return c.cache.Core().KeysWithTag(ctx, tag)
 }
 
 // KeyCount says how many keys a cache has in the whole cluster. Backups and near copies do not count.

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/peercache/peercache/internal/node"
@@ -42,7 +43,7 @@ func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], erro
 			"Set TTL, or make it negative to allow that", "cache", name)
 	}
 	o.setLoadingDefaults()
-	if err := typedcache.CheckType[V](o.Codec); err != nil {
+	if err := typedcache.CheckType(o.Codec, reflect.TypeFor[V]()); err != nil {
 		return nil, fmt.Errorf("%w. Options.Codec can replace AllFields", err)
 	}
 	if load := o.Load; load != nil {

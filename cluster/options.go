@@ -191,6 +191,11 @@ const maxRefreshes = 1024
 
 // check returns what is wrong with the options.
 func (o *Options[V]) check() error {
+	return checkSettings(o.forNode().Settings, o.Load != nil || o.LoadMany != nil, o.Tags != nil)
+}
+
+// checkSettings is not generic, so it is compiled only once.
+func checkSettings(o typedcache.Settings, hasLoader, hasTags bool) error {
 	if err := cmp.Or(
 		notNegative("TTL", o.TTL), notNegative("NegativeTTL", o.NegativeTTL), notNegative("LoadTimeout", o.LoadTimeout),
 		notNegative("Fresh", o.Fresh), notNegative("KeepDeleted", o.KeepDeleted), notNegative("WriteTimeout", o.WriteTimeout),
@@ -209,7 +214,7 @@ func (o *Options[V]) check() error {
 		return fmt.Errorf("cluster: SourceLag is %v: the limit is %v", o.SourceLag, maxChangeTimeout)
 	case o.SourceLag > 0 && o.ChangeTimeout == 0:
 		return errors.New("cluster: SourceLag needs a ChangeTimeout")
-	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil || o.Fresh > 0):
+	case o.NeverEvict && (hasLoader || o.Fresh > 0):
 		return typedcache.ErrNeverEvictLoads
 	case o.NeverEvict && o.ChangeTimeout > 0:
 		return fmt.Errorf("%w, so it cannot have a ChangeTimeout", typedcache.ErrNeverEvictLoads)
@@ -217,7 +222,7 @@ func (o *Options[V]) check() error {
 		return fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
 	case o.MaxRefreshes < 0 || o.MaxRefreshes > maxRefreshes:
 		return fmt.Errorf("cluster: MaxRefreshes is %d: want 0 for the default, or up to %d", o.MaxRefreshes, maxRefreshes)
-	case o.BackfillTags && o.Tags == nil && o.KeyTags == nil:
+	case o.BackfillTags && !hasTags && o.KeyTags == nil:
 		return errors.New("cluster: BackfillTags needs Tags")
 	}
 	return nil
@@ -225,18 +230,14 @@ func (o *Options[V]) check() error {
 
 // forNode returns the options as package node takes them.
 func (o *Options[V]) forNode() typedcache.Options[V] {
-	return typedcache.Options[V]{
+	settings := typedcache.Settings{
 		TTL:             o.TTL,
-		TTLOf:           o.TTLOf,
-		Codec:           o.Codec,
 		MissOnMismatch:  o.MissOnMismatch,
 		KeepDeleted:     o.KeepDeleted,
 		WriteTimeout:    o.WriteTimeout,
 		WaitForFailover: o.WaitForFailover,
 		Reserve:         o.Reserve,
 		NeverEvict:      o.NeverEvict,
-		Load:            o.Load,
-		LoadMany:        o.LoadMany,
 		LoadTimeout:     cmp.Or(o.LoadTimeout, DefaultLoadTimeout),
 		ChangeTimeout:   o.ChangeTimeout,
 		SourceLag:       o.SourceLag,
@@ -245,10 +246,17 @@ func (o *Options[V]) forNode() typedcache.Options[V] {
 		MaxRefreshes:    o.MaxRefreshes,
 		LoadContext:     o.LoadContext,
 		DetachGetOrLoad: o.DetachGetOrLoad,
-		Tags:            o.Tags,
 		KeyTags:         o.KeyTags,
 		BackfillTags:    o.BackfillTags,
-		Clone:           o.Clone,
-		Weigher:         o.Weigher,
+	}
+	return typedcache.Options[V]{
+		Settings: settings,
+		Codec:    o.Codec,
+		TTLOf:    o.TTLOf,
+		Load:     o.Load,
+		LoadMany: o.LoadMany,
+		Tags:     o.Tags,
+		Clone:    o.Clone,
+		Weigher:  o.Weigher,
 	}
 }

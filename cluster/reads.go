@@ -19,7 +19,7 @@ import (
 // If the key is too long for the cache, a loader still answers. Its result is not stored.
 func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 	if c.lacksLoader {
-		return *new(V), c.cache.FailRead(errNoLoader)
+		return *new(V), c.cache.Core().FailRead(errNoLoader)
 	}
 	v, err := c.cache.Get(ctx, key)
 	if err != nil { // saves a hit one call
@@ -52,7 +52,7 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 // If 64 of its calls of Load wait for a later key of the same GetMany, they fail after LoadTimeout.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
 	if c.lacksLoader {
-		return nil, c.cache.FailRead(errNoLoader)
+		return nil, c.cache.Core().FailRead(errNoLoader)
 	}
 	values, err := c.cache.GetMany(ctx, keys)
 	return values, c.adviseRead(ctx, err)

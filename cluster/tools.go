@@ -75,7 +75,7 @@ func (n *Node) Where(cacheName, key string) Where {
 // LocalToken takes the first token on a client, on a node that joins or leaves, and on one whose Config.Memory is over
 // half full, so that a burst of logins causes no evictions. It asks no other member.
 func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
-	return c.cache.LocalToken(draw)
+	return c.cache.Core().LocalToken(draw)
 }
 
 // HotKey is a key that the application reads often.
@@ -100,11 +100,11 @@ func (n *Node) HotKeys() []HotKey {
 // store does. It adds a value that could not be decoded to CacheStats.Undecodable, and logs some of
 // them. why must not contain a key or a value.
 func (c *Cache[V]) CountUndecodable(why error) {
-	c.cache.CountUndecodable(why)
+	c.cache.Core().CountUndecodable(why)
 }
 
 // CountRefused is for code that drops a write itself, because it has read that the key is gone. It
 // counts the write in CacheStats like a Set that has returned why: ErrDeleted or ErrMaybeDeleted.
 func (c *Cache[V]) CountRefused(why error) {
-	c.cache.CountRefused(why)
+	c.cache.Core().CountRefused(why)
 }

@@ -83,6 +83,6 @@ func (f editor[V]) Edit(e *typedcache.Entry[V]) (bool, error) { return f((*Entry
 // The cache must have no Codec of its own. After an ErrUnavailable the number may have changed
 // or not.
 func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V, opts ...SetOption) (V, error) {
-	sum, err := typedcache.Add(ctx, c.cache, key, delta, optionsForNode(opts)...)
-	return sum, c.advise(ctx, err)
+	sum, err := c.cache.Core().Add(ctx, key, int64(delta), optionsForNode(opts)...)
+	return V(sum), c.advise(ctx, err)
 }

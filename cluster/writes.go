@@ -43,10 +43,11 @@ type Write[V any] struct {
 // succeeded. Otherwise it wraps the first error and the first ErrUnavailable or else the first error that is no miss.
 // IsMiss is true for it only if every failed write was a miss. The field Err tells which have failed.
 func (c *Cache[V]) SetMany(ctx context.Context, writes []Write[V]) error {
-	err := c.cache.SetMany(ctx, len(writes), func(i int) typedcache.Write[V] {
+	write := func(i int) typedcache.Write {
 		w := &writes[i]
-		return typedcache.Write[V]{Key: w.Key, Value: w.Value, Options: optionsForNode(w.Options), Err: &w.Err}
-	})
+		return typedcache.Write{Key: w.Key, Value: c.cache.Wrap(w.Value), Options: optionsForNode(w.Options)}
+	}
+	err := c.cache.Core().SetMany(ctx, len(writes), write, func(i int) *error { return &writes[i].Err })
 	return c.advise(ctx, err)
 }
 
@@ -57,7 +58,7 @@ func (c *Cache[V]) SetMany(ctx context.Context, writes []Write[V]) error {
 // The value keeps its age for Options.Fresh, and a refresh replaces it as before. With Options.TTLOf it
 // never ends later than it would have without the Touch.
 func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) error {
-	return c.advise(ctx, c.cache.Touch(ctx, key, ttl))
+	return c.advise(ctx, c.cache.Core().Touch(ctx, key, ttl))
 }
 
 // Delete removes keys. Once it has returned nil, no node serves a value that they had. If a
@@ -70,13 +71,13 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 // A handle has a loader if it has Load, LoadMany, Fresh or ChangeTimeout, or once it was used with GetOrLoad.
 // Without Config.Fence, a retried Clear or InvalidateTags does not wait for a member that only other nodes can reach.
 func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
-	return c.advise(ctx, c.cache.Delete(ctx, keys...))
+	return c.advise(ctx, c.cache.Core().Delete(ctx, keys...))
 }
 
 // DeleteIf removes a key if nothing has changed since a read, and returns ErrChanged otherwise, as
 // SetIf does. With it, only the holder of a lock can give it back.
 func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error {
-	return c.advise(ctx, c.cache.DeleteIf(ctx, key, read.forNode()))
+	return c.advise(ctx, c.cache.Core().DeleteIf(ctx, key, read.forNode()))
 }
 
 // Remove is a Delete of one key that also reports whether the key had a value. Of all calls that
@@ -88,14 +89,14 @@ func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error
 // owner's answer was lost, as when it crashed. Like a Delete, the call is sent again then, and may
 // remove a value that was stored in between. The same error comes if only silent members know whether there was a value.
 func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
-	found, err = c.cache.Remove(ctx, key)
+	found, err = c.cache.Core().Remove(ctx, key)
 	return found, c.advise(ctx, err)
 }
 
 // Clear removes every entry of the cache. Once it has returned nil, no node serves a value
 // that was set before the call.
 func (c *Cache[V]) Clear(ctx context.Context) error {
-	return c.advise(ctx, c.cache.Clear(ctx))
+	return c.advise(ctx, c.cache.Core().Clear(ctx))
 }
 
 // InvalidateTags removes every value that has one of the tags. Once it has returned nil, no node
@@ -105,7 +106,7 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 // A loader's ErrNotFound counts as having every tag. So the call also invalidates all misses that the cache remembers
 // for Options.NegativeTTL. Options.KeyTags avoids that.
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
-	return c.advise(ctx, c.cache.InvalidateTags(ctx, tags...))
+	return c.advise(ctx, c.cache.Core().InvalidateTags(ctx, tags...))
 }
 
 // SetOption says how to store one value. See TTL, Tags, IfAbsent, IfPresent and IfVersion.

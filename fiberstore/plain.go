@@ -101,7 +101,7 @@ func (p *Plain) tryTwice(ctx context.Context, write func(context.Context) error)
 	if errors.Is(err, cluster.ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded) {
 		return write(ctx)
 	}
-	return node.Behind(p.c).CountGivenUp(err)
+	return node.Behind(p.c).Core().CountGivenUp(err)
 }
 
 // DeleteWithContext removes a value from all replicas. It goes on if ctx is canceled, until its deadline.

@@ -117,10 +117,10 @@ func (k *Lock) Unlock(ctx context.Context) error {
 		return cause
 	}
 	if !awaitRelease(ctx, k.released) {
-		node.Behind(k.claim.c).CountFailed(ctx.Err())
+		node.Behind(k.claim.c).Core().CountFailed(ctx.Err())
 		return fmt.Errorf("lock: the release is not confirmed yet, and goes on: %w", ctx.Err())
 	}
-	return node.Behind(k.claim.c).CountGivenUp(k.err)
+	return node.Behind(k.claim.c).Core().CountGivenUp(k.err)
 }
 
 // awaitRelease waits until released is closed, and reports whether it was. It gives up when ctx has
@@ -164,7 +164,7 @@ func (k *Lock) run(e entry) {
 }
 
 func (c *claim) noteLost(cause error) {
-	node.Behind(c.c).CountFailed(cause)
+	node.Behind(c.c).Core().CountFailed(cause)
 	if count := c.lost.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
 		c.log.Warn("lock: a lock was lost before its Unlock", "cache", c.c.Name(), "count", count, "err", cause)
 	}

@@ -109,7 +109,7 @@ func (l *Locker) counted(k *Lock, err error) (*Lock, error) {
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, cluster.ErrUnavailable): // it was held all the while
 	default:
 		l.failed.Add(1)
-		_ = node.Behind(l.c).CountGivenUp(err)
+		_ = node.Behind(l.c).Core().CountGivenUp(err)
 	}
 	return nil, fmt.Errorf("lock: %w", err)
 }

@@ -58,7 +58,7 @@ func (s *Server) openCache(name string, o cluster.Options[[]byte]) (*cluster.Cac
 	o.WaitForFailover = true
 	cache, err := cluster.NewCache(s.node, name, o)
 	if err == nil {
-		node.Behind(cache).AdoptEdits()
+		node.Behind(cache).Core().AdoptEdits()
 	}
 	return cache, err
 }

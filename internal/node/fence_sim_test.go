@@ -160,7 +160,7 @@ func TestSimFenceDroppedAtOnce(t *testing.T) {
 					}
 					for _, n := range two {
 						var hit cache.Hit
-						if node.Of(n).Inside().Memory.Find(node.Behind(n.C).Namespace(), ring.NewHasher("c").Hash(key), key, &hit) != 0 && string(hit.Value) == "old" {
+						if node.Of(n).Inside().Memory.Find(node.Behind(n.C).Core().Namespace(), ring.NewHasher("c").Hash(key), key, &hit) != 0 && string(hit.Value) == "old" {
 							t.Errorf("%v after the cut %s still has the old value of %s", time.Since(cut), n.Name(), key)
 						}
 					}

@@ -63,7 +63,7 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		ns := node.Behind(c).Namespace()
+		ns := node.Behind(c).Core().Namespace()
 		read := calls.Reading(ns, ns.Hasher.Hash("a"), "a", codec.Want{Load: true})
 		loader := &loading.Loader{Running: &callback.Limit{Size: 1}, Load: func(context.Context, []*loading.Turn, func(int, loading.Loaded)) { loads.Add(1) }}
 		if _, err := node.Of(harness.NodeOf(c)).Inside().Loads.Load(ctx, read, loader); !errors.Is(err, context.Canceled) {
@@ -108,7 +108,7 @@ func TestSimBatchDoesNotRenewAnEarlierLease(t *testing.T) {
 		if _, err := caches[0].Get(context.Background(), "another"); err != nil {
 			s.Errorf("the first read: %v", err)
 		}
-		ns := node.Behind(caches[0]).Namespace()
+		ns := node.Behind(caches[0]).Core().Namespace()
 		read := *calls.Reading(ns, ns.Hasher.Hash("key"), "key", codec.Want{Load: true})
 		var found calls.Found
 		if err := inside.Calls.Read(context.Background(), &read, &found); found.Grant == nil {

@@ -9,6 +9,6 @@ import (
 
 // serves tells whether a node would answer a Get by itself.
 func serves(n *harness.SimNode, key string) bool {
-	ok := node.Of(n).Inside().Memory.Find(node.Behind(n.C).Namespace(), ring.NewHasher("c").Hash(key), key, new(cache.Hit)) != 0
+	ok := node.Of(n).Inside().Memory.Find(node.Behind(n.C).Core().Namespace(), ring.NewHasher("c").Hash(key), key, new(cache.Hit)) != 0
 	return ok
 }

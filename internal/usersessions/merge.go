@@ -55,7 +55,7 @@ var errNoMerge = errors.New("the session was not stored: another request has cha
 // saveFromBase stores a session, which then is the base of the request's next save.
 func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) {
 	if w.Base.Token == w.Token {
-		err = s.Cache.CountGivenUp(s.replaceChanges(failure.WithRetries(ctx), w))
+		err = s.Cache.Core().CountGivenUp(s.replaceChanges(failure.WithRetries(ctx), w))
 	} else {
 		err = s.Store.Save(ctx, w)
 	}
@@ -70,7 +70,7 @@ func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) 
 // Parallel saves take turns in Update, and those of one replica share a write. If each raced with a version
 // of its own, only one would win in each round trip, and a save that had lost would lose to every new request.
 func (s *Sliding) replaceChanges(ctx context.Context, w Save[[]byte]) error {
-	ctx, cancel := requestctx.WithTimeout(ctx, s.Cache.WriteTimeout()) // all attempts share it
+	ctx, cancel := requestctx.WithTimeout(ctx, s.Cache.Core().WriteTimeout()) // all attempts share it
 	defer cancel()
 	cache := s.Cache
 	if w.Tagged {
@@ -98,7 +98,7 @@ func (s *Sliding) replaceChanges(ctx context.Context, w Save[[]byte]) error {
 		case errors.Is(err, ErrGone):
 			return s.whyGone(ctx, w.Token)
 		case errors.Is(err, errNoMerge):
-			s.Cache.CountUndecodable(err)
+			s.Cache.Core().CountUndecodable(err)
 			return err
 		case !typedcache.IsUnproved(err) || ended(ctx): // it does no harm to merge the same changes twice
 			return err
@@ -109,10 +109,10 @@ func (s *Sliding) replaceChanges(ctx context.Context, w Save[[]byte]) error {
 // whyGone counts a save that has found no session, and tells a logout from other causes.
 func (s *Sliding) whyGone(ctx context.Context, token string) error {
 	if item, _ := s.Cache.Read(ctx, token); item.Deleted {
-		s.Cache.CountRefused(failure.ErrDeleted)
+		s.Cache.Core().CountRefused(failure.ErrDeleted)
 		return ErrLoggedOut
 	}
-	s.Cache.CountRefused(failure.ErrMaybeDeleted)
+	s.Cache.Core().CountRefused(failure.ErrMaybeDeleted)
 	return ErrGone
 }
 

@@ -42,7 +42,7 @@ type queue struct {
 func (q *queue) add(p *postponement) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.cache.Staying() {
+	if !q.cache.Core().Staying() {
 		return false
 	}
 	if old := q.latest[p.token]; old != nil {
@@ -59,7 +59,7 @@ func (q *queue) add(p *postponement) bool {
 		return false
 	}
 	if q.senders < maxSenders {
-		if !q.cache.Go(q.sendAll) { // ends when nothing waits; once the node has closed, each attempt is the last
+		if !q.cache.Core().Go(q.sendAll) { // ends when nothing waits; once the node has closed, each attempt is the last
 			return false
 		}
 		q.senders++
@@ -122,6 +122,6 @@ func (q *queue) send(ctx context.Context, p *postponement) (again bool) {
 		case <-ctx.Done():
 		}
 	}
-	q.cache.CountPostponeFailed(err)
+	q.cache.Core().CountPostponeFailed(err)
 	return false
 }

@@ -58,9 +58,9 @@ func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
 		err = s.create(ctx, &w)
 	}
 	if typedcache.IsUnproved(err) && !s.cfg.Database { // a later copy from the database may have newer permissions
-		err = s.replaceAgain(ctx, &w, s.Cache.WriteTimeout()-time.Since(begin), err)
+		err = s.replaceAgain(ctx, &w, s.Cache.Core().WriteTimeout()-time.Since(begin), err)
 	}
-	return s.Cache.CountGivenUp(err)
+	return s.Cache.Core().CountGivenUp(err)
 }
 
 // replaceAgain repeats a save whose answer was lost in a failover. The cache has not done that, because a parallel
@@ -94,10 +94,10 @@ func (s *Store[V]) options(w *Save[V], more ...typedcache.SetOption) []typedcach
 func (s *Store[V]) replace(ctx context.Context, w *Save[V]) error {
 	switch err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w, typedcache.IfPresent())...); {
 	case isDeleted(err):
-		s.Cache.CountRefused(failure.ErrDeleted)
+		s.Cache.Core().CountRefused(failure.ErrDeleted)
 		return ErrLoggedOut
 	case miss.Is(err), errors.Is(err, failure.ErrMaybeDeleted):
-		s.Cache.CountRefused(failure.ErrMaybeDeleted)
+		s.Cache.Core().CountRefused(failure.ErrMaybeDeleted)
 		return ErrGone
 	default:
 		return err
@@ -165,9 +165,9 @@ func fillTag(user string) string { return "\x00fill:" + user }
 // replaceOrFill replaces a cached session without the tag of a fill, because EndOthers may be about to spare
 // it. After a miss it must be of the same user. After a hit, a new user is a login.
 func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (err error) {
-	if s.Cache.WriteWait() > 0 { // both writes share it
+	if s.Cache.Core().WriteWait() > 0 { // both writes share it
 		var cancel context.CancelFunc
-		ctx, cancel = requestctx.WithTimeout(ctx, s.Cache.WriteTimeout())
+		ctx, cancel = requestctx.WithTimeout(ctx, s.Cache.Core().WriteTimeout())
 		defer cancel()
 	}
 	begin, cached := time.Now(), false
@@ -185,8 +185,8 @@ func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (
 	switch {
 	case cached:
 		return err
-	case s.Cache.ClearedWithin(time.Since(begin)): // the owner refuses for only 5 s after a clear
-		s.Cache.CountRefused(failure.ErrMaybeDeleted)
+	case s.Cache.Core().ClearedWithin(time.Since(begin)): // the owner refuses for only 5 s after a clear
+		s.Cache.Core().CountRefused(failure.ErrMaybeDeleted)
 		return failure.ErrMaybeDeleted
 	}
 	return s.Cache.Set(ctx, w.Token, w.Value, s.options(w, typedcache.Tags(fillTag(w.User)))...) // safe after a failed read too

@@ -61,7 +61,7 @@ func (s *Sliding) Hold(ctx context.Context, token string) {
 func (s *Sliding) Save(request context.Context, w Save[[]byte]) error {
 	ctx := context.WithoutCancel(request)
 	if !*s.alwaysWait && (w.Found || s.tokens.of(w.Token).held) && s.postpone(request, &w) {
-		s.Cache.CountPostponed()
+		s.Cache.Core().CountPostponed()
 		if w.Base != nil && !w.Base.hasVersion() {
 			w.Base.Value, w.Base.later = w.Value, nil
 		}

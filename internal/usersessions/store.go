@@ -47,14 +47,14 @@ func New[V any](cache node.Facade[typedcache.Cache[V]], cfg Config[V]) (*Store[V
 	c := node.Behind(cache)
 	c.InStore = true
 	s := &Store[V]{Cache: c, cfg: cfg, byUser: c}
-	if keep := c.Options().KeepDeleted; keep > 0 && cfg.Database {
+	if keep := c.Core().KeepDeleted(); keep > 0 && cfg.Database {
 		s.tokens = newTokens(keep)
 	} else if keep > 0 {
 		s.tokens = newTokens(protocol.MaxKeep) // a forgotten token counts as a login
 	}
 	if cfg.UserOf != nil && !cfg.Database {
 		var err error
-		s.byUser, err = c.WithBackfill(s.tagsOf)
+		s.byUser, err = typedcache.WithBackfill(c, s.tagsOf)
 		if err != nil {
 			return nil, err
 		}
@@ -73,7 +73,7 @@ func Hashed(token string) string {
 
 // NewLocalToken returns a token whose session this node is likely to own. It keeps at least 250 of its 260 random bits.
 func (s *Store[V]) NewLocalToken(keyOf func(token string) string) string {
-	return s.Cache.LocalToken(func() (token, key string) {
+	return s.Cache.Core().LocalToken(func() (token, key string) {
 		token = rand.Text() + rand.Text()
 		return token, keyOf(token)
 	})
@@ -110,7 +110,7 @@ func (s *Store[V]) Delete(ctx context.Context, token string) error {
 	ctx, cancel := Detach(ctx)
 	defer cancel()
 	s.tokens.note(token, time.Now(), seen{})
-	return s.Cache.Delete(ctx, token)
+	return s.Cache.Core().Delete(ctx, token)
 }
 
 // WaitEnd returns nil once there is no session with this token.

@@ -61,7 +61,7 @@ func (s *Store[V]) List(ctx context.Context, user string) ([]Listed[V], error) {
 	if user == "" {
 		return nil, ErrNoUser
 	}
-	tokens, err := collect(s.byUser.KeysToShow(ctx, s.tag(user)))
+	tokens, err := collect(s.byUser.Core().KeysToShow(ctx, s.tag(user)))
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func (s *Store[V]) List(ctx context.Context, user string) ([]Listed[V], error) {
 // EndOne ends the session with this ID, if it is the user's.
 func (s *Store[V]) EndOne(ctx context.Context, user, id string) error {
 	list := func(ctx context.Context, tag string) iter.Seq2[string, error] {
-		return s.byUser.KeysToEndOne(ctx, tag, id)
+		return s.byUser.Core().KeysToEndOne(ctx, tag, id)
 	}
 	return s.end(ctx, user, list, func(token string) bool { return ID(token) == id })
 }
@@ -97,7 +97,7 @@ func (s *Store[V]) EndOne(ctx context.Context, user, id string) error {
 // EndOthers ends all sessions of a user, except those with the spared tokens.
 func (s *Store[V]) EndOthers(ctx context.Context, user string, spared ...string) error {
 	list := func(ctx context.Context, tag string) iter.Seq2[string, error] {
-		return s.byUser.KeysToEnd(ctx, tag, spared)
+		return s.byUser.Core().KeysToEnd(ctx, tag, spared)
 	}
 	others := func(token string) bool { return !slices.Contains(spared, token) }
 	if err := s.end(ctx, user, list, others); err != nil || !s.cfg.Database || s.tokens == nil {
@@ -118,8 +118,8 @@ func (s *Store[V]) end(ctx context.Context, user string, list Lister, isEnded fu
 	}
 	ctx, cancel := Detach(ctx)
 	defer cancel()
-	err := End(failure.WithRetries(ctx), s.byUser, list, s.tag(user), s.Cache.WriteWait(), isEnded)
-	return s.Cache.CountGivenUp(err)
+	err := End(failure.WithRetries(ctx), s.byUser.Core(), list, s.tag(user), s.Cache.Core().WriteWait(), isEnded)
+	return s.Cache.Core().CountGivenUp(err)
 }
 
 // refuseFills invalidates the tag of a user's fills. It first takes that tag from the sessions that stay.
@@ -142,7 +142,7 @@ func (s *Store[V]) refuseFills(ctx context.Context, user string, spared []string
 			return err
 		}
 	}
-	return s.Cache.InvalidateTags(ctx, fillTag(user))
+	return s.Cache.Core().InvalidateTags(ctx, fillTag(user))
 }
 
 // Cache is the part of a cache that End needs.

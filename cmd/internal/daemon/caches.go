@@ -22,7 +22,8 @@ const fromHeader = "Peercache-From"
 
 // cache opens a cache for reading. That does not create it in the cluster. Unlike cluster.NewCache, it does not make the name count as shared.
 func (a *api) cache(name string) (*typedcache.Cache[[]byte], error) {
-	return typedcache.NewCache(node.Of(a.node).Typed, name, typedcache.Options[[]byte]{LoadTimeout: cluster.DefaultLoadTimeout})
+	settings := typedcache.Settings{LoadTimeout: cluster.DefaultLoadTimeout}
+	return typedcache.NewCache(node.Of(a.node).Typed, name, typedcache.Options[[]byte]{Settings: settings})
 }
 
 // change lets f change a shared cache.
@@ -72,7 +73,7 @@ func (a *api) put(w http.ResponseWriter, r *request) error {
 	return done(w, a.change(r.args[0], func(c *typedcache.Cache[[]byte]) error {
 		err := c.Set(r.Context(), r.args[1], body, ttl...)
 		if err == nil {
-			c.Namespace().NoteValue()
+			c.Core().Namespace().NoteValue()
 		}
 		return err
 	}))
@@ -141,11 +142,11 @@ func answerItem(w http.ResponseWriter, r *request, contentType string, room int,
 }
 
 func (a *api) delete(w http.ResponseWriter, r *request) error {
-	return a.remove(w, r, func(c *typedcache.Cache[[]byte]) error { return c.Delete(r.Context(), r.args[1]) })
+	return a.remove(w, r, func(c *typedcache.Cache[[]byte]) error { return c.Core().Delete(r.Context(), r.args[1]) })
 }
 
 func (a *api) clearCache(w http.ResponseWriter, r *request) error {
-	return a.remove(w, r, func(c *typedcache.Cache[[]byte]) error { return c.Clear(r.Context()) })
+	return a.remove(w, r, func(c *typedcache.Cache[[]byte]) error { return c.Core().Clear(r.Context()) })
 }
 
 // maxNames is how many caches clients can write to through one node. The cluster has a

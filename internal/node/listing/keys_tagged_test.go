@@ -170,11 +170,11 @@ func TestSimKeysWithTagFindsEvictedValues(t *testing.T) {
 				t.Fatal(err)
 			}
 			if i > 0 {
-				node.Of(n).Parts().Store.Drop(node.Behind(plain[i]).Namespace().Ref(onlyNear), cache.OwnedOnly)
+				node.Of(n).Parts().Store.Drop(node.Behind(plain[i]).Core().Namespace().Ref(onlyNear), cache.OwnedOnly)
 			}
 		}
 		for _, key := range keys {
-			node.Of(nodes[0]).Parts().Store.Drop(node.Behind(plain[0]).Namespace().Ref(key), cache.OwnedOnly)
+			node.Of(nodes[0]).Parts().Store.Drop(node.Behind(plain[0]).Core().Namespace().Ref(key), cache.OwnedOnly)
 		}
 		wantTagged(t, plain[1], "ada", atBackup, onlyNear)
 

@@ -184,7 +184,7 @@ func testHungLoadersAreLimited(t *harness.Bubble) {
 	h.free()
 	synctest.Wait()
 	running := (*callback.Limit)(reflect.ValueOf(node.Behind(c)).Elem().FieldByName("running").Addr().UnsafePointer())
-	if v, err := c.Get(context.Background(), "another"); v != "new" || len(running.At(0)) > 1 || node.Behind(c).Namespace().Abandoned.Load() != 0 {
+	if v, err := c.Get(context.Background(), "another"); v != "new" || len(running.At(0)) > 1 || node.Behind(c).Core().Namespace().Abandoned.Load() != 0 {
 		t.Errorf("after they have returned: %q, %v", v, err)
 	}
 }

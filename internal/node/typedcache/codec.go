@@ -3,165 +3,180 @@ package typedcache
 import (
 	"fmt"
 	"reflect"
-	"sync"
-	"unsafe"
 
 	"github.com/peercache/peercache/internal/node/allfields"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 )
 
-// Codec is documented at cluster.Codec.
-type Codec[V any] interface {
-	Append(dst []byte, v V) ([]byte, error)
-	Decode(b []byte) (V, error)
+// Value is a V that the Core carries without knowing its type. Cache makes and unwraps it.
+type Value struct {
+	bytes []byte // if the cache's values are bytes already; nobody may change them
+	form  any    // otherwise a V or a *V, whichever saves an allocation. It is a *V if V is an interface.
 }
 
-// jsonCodec is the default codec. Package jsonvalue says how it differs from encoding/json. It names
-// the type of an error of encoding/json and not its text, which may have a part of the value.
-type jsonCodec[V any] struct {
-	known *jsonvalue.Type // nil: every call examines V
-	told  *sync.Once      // that a value was written for another version of V
+// valueType is what the Core knows of V, and encodes and decodes it. Exactly one of the four ways to do that is set.
+type valueType struct {
+	typ, pointer reflect.Type // V and *V
+	needsPointer bool         // a new Value should have a *V
+	clone        any          // Options.Clone, or nil
+	codecName    string
+
+	isRaw     bool // values are bytes already
+	json      *jsonvalue.Type
+	allFields *allfields.Coder
+	own       Codec[Value] // the application's
 }
 
-func (c jsonCodec[V]) typ() *jsonvalue.Type {
-	if c.known != nil {
-		return c.known
+// maxCodecName bounds the name of a codec's type.
+const maxCodecName = 128
+
+// fieldsCodec is the Codec of AllFields, for any type.
+type fieldsCodec interface{ fieldsCoder() *allfields.Coder }
+
+// chooseCodec takes Options.Codec, which may be nil, and the same as a codec of Values.
+func (t *valueType) chooseCodec(given any, untyped Codec[Value]) {
+	fields, isAllFields := given.(fieldsCodec)
+	isBytes := t.typ == reflect.TypeFor[[]byte]() || t.typ == reflect.TypeFor[string]()
+	t.codecName = fmt.Sprintf("%.*s", maxCodecName, fmt.Sprintf("%T", given))
+	switch {
+	case isBytes && (given == nil || isAllFields): // a replica without AllFields would take its encoding for the value
+		t.isRaw = true
+		t.codecName = "none"
+	case given == nil:
+		t.json = jsonvalue.For(t.typ)
+		t.codecName = "JSON"
+	case isAllFields:
+		t.allFields = fields.fieldsCoder()
+	default:
+		t.own = untyped
 	}
-	return jsonvalue.For(reflect.TypeFor[V]())
+	t.needsPointer = t.allFields != nil || t.typ.Kind() == reflect.Interface
 }
 
-func (c jsonCodec[V]) Append(dst []byte, v V) ([]byte, error) {
-	b, err := c.typ().Marshal(v)
+// has reports whether a decoded form is a V. Another handle of the cache may have left one of another type.
+func (t *valueType) has(form any) bool {
+	typ := reflect.TypeOf(form)
+	return typ == t.pointer || typ == t.typ
+}
+
+// pointerTo returns a value as a *V.
+func (t *valueType) pointerTo(v Value) any {
+	if reflect.TypeOf(v.form) == t.pointer {
+		return v.form
+	}
+	p := reflect.New(t.typ)
+	p.Elem().Set(reflect.ValueOf(v.form))
+	return p.Interface()
+}
+
+// plain returns a value as a V.
+func (t *valueType) plain(v Value) any {
+	if reflect.TypeOf(v.form) == t.pointer {
+		return reflect.ValueOf(v.form).Elem().Interface()
+	}
+	return v.form
+}
+
+// at returns the value that p points to. If that is a pointer, a hit need not follow two.
+func (t *valueType) at(p reflect.Value) Value {
+	if t.typ.Kind() == reflect.Pointer {
+		p = p.Elem()
+	}
+	return Value{form: p.Interface()}
+}
+
+// number returns a number as a value. V must be an integer.
+func (t *valueType) number(n int64) Value {
+	return Value{form: reflect.ValueOf(n).Convert(t.typ).Interface()}
+}
+
+func (t *valueType) encode(v Value) ([]byte, error) {
+	switch {
+	case t.isRaw:
+		return append([]byte{}, v.bytes...), nil
+	case t.own != nil:
+		return t.own.Append([]byte{}, v)
+	case t.allFields != nil:
+		b, err := t.allFields.Append([]byte{}, t.pointerTo(v))
+		return b, notKept(t.typ, err)
+	}
+	b, err := t.json.Marshal(t.plain(v))
 	if err != nil {
-		return dst, fmt.Errorf("cluster: a value of type %v cannot be written as JSON: %w", reflect.TypeFor[V](), err)
+		return nil, fmt.Errorf("cluster: a value of type %v cannot be written as JSON: %w", t.typ, err)
 	}
-	if cap(dst) == 0 {
-		return b, nil
-	}
-	return append(dst, b...), nil
+	return b, nil
 }
 
-func (c jsonCodec[V]) Decode(b []byte) (V, error) {
-	v, _, err := c.read(b)
+// encodeLoaded lets AllFields keep more than for a Set, because a replica that cannot read the value loads it again.
+func (t *valueType) encodeLoaded(v Value) ([]byte, error) {
+	if t.allFields == nil {
+		return t.encode(v)
+	}
+	b, err := t.allFields.AppendLoaded([]byte{}, t.pointerTo(v))
+	return b, notKept(t.typ, err)
+}
+
+// decode is Codec.Decode. A value of a raw cache shares the bytes.
+func (t *valueType) decode(b []byte) (Value, error) {
+	switch {
+	case t.isRaw:
+		return Value{bytes: b}, nil
+	case t.own != nil:
+		return t.own.Decode(b)
+	case t.allFields != nil:
+		p := reflect.New(t.typ)
+		err := decodeAllFields(t.allFields, b, p.Interface())
+		return t.at(p), err
+	}
+	v, _, err := t.readJSON(b)
 	return v, err
 }
 
-// read is Decode, and says how b fits V.
-func (c jsonCodec[V]) read(b []byte) (v V, fit jsonvalue.Fit, err error) {
-	if fit, err = c.typ().Read(b, &v); err != nil {
-		err = fmt.Errorf("cluster: what is in the cache is no JSON of a %v (%T)", reflect.TypeFor[V](), err)
-	}
-	return v, fit, err
-}
-
-// AllFields is documented at cluster.AllFields.
-func AllFields[V any]() Codec[V] { return allFields[V]{allfields.New()} }
-
-type allFields[V any] struct{ coder *allfields.Coder }
-
-func (c allFields[V]) Append(dst []byte, v V) ([]byte, error) {
-	return c.explain(c.coder.Append(dst, &v))
-}
-
-func (allFields[V]) explain(encoded []byte, err error) ([]byte, error) {
+// readJSON also says how b fits V. It names the type of an error of encoding/json and not its text, which may have a
+// part of the value.
+func (t *valueType) readJSON(b []byte) (Value, jsonvalue.Fit, error) {
+	p := reflect.New(t.typ)
+	fit, err := t.json.Read(b, p.Interface())
 	if err != nil {
-		err = fmt.Errorf("cluster: AllFields cannot keep a value of type %v: %w", reflect.TypeFor[V](), err)
+		err = fmt.Errorf("cluster: what is in the cache is no JSON of a %v (%T)", t.typ, err)
 	}
-	return encoded, err
+	return t.at(p), fit, err
 }
 
-// CheckType returns an error if the codec is AllFields, and can never keep a V.
-func CheckType[V any](codec Codec[V]) (err error) {
-	if all, ok := codec.(allFields[V]); ok {
-		_, err = all.explain(nil, all.coder.Check(reflect.TypeFor[V]()))
-	}
-	return err
+// readAllFields also returns a field that the value lacks.
+func (t *valueType) readAllFields(b []byte) (v Value, missing string, err error) {
+	p := reflect.New(t.typ)
+	missing, err = t.allFields.Decode(b, p.Interface())
+	return t.at(p), missing, notRead(t.typ, err)
 }
 
-// encodeFromLoader lets AllFields keep more than for a Set, because a replica that cannot read the value loads it again.
-func (c *Cache[V]) encodeFromLoader(v V) ([]byte, error) {
-	if all, ok := c.codec.(allFields[V]); ok {
-		return all.explain(all.coder.AppendLoaded([]byte{}, &v))
-	}
-	return c.codec.Append([]byte{}, v)
-}
-
-// Decode refuses a value that lacks a field, so that a codec which wraps this one loses none.
-func (c allFields[V]) Decode(b []byte) (V, error) {
-	v, missing, err := c.read(b)
+// decodeAllFields refuses a value that lacks a field, so that a codec which wraps AllFields loses none.
+func decodeAllFields(coder *allfields.Coder, b []byte, p any) error {
+	missing, err := coder.Decode(b, p)
 	if err == nil && missing != "" {
-		err = fmt.Errorf("%w: it lacks the field %s", errMismatch, missing)
+		return fmt.Errorf("%w: it lacks the field %s", errMismatch, missing)
 	}
-	return v, err
+	return notRead(reflect.TypeOf(p).Elem(), err)
 }
 
-func (c allFields[V]) read(b []byte) (v V, missing string, err error) {
-	missing, err = c.coder.Decode(b, &v)
-	if err != nil {
-		err = fmt.Errorf("cluster: AllFields cannot read a value of type %v: %w", reflect.TypeFor[V](), err)
+func notKept(typ reflect.Type, err error) error {
+	if err == nil {
+		return nil
 	}
-	return v, missing, err
+	return fmt.Errorf("cluster: AllFields cannot keep a value of type %v: %w", typ, err)
 }
 
-// adaptToAllFields changes the options of a cache that has this codec.
-func (o *Options[V]) adaptToAllFields() {
-	if _, ok := o.Codec.(allFields[V]); !ok {
-		return
+func notRead(typ reflect.Type, err error) error {
+	if err == nil {
+		return nil
 	}
-	if _, raw := defaultCodec[V](); raw {
-		o.Codec = nil // a replica without the codec would take the encoding for the value
-	}
-	if o.Load != nil || o.LoadMany != nil {
-		o.MissOnMismatch = true // for the calls that run no loader, such as Watch
-	}
+	return fmt.Errorf("cluster: AllFields cannot read a value of type %v: %w", typ, err)
 }
 
-// reportLostField names a field that the default codec loses, in the statistics and once in the log.
-func (c *Cache[V]) reportLostField(name string) {
-	j, ok := c.codec.(jsonCodec[V])
-	if !ok {
-		return
+// CheckType returns an error if the codec is AllFields, and can never keep a value of that type.
+func CheckType(codec any, typ reflect.Type) error {
+	if fields, ok := codec.(fieldsCodec); ok {
+		return notKept(typ, fields.fieldsCoder().Check(typ))
 	}
-	field := j.typ().LostField()
-	if field == "" {
-		return
-	}
-	if _, logged := c.all.lostFields.LoadOrStore(name, field); !logged {
-		c.parts.Log.Warn("cluster: JSON leaves out a field, so it comes back empty, and saving such a value erases it. "+
-			"To keep it, set Options.Codec to cluster.AllFields", "cache", name, "type", reflect.TypeFor[V]().String(), "field", field)
-	}
-}
-
-// LostField is documented at cluster.CacheStats.
-func (all *Caches) LostField(cache string) string {
-	if field, ok := all.lostFields.Load(cache); ok {
-		return field.(string)
-	}
-	return ""
-}
-
-// rawCodec is for values that are bytes already.
-type rawCodec[V []byte | string] struct{}
-
-func (rawCodec[V]) Append(dst []byte, v V) ([]byte, error) { return append(dst, v...), nil }
-func (rawCodec[V]) Decode(b []byte) (V, error)             { return rawValue[V](b), nil }
-
-// rawValue returns bytes as a V, which must be []byte or string. A slice begins with the same two
-// words as a string. The value shares the bytes, which never change.
-func rawValue[V any](b []byte) V { return *(*V)(unsafe.Pointer(&b)) }
-
-// rawBytes is the inverse of rawValue. Nobody may change the result.
-func rawBytes[V any](v V) []byte {
-	s := *(*string)(unsafe.Pointer(&v))
-	return unsafe.Slice(unsafe.StringData(s), len(s))
-}
-
-// defaultCodec returns the codec of a cache that is given none, and whether its values are bytes already.
-func defaultCodec[V any]() (c Codec[V], raw bool) {
-	for _, c := range []any{rawCodec[[]byte]{}, rawCodec[string]{}} {
-		if c, ok := c.(Codec[V]); ok {
-			return c, true
-		}
-	}
-	return jsonCodec[V]{known: jsonvalue.For(reflect.TypeFor[V]()), told: new(sync.Once)}, false
+	return nil
 }

@@ -2,6 +2,7 @@ package typedcache_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"reflect"
 	"slices"
@@ -11,7 +12,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -20,15 +20,28 @@ type user struct {
 	Roles []string
 }
 
+// jsonCodec is a codec of the application.
+type jsonCodec[V any] struct{}
+
+func (jsonCodec[V]) Append(dst []byte, v V) ([]byte, error) {
+	b, err := json.Marshal(v)
+	return append(dst, b...), err
+}
+
+func (jsonCodec[V]) Decode(b []byte) (v V, err error) {
+	err = json.Unmarshal(b, &v)
+	return v, err
+}
+
 // countingCodec counts how often it decodes.
 type countingCodec struct {
-	typedcache.JSONCodec[user]
+	jsonCodec[user]
 	decoded *atomic.Int64
 }
 
 func (c countingCodec) Decode(b []byte) (user, error) {
 	c.decoded.Add(1)
-	return c.JSONCodec.Decode(b)
+	return c.jsonCodec.Decode(b)
 }
 
 // A cache refuses a type of which JSON would keep nothing, unless it has a codec.
@@ -58,7 +71,7 @@ func TestTypesWithoutJSON(t *testing.T) {
 			t.Errorf("%s: error %v", c.want, c.err)
 		}
 	}
-	if _, err := cluster.NewCache(n, "hidden", cluster.Options[hidden]{Codec: typedcache.JSONCodec[hidden]{}}); err != nil {
+	if _, err := cluster.NewCache(n, "hidden", cluster.Options[hidden]{Codec: jsonCodec[hidden]{}}); err != nil {
 		t.Errorf("with a codec: %v", err)
 	}
 }

@@ -13,14 +13,14 @@ import (
 )
 
 // Delete is documented at cluster.Cache.Delete.
-func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
+func (c *Core) Delete(ctx context.Context, keys ...string) error {
 	start := c.beginRemoval()
 	err := c.deleteKeys(ctx, keys)
 	c.parts.Remover.GoOnDeleting(start, c.namespace(), err, keys...)
 	return err
 }
 
-func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
+func (c *Core) deleteKeys(ctx context.Context, keys []string) error {
 	if err := c.parts.Gate.Check(ctx); err != nil {
 		return c.unsent(err)
 	}
@@ -32,7 +32,7 @@ func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
 }
 
 // DeleteIf is documented at cluster.Cache.DeleteIf.
-func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error {
+func (c *Core) DeleteIf(ctx context.Context, key string, read Version) error {
 	var o calls.WriteOp
 	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
 		return err
@@ -42,7 +42,7 @@ func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error
 }
 
 // Remove is documented at cluster.Cache.Remove.
-func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
+func (c *Core) Remove(ctx context.Context, key string) (found bool, err error) {
 	start := c.beginRemoval()
 	defer func() { c.parts.Remover.GoOnDeleting(start, c.namespace(), err, key) }()
 	var o calls.WriteOp
@@ -53,7 +53,7 @@ func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err erro
 }
 
 // Clear is documented at cluster.Cache.Clear.
-func (c *Cache[V]) Clear(ctx context.Context) error {
+func (c *Core) Clear(ctx context.Context) error {
 	ns, err := c.Register()
 	if err != nil {
 		return c.parts.Calls.Wrote(c.namespace(), err)
@@ -65,7 +65,7 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 var errEmptyTag = errors.New("cluster: a tag is empty")
 
 // InvalidateTags is documented at cluster.Cache.InvalidateTags.
-func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
+func (c *Core) InvalidateTags(ctx context.Context, tags ...string) error {
 	ns := c.known()
 	errs := make([]error, len(tags))
 	tasks.EachKey(len(tags), func(i int) {
@@ -79,14 +79,14 @@ func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 }
 
 // ClearTag clears the cache, or invalidates a tag if that is not 0. If that fails, the node may go on with it.
-func (c *Cache[V]) ClearTag(ctx context.Context, ns *registry.Namespace, tag uint64) error {
+func (c *Core) ClearTag(ctx context.Context, ns *registry.Namespace, tag uint64) error {
 	start := c.beginRemoval()
 	err := c.parts.Remover.Clear(ctx, ns, protocol.Scope{Cache: ns.Number, Tag: tag}, c.WriteWait())
 	c.parts.Remover.GoOnClearing(start, ns, tag, err)
 	return err
 }
 
-func (c *Cache[V]) beginRemoval() removal.Start {
+func (c *Core) beginRemoval() removal.Start {
 	if !c.loads.Load() {
 		return removal.Start{}
 	}

@@ -18,14 +18,14 @@ type Entry[V any] struct {
 	Expires time.Time
 }
 
-// Editor has the function of an Edit.
-type Editor[V any] interface {
-	Edit(e *Entry[V]) (write bool, err error)
+// editor has the function of an Edit. It returns what that has left of the entry.
+type editor interface {
+	edit(t *valueType, e Entry[Value]) (left Entry[Value], write bool, err error)
 }
 
-// Edit is documented at cluster.Cache.Edit.
-func (c *Cache[V]) Edit(ctx context.Context, key string, f Editor[V]) error {
-	u := update[V]{c: c, key: key, edit: f}
+// edit is Cache.Edit.
+func (c *Core) edit(ctx context.Context, key string, f editor) error {
+	u := update{c: c, key: key, edit: f}
 	_, err := u.run(ctx)
 	if errors.Is(err, errUnchanged) {
 		return nil
@@ -39,10 +39,10 @@ var errUnchanged = errors.New("cluster: nothing to write")
 
 // editsOf is the scope of a handle's queues for Edit. Update has its own, because its read does not
 // bring the tags.
-type editsOf[V any] struct{ c *Cache[V] }
+type editsOf struct{ c *Core }
 
 // readWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
-func (u *update[V]) readWhole(ctx context.Context, r *round, f *calls.Found) (Item[V], error) {
+func (u *update) readWhole(ctx context.Context, r *round, f *calls.Found) (Item[Value], error) {
 	item, err := u.readAtOwner(ctx, r, f)
 	if u.c.loader == nil || !failure.IsMiss(err) {
 		return item, err
@@ -67,11 +67,11 @@ func (u *update[V]) readWhole(ctx context.Context, r *round, f *calls.Found) (It
 }
 
 // readAtOwner reads the key without a loader. If there is a value, the round gets its end and tags.
-func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *calls.Found) (Item[V], error) {
+func (u *update) readAtOwner(ctx context.Context, r *round, f *calls.Found) (Item[Value], error) {
 	c, ns, begin := u.c, u.namespace, r.parts.Clock.Uptime()
 	tags, err := c.parts.Calls.ReadWhole(ctx, ns, r.hash, u.key, f)
 	r.readTook = r.parts.Clock.Uptime() - begin
-	var v V
+	var v Value
 	if calls.CountedUnless(true, ns, f, err) == nil {
 		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
 			c.countUnusable(f)
@@ -95,12 +95,13 @@ func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *calls.Found) (
 }
 
 // applyEdit calls the function of an Edit, and makes *w the write that it asks for.
-func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *result) error {
-	c, e := u.c, Entry[V]{Found: before.found, Expires: before.expires}
+func (u *update) applyEdit(ctx context.Context, before *state, old Value, w *result) error {
+	c, e := u.c, Entry[Value]{Found: before.found, Expires: before.expires}
 	if e.Found {
 		e.Value = old
 	}
-	switch write, err := u.edit.Edit(&e); {
+	e, write, err := u.edit.edit(&c.values, e)
+	switch {
 	case err != nil:
 		return err
 	case !write:
@@ -111,7 +112,7 @@ func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *resu
 		return c.buildWrite(ctx, codec.KindDelete, u.key, nil, &w.WriteOp)
 	}
 	if c.adopts {
-		w.Write.Value = rawBytes(e.Value)
+		w.Write.Value = e.Value.bytes
 	}
 	if err := c.buildWrite(ctx, codec.KindSet, u.key, nil, &w.WriteOp); err != nil {
 		return err
@@ -132,9 +133,9 @@ func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *resu
 	return nil
 }
 
-// EditIf is documented at cluster.Cache.EditIf.
-func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Editor[V]) error {
-	u := update[V]{c: c, key: key, edit: f}
+// editIf is Cache.EditIf.
+func (c *Core) editIf(ctx context.Context, key string, read Version, f editor) error {
+	u := update{c: c, key: key, edit: f}
 	r, old, err := u.readAlone(ctx)
 	switch {
 	case err != nil:
@@ -153,7 +154,7 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Edito
 }
 
 // readAlone begins a round that no other call joins.
-func (u *update[V]) readAlone(ctx context.Context) (r *round, old V, err error) {
+func (u *update) readAlone(ctx context.Context) (r *round, old Value, err error) {
 	c := u.c
 	if err = c.parts.Gate.Check(ctx, u.key); err == nil {
 		u.namespace, err = c.Register()

@@ -51,7 +51,7 @@ func editsInOneRound(t testing.TB, c *cluster.Cache[int], editors ...editor) {
 	for _, f := range editors {
 		calls = append(calls, editing(t, c, f))
 	}
-	inOneRoundOf(c, typedcache.EditScope(node.Behind(c)), calls)
+	inOneRoundOf(c, typedcache.EditScope(node.Behind(c).Core()), calls)
 }
 
 // expectEntry checks what an Edit sees of the key "k".

@@ -8,12 +8,13 @@ import (
 	"github.com/peercache/peercache/internal/node/change"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // This file has what package change needs: the targets of a cache, and the cache of marks.
 
 // ForKeys is documented at cluster.Cache.ForKeys.
-func (c *Cache[V]) ForKeys(keys ...string) change.Target {
+func (c *Core) ForKeys(keys ...string) change.Target {
 	var copies []string
 	for _, key := range keys {
 		if len(key) <= gate.MaxKey { // nothing is ever stored for a longer one
@@ -24,7 +25,7 @@ func (c *Cache[V]) ForKeys(keys ...string) change.Target {
 }
 
 // ForTags is documented at cluster.Cache.ForTags.
-func (c *Cache[V]) ForTags(tags ...string) change.Target {
+func (c *Core) ForTags(tags ...string) change.Target {
 	loadsHere := c.loader != nil || c.known().Counts.Loads.Load() > 0 // a program that only writes needs no tags
 	if loadsHere && c.o.Tags == nil {
 		c.toldTag.Do(func() {
@@ -43,29 +44,29 @@ func (c *Cache[V]) ForTags(tags ...string) change.Target {
 }
 
 // ForAll is documented at cluster.Cache.ForAll.
-func (c *Cache[V]) ForAll() change.Target {
+func (c *Core) ForAll() change.Target {
 	return c.parts.Changes.SharedTarget(c, c.marks, nil, []uint64{change.Everything}, nil)
 }
 
 // OpenMarks opens the cache of marks, which also has the journal's entry.
 func (all *Caches) OpenMarks() (change.Store, error) {
-	c, err := NewCache(all, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
+	c, err := NewCache(all, registry.MarksCache, Options[[]byte]{Settings: Settings{NeverEvict: true, WaitForFailover: true}})
 	if err != nil {
 		return nil, err
 	}
-	return markStore{c}, nil
+	return markStore{c.Core()}, nil
 }
 
-type markStore struct{ *Cache[[]byte] }
+type markStore struct{ *Core }
 
 func (s markStore) Reserve() float64 { return s.o.Reserve }
 
 func (s markStore) CreateEmpty(ctx context.Context, key string, ttl time.Duration) error {
-	return s.Set(ctx, key, nil, IfAbsent(), TTL(ttl))
+	return s.set(ctx, key, Value{}, protocol.Condition{}, []SetOption{IfAbsent(), TTL(ttl)})
 }
 
 func (s markStore) Edit(ctx context.Context, key string, f func(*change.Entry) (bool, error)) error {
-	return s.Cache.Edit(ctx, key, markEditor(f))
+	return (*Cache[[]byte])(s.Core).Edit(ctx, key, markEditor(f))
 }
 
 type markEditor func(*change.Entry) (bool, error)

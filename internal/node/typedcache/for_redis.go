@@ -9,11 +9,11 @@ import (
 	"github.com/peercache/peercache/internal/node/memory"
 )
 
-// This file has the shortcuts that make the Redis listener fast.
+// This file has the shortcuts that make the Redis listener fast. Its caches have bytes.
 
 // Hit is Get for a key that is in this node's memory, and returns the encoded value. It never waits,
 // and counts no miss.
-func (c *Cache[V]) Hit(key string) ([]byte, bool) {
+func (c *Core) Hit(key string) ([]byte, bool) {
 	var f calls.Found
 	if ns := c.known(); c.parts.Calls.Hit(ns, ns.Hasher.Hash(key), key, &f) {
 		return f.Value, true
@@ -23,7 +23,7 @@ func (c *Cache[V]) Hit(key string) ([]byte, bool) {
 
 // Prefetch makes the next calls on the keys cheaper, and has no other effect. values says whether
 // these calls will read the values.
-func (c *Cache[V]) Prefetch(keys []string, values bool) {
+func (c *Core) Prefetch(keys []string, values bool) {
 	var room [memory.PrefetchKeys]uint64
 	hasher := c.known().Hasher
 	for part := range slices.Chunk(keys, len(room)) {
@@ -36,14 +36,14 @@ func (c *Cache[V]) Prefetch(keys []string, values bool) {
 
 // AdoptEdits makes a handle for bytes store what the function of an Edit leaves, without a copy. Nobody may
 // change these bytes afterwards. Call it before the handle is used.
-func (c *Cache[V]) AdoptEdits() { c.adopts = c.raw }
+func (c *Core) AdoptEdits() { c.adopts = c.values.isRaw }
 
 // Create is a Set with IfAbsent that does not read first, because Redis clients save sessions with it.
 // A ttl of 0 means the cache's own.
-func (c *Cache[V]) Create(ctx context.Context, key string, v V, ttl time.Duration) error {
+func (c *Core) Create(ctx context.Context, key string, value []byte, ttl time.Duration) error {
 	var o calls.WriteOp
 	opts := []SetOption{{ttl: ttl, hasTTL: ttl != 0}}
-	if err := c.prepareSet(ctx, key, v, IfAbsent().only, opts, &o); err != nil {
+	if err := c.prepareSet(ctx, key, wrap(&c.values, value), IfAbsent().only, opts, &o); err != nil {
 		return err
 	}
 	return c.parts.Calls.WriteUnread(ctx, &o)
@@ -54,12 +54,12 @@ type Sets struct{ batch *calls.Batch }
 
 // Add adds a Set. The cache must be the same until Run. A ttl of 0 means the cache's own. The result is in *err
 // once Run has returned.
-func (s *Sets) Add(ctx context.Context, c *Cache[[]byte], key string, value []byte, ttl time.Duration, err *error) {
+func (s *Sets) Add(ctx context.Context, c *Core, key string, value []byte, ttl time.Duration, err *error) {
 	if s.batch == nil {
 		s.batch = c.parts.Calls.NewBatch(calls.BatchWrites)
 	}
 	opts := []SetOption{{ttl: ttl, hasTTL: ttl != 0}}
-	c.addSet(ctx, s.batch, key, value, opts, err)
+	c.addSet(ctx, s.batch, key, wrap(&c.values, value), opts, err)
 }
 
 // Run carries the writes out. There must be one at least. Afterwards s has none.

@@ -12,33 +12,34 @@ import (
 
 // This file has what package usersessions needs beside the calls of an application.
 
-// Options returns the cache's options. Do not change them.
-func (c *Cache[V]) Options() *Options[V] { return &c.o }
+// KeepDeleted returns that option.
+func (c *Core) KeepDeleted() time.Duration { return c.o.KeepDeleted }
 
 // WithBackfill opens the cache again, with these Options.Tags and with Options.BackfillTags.
-func (c *Cache[V]) WithBackfill(tags func(key string, v V) []string) (*Cache[V], error) {
+func WithBackfill[V any](c *Cache[V], tags func(key string, v V) []string) (*Cache[V], error) {
 	o := c.o
-	o.Tags = tags
+	o.Tags = withKey(&c.values, tags)
 	o.BackfillTags = true
-	return NewCache(c.all, c.Name(), o)
+	core, err := c.all.open(c.Core().Name(), &c.values, o)
+	return (*Cache[V])(core), err
 }
 
 // UpdateFrom is Update for a caller that may have read the value before. Unless the key is contended, the first attempt
 // depends on that read, and needs no other. known may be nil. The cache has no Codec, and opts have no condition.
 func UpdateFrom(ctx context.Context, c *Cache[[]byte], key string, known *Item[[]byte], f func([]byte, bool) ([]byte, error), opts ...SetOption) error {
-	u := update[[]byte]{c: c, key: key, f: f, opts: opts, known: known}
+	u := update{c: c.Core(), key: key, f: updateFunc[[]byte](f), opts: opts, known: known}
 	_, err := u.run(ctx)
 	return err
 }
 
 // WriteTimeout returns how long a write may take.
-func (c *Cache[V]) WriteTimeout() time.Duration {
+func (c *Core) WriteTimeout() time.Duration {
 	return max(c.parts.RequestTimeout, c.WriteWait())
 }
 
 // ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a
 // client that may have missed one.
-func (c *Cache[V]) ClearedWithin(d time.Duration) bool {
+func (c *Core) ClearedWithin(d time.Duration) bool {
 	ns := c.known()
 	if ns.Number == registry.Unlisted {
 		return false
@@ -48,20 +49,20 @@ func (c *Cache[V]) ClearedWithin(d time.Duration) bool {
 }
 
 // Staying reports whether the node has not begun to leave or to close.
-func (c *Cache[V]) Staying() bool { return c.parts.Errands.Open() && !c.parts.Gate.IsShut() }
+func (c *Core) Staying() bool { return c.parts.Errands.Open() && !c.parts.Gate.IsShut() }
 
 // Go runs f in a goroutine that Leave waits for, or returns false if the node is not staying. The
 // context of f ends with the node.
-func (c *Cache[V]) Go(f func(context.Context)) bool { return c.parts.Errands.Go(c.parts.Tasks, f) }
+func (c *Core) Go(f func(context.Context)) bool { return c.parts.Errands.Go(c.parts.Tasks, f) }
 
 // IsUnproved reports whether a write was refused after a failover, although its first attempt may have taken effect.
 func IsUnproved(err error) bool { return errors.Is(err, calls.ErrUnproved) }
 
 // CountPostponed adds to CacheStats.Postponed.
-func (c *Cache[V]) CountPostponed() { c.known().Counts.Postponed.Add(1) }
+func (c *Core) CountPostponed() { c.known().Counts.Postponed.Add(1) }
 
 // CountPostponeFailed adds to CacheStats.PostponesFailed, and logs some of the failures.
-func (c *Cache[V]) CountPostponeFailed(why error) {
+func (c *Core) CountPostponeFailed(why error) {
 	ns := c.known()
 	if count := ns.Counts.PostponesFailed.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
 		c.parts.Log.Warn("cluster: a background save of a session has failed, so the session ends earlier", "cache", ns.Name, "count", count, "err", why)
@@ -75,7 +76,7 @@ const (
 )
 
 // LocalToken is documented at cluster.Cache.LocalToken.
-func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
+func (c *Core) LocalToken(draw func() (token, key string)) string {
 	token, key := draw()
 	if !c.parts.WantsKeys() {
 		return token

@@ -12,28 +12,22 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
-// Get is documented at cluster.Cache.Get.
-func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
-	var f calls.Found
-	return c.get(ctx, key, c.loader, bareMiss, &f)
-}
-
-// GetOrLoad is documented at cluster.Cache.GetOrLoad.
-func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx context.Context) (V, error)) (V, error) {
+// getOrLoad is Cache.GetOrLoad.
+func (c *Core) getOrLoad(ctx context.Context, key string, load func(context.Context, string) (Value, error)) (Value, error) {
 	if c.o.NeverEvict {
-		return *new(V), ErrNeverEvictLoads
+		return Value{}, ErrNeverEvictLoads
 	}
 	if !c.loads.Load() { // most calls only read
 		c.loads.Store(true)
 	}
-	l := c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil)
+	l := c.newLoader(load, nil)
 	l.HoldsRequest = !c.o.DetachGetOrLoad
 	var f calls.Found
 	return c.get(ctx, key, l, bareMiss, &f)
 }
 
 // FailRead counts a read that cannot be made, and returns its error.
-func (c *Cache[V]) FailRead(err error) error { return calls.Counted(c.known(), nil, err) }
+func (c *Core) FailRead(err error) error { return calls.Counted(c.known(), nil, err) }
 
 // missKind says what a caller needs to know of a key without a value.
 type missKind bool
@@ -45,7 +39,7 @@ const (
 
 // get looks into this node's memory first, and then asks the key's owner. With a loader it
 // loads what is not there. *f is zero before.
-func (c *Cache[V]) get(ctx context.Context, key string, l *loading.Loader, miss missKind, f *calls.Found) (v V, err error) {
+func (c *Core) get(ctx context.Context, key string, l *loading.Loader, miss missKind, f *calls.Found) (v Value, err error) {
 	ns := c.namespace()
 	if ns.Number == registry.Unlisted { // saves a hit one call
 		ns = c.known()
@@ -55,20 +49,18 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loading.Loader, miss 
 		if err = c.ask(ctx, ns, hash, key, l, miss, f); err != nil {
 			return v, err
 		}
-	} else if c.plain && !c.raw {
-		if v, ok := f.Decoded.(V); ok {
-			return v, nil
-		}
+	} else if c.plain && !c.values.isRaw && c.values.has(f.Decoded) {
+		return Value{form: f.Decoded}, nil
 	}
-	if c.plain && c.raw {
-		return rawValue[V](f.Value), nil
+	if c.plain && c.values.isRaw {
+		return Value{bytes: f.Value}, nil
 	}
 	return c.finish(ctx, hash, key, l, f)
 }
 
 // ask gets a key that is not in this node's memory. *f may have the rest of an attempt to find it
 // there.
-func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loading.Loader, miss missKind, f *calls.Found) error {
+func (c *Core) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loading.Loader, miss missKind, f *calls.Found) error {
 	forUpdate := f.ForUpdate
 	*f = calls.Found{}
 	if err := c.parts.Gate.Check(ctx, key); err != nil && (l == nil || !errors.Is(err, failure.ErrTooLarge)) {
@@ -93,12 +85,12 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 }
 
 // load loads a key that has no value, or only the one of the version over.
-func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loading.Loader, f *calls.Found) error {
+func (c *Core) load(ctx context.Context, hash uint64, key string, over uint64, l *loading.Loader, f *calls.Found) error {
 	return c.loadAfter(ctx, calls.Reading(nil, hash, key, codec.Want{Over: over}), l, f)
 }
 
 // loadAfter turns a read that was not sent into a load.
-func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loading.Loader, f *calls.Found) error {
+func (c *Core) loadAfter(ctx context.Context, read *calls.Op, l *loading.Loader, f *calls.Found) error {
 	ns, err := c.Register()
 	if err != nil {
 		return err
@@ -109,7 +101,7 @@ func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loading.Loa
 }
 
 // finish returns the value that was found. If the caller cannot use that, it counts as a miss.
-func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found) (V, error) {
+func (c *Core) finish(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found) (Value, error) {
 	v, err := c.value(hash, key, l, f)
 	if err != nil {
 		c.countUnusable(f)
@@ -132,8 +124,14 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loadi
 	return c.reloaded(ctx, hash, key, l, f, err)
 }
 
-// GetMany is documented at cluster.Cache.GetMany.
-func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
+// results is the map that a GetMany returns.
+type results interface {
+	put(t *valueType, key string, v Value)
+	remove(key string)
+}
+
+// namespaceForMany returns an error if a GetMany cannot be made.
+func (c *Core) namespaceForMany(ctx context.Context) (*registry.Namespace, error) {
 	ns := c.known()
 	if err := c.parts.Gate.Check(ctx); err != nil {
 		return nil, calls.Counted(ns, nil, err)
@@ -144,17 +142,21 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 			return nil, calls.Counted(c.namespace(), nil, err)
 		}
 	}
-	values := make(map[string]V, len(keys))
+	return ns, nil
+}
+
+// getMany is the rest of Cache.GetMany.
+func (c *Core) getMany(ctx context.Context, ns *registry.Namespace, keys []string, values results) error {
 	r := c.readValues(ctx, ns, keys, values)
 	defer r.Release()
 	if c.loader != nil && (c.o.TTLOf != nil || c.o.Fresh > 0) {
 		c.replaceEnded(ctx, r, values)
 	}
-	return values, c.parts.Errors.KeysError(keys, r.Errs)
+	return c.parts.Errors.KeysError(keys, r.Errs)
 }
 
 // readValues adds the values of some keys to a map. The caller must release the result.
-func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys []string, values map[string]V) *calls.ManyRead {
+func (c *Core) readValues(ctx context.Context, ns *registry.Namespace, keys []string, values results) *calls.ManyRead {
 	var load func(context.Context, *calls.ManyRead, []int)
 	if c.loader != nil {
 		load = func(ctx context.Context, r *calls.ManyRead, missing []int) {
@@ -168,7 +170,7 @@ func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys 
 			continue
 		}
 		if v, err := c.value(r.Hashes[i], key, c.loader, &r.Got[i]); err == nil {
-			values[key] = v
+			values.put(&c.values, key, v)
 		} else {
 			c.countUnusable(&r.Got[i])
 			unusable = append(unusable, i)

@@ -27,60 +27,68 @@ const (
 )
 
 // incomplete is the decoded form of such a value. It is no V, so a hit does not return it unchecked.
-type incomplete[V any] struct {
-	value  V
+type incomplete struct {
+	value  Value
 	origin jsonvalue.Origin
 }
 
 // markLoaded notes in an encoded value that a loader has made it, if there is room for that.
-func (c *Cache[V]) markLoaded(t *loading.Turn, value []byte) []byte {
-	j, ok := c.codec.(jsonCodec[V])
+func (c *Core) markLoaded(t *loading.Turn, value []byte) []byte {
+	j := c.values.json
 	switch {
-	case !ok || c.parts.Gate.CheckValue(len(value)+jsonvalue.MarkSize) != nil:
+	case j == nil || c.parts.Gate.CheckValue(len(value)+jsonvalue.MarkSize) != nil:
 		return value
 	case t.Completes:
-		return j.typ().Mark(value, jsonvalue.Reloaded)
+		return j.Mark(value, jsonvalue.Reloaded)
 	}
-	return j.typ().Mark(value, jsonvalue.Loaded)
+	return j.Mark(value, jsonvalue.Loaded)
 }
 
 // lacking is an incomplete value that a call has found.
-type lacking[V any] struct {
+type lacking struct {
 	hash  uint64
 	key   string
 	found calls.Found
-	value V
+
+	isReplaced bool
+	value      Value // the new one
 }
 
 // needsCompletion reports whether a value that was decoded is incomplete, and a loader's.
 func needsCompletion(f *calls.Found) bool { return f.IncompleteFrom != jsonvalue.Unknown }
 
 // completeOne returns the completed value and changes *f, or else returns stored.
-func (c *Cache[V]) completeOne(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found, stored V) V {
-	v := &lacking[V]{hash, key, *f, stored}
-	c.complete(ctx, l, []*lacking[V]{v})
+func (c *Core) completeOne(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found, stored Value) Value {
+	v := &lacking{hash: hash, key: key, found: *f}
+	c.complete(ctx, l, []*lacking{v})
 	*f = v.found
+	if !v.isReplaced {
+		return stored
+	}
 	return v.value
 }
 
 // completeMany completes the values of a GetMany.
-func (c *Cache[V]) completeMany(ctx context.Context, r *calls.ManyRead, values map[string]V) {
-	var list []*lacking[V]
+func (c *Core) completeMany(ctx context.Context, r *calls.ManyRead, values results) {
+	var list []*lacking
 	var indexes []int
 	for i, key := range r.Keys {
 		if r.Errs[i] == nil && needsCompletion(&r.Got[i]) {
-			list = append(list, &lacking[V]{r.Hashes[i], key, r.Got[i], values[key]})
+			list = append(list, &lacking{hash: r.Hashes[i], key: key, found: r.Got[i]})
 			indexes = append(indexes, i)
 		}
 	}
 	c.complete(ctx, c.loader, list)
 	for j, v := range list {
-		r.Got[indexes[j]], values[v.key] = v.found, v.value
+		r.Got[indexes[j]] = v.found
+		if v.isReplaced {
+			values.put(&c.values, v.key, v.value)
+		}
 	}
 }
 
 // complete replaces those values in the list that it can load. They share a run of Options.LoadMany.
-func (c *Cache[V]) complete(ctx context.Context, l *loading.Loader, list []*lacking[V]) {
+func (c *Core) complete(ctx context.Context, l *loading.Loader, list []*lacking) {
 	for round := 0; len(list) > 0 && round < maxCompletionRounds && ctx.Err() == nil; round++ {
 		ns, err := c.Register()
 		if err != nil {
@@ -100,7 +108,7 @@ func (c *Cache[V]) complete(ctx context.Context, l *loading.Loader, list []*lack
 			}
 		}
 		c.parts.Loads.RunCompletions(ctx, &c.completions, l, own)
-		var left []*lacking[V]
+		var left []*lacking
 		for i, v := range list {
 			if again := c.takeCompletion(ctx, l, joined[i], v); again {
 				left = append(left, v)
@@ -111,7 +119,7 @@ func (c *Cache[V]) complete(ctx context.Context, l *loading.Loader, list []*lack
 }
 
 // takeCompletion waits for a completion, and gives v its result. It reports whether to try again.
-func (c *Cache[V]) takeCompletion(ctx context.Context, l *loading.Loader, x *loading.Completion, v *lacking[V]) (again bool) {
+func (c *Core) takeCompletion(ctx context.Context, l *loading.Loader, x *loading.Completion, v *lacking) (again bool) {
 	if loading.WaitsForItself(ctx, &x.Op) {
 		return false
 	}
@@ -137,5 +145,6 @@ func (c *Cache[V]) takeCompletion(ctx context.Context, l *loading.Loader, x *loa
 		f.Value, f.Decoded, f.IncompleteFrom = encoded, nil, jsonvalue.Unknown
 	}
 	v.found, v.value = f, value
+	v.isReplaced = true
 	return needsCompletion(&f)
 }

@@ -22,20 +22,15 @@ type Item[V any] struct {
 	Deleted bool
 }
 
-// Read is documented at cluster.Cache.Read.
-func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
-	return c.read(ctx, key, new(calls.Found))
-}
-
-// Find is Read for a caller that needs no version of a miss. So a backup may answer with one.
-func (c *Cache[V]) Find(ctx context.Context, key string) (Item[V], error) {
+// find is Cache.Find.
+func (c *Core) find(ctx context.Context, key string) (Item[Value], error) {
 	var f calls.Found
 	v, err := c.get(ctx, key, c.loader, bareMiss, &f)
 	return c.item(v, &f, err)
 }
 
-// read is Read. *f is zero before, and gets the encoded value.
-func (c *Cache[V]) read(ctx context.Context, key string, f *calls.Found) (Item[V], error) {
+// read is Cache.Read. *f is zero before, and gets the encoded value.
+func (c *Core) read(ctx context.Context, key string, f *calls.Found) (Item[Value], error) {
 	forUpdate := f.ForUpdate
 	v, err := c.get(ctx, key, c.loader, versionedMiss, f)
 	if f.Basis == loading.MarkedBasis || gate.CheckKey(key) != nil { // no write may depend on it
@@ -63,8 +58,8 @@ func (c *Cache[V]) read(ctx context.Context, key string, f *calls.Found) (Item[V
 var failedRead = Version{protocol.Basis{Taken: loading.MarkedBasis.Taken - 1}}
 
 // item returns what a read has learnt.
-func (c *Cache[V]) item(v V, f *calls.Found, err error) (Item[V], error) {
-	item := Item[V]{Value: v, Version: Version{f.Basis}, Deleted: f.Deleted}
+func (c *Core) item(v Value, f *calls.Found, err error) (Item[Value], error) {
+	item := Item[Value]{Value: v, Version: Version{f.Basis}, Deleted: f.Deleted}
 	if err == nil {
 		if item.Source = f.Source; f.Source == (calls.Source{}) {
 			item.Source.Kind = f.Kind.String()
@@ -89,18 +84,13 @@ func (c *Cache[V]) item(v V, f *calls.Found, err error) (Item[V], error) {
 
 // miss asks a key's owner about a key without a value. The result is zero if there is a value by
 // now, because the caller has not seen that.
-func (c *Cache[V]) miss(ctx context.Context, key string) (f calls.Found) {
+func (c *Core) miss(ctx context.Context, key string) (f calls.Found) {
 	ns := c.known()
 	o := calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.parts.NearTTL})
 	if err := c.parts.Calls.ReadWithin(ctx, o, &f, c.readTimeout()); !failure.IsMiss(err) {
 		return calls.Found{}
 	}
 	return f
-}
-
-// SetIf is documented at cluster.Cache.SetIf.
-func (c *Cache[V]) SetIf(ctx context.Context, key string, v V, read Version, opts ...SetOption) error {
-	return c.set(ctx, key, v, IfVersion(read).only, opts)
 }
 
 // Version is documented at cluster.Version.

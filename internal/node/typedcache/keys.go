@@ -12,7 +12,7 @@ import (
 )
 
 // Keys is documented at cluster.Cache.Keys.
-func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
+func (c *Core) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		eachKey(yield, func(cursor uint64) ([]string, uint64, error) { return c.KeysPage(ctx, cursor, codec.MaxPageKeys) })
 	}
@@ -38,23 +38,23 @@ func eachKey(yield func(string, error) bool, page func(cursor uint64) (keys []st
 }
 
 // KeysPage is documented at cluster.Cache.KeysPage.
-func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {
+func (c *Core) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {
 	return c.parts.Listings.Page(ctx, c.known(), cursor, count, nil, c.readTimeout())
 }
 
 // KeysWithTag is documented at cluster.Cache.KeysWithTag.
-func (c *Cache[V]) KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error] {
+func (c *Core) KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error] {
 	return c.keysWithTag(ctx, tag, codec.TagFilter{})
 }
 
 // KeysToShow is KeysWithTag for a caller that deletes none of the keys.
-func (c *Cache[V]) KeysToShow(ctx context.Context, tag string) iter.Seq2[string, error] {
+func (c *Core) KeysToShow(ctx context.Context, tag string) iter.Seq2[string, error] {
 	return c.keysWithTag(ctx, tag, codec.TagFilter{OnlyShown: true})
 }
 
 // KeysToEnd is KeysWithTag for a caller that deletes all keys but the spared ones, of which there are ends.MaxSpared at
 // most. The keys that only a missing member has are deleted when it is back.
-func (c *Cache[V]) KeysToEnd(ctx context.Context, tag string, spared []string) iter.Seq2[string, error] {
+func (c *Core) KeysToEnd(ctx context.Context, tag string, spared []string) iter.Seq2[string, error] {
 	var end ends.Record
 	for _, key := range spared {
 		end.Spared = append(end.Spared, ends.Spared{Hash: c.known().Hasher.Hash(key)})
@@ -63,7 +63,7 @@ func (c *Cache[V]) KeysToEnd(ctx context.Context, tag string, spared []string) i
 }
 
 // KeysToEndOne is KeysToEnd for a caller that deletes only the key with this ends.ID.
-func (c *Cache[V]) KeysToEndOne(ctx context.Context, tag, id string) iter.Seq2[string, error] {
+func (c *Core) KeysToEndOne(ctx context.Context, tag, id string) iter.Seq2[string, error] {
 	only := ends.ShortID(id)
 	if only == 0 {
 		return c.KeysToShow(ctx, tag)
@@ -71,7 +71,7 @@ func (c *Cache[V]) KeysToEndOne(ctx context.Context, tag, id string) iter.Seq2[s
 	return c.keysWithTag(ctx, tag, codec.TagFilter{End: &ends.Record{Scope: ends.Scope{Only: only}}})
 }
 
-func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, purpose codec.TagFilter) iter.Seq2[string, error] {
+func (c *Core) keysWithTag(ctx context.Context, tag string, purpose codec.TagFilter) iter.Seq2[string, error] {
 	tag = strings.Clone(tag)
 	return func(yield func(string, error) bool) {
 		ns := c.known()

@@ -19,7 +19,7 @@ import (
 const backfillsAtATime = 16
 
 // backfill gives tags to the values of a page that have none, and returns the keys that have the tag then.
-func (c *Cache[V]) backfill(ctx context.Context, keys []string, tag uint64) ([]string, error) {
+func (c *Core) backfill(ctx context.Context, keys []string, tag uint64) ([]string, error) {
 	has := make([]bool, len(keys))
 	g, ctx := errgroup.WithContext(ctx) // its goroutines end with their calls, which have a deadline
 	g.SetLimit(backfillsAtATime)
@@ -46,7 +46,7 @@ func (c *Cache[V]) backfill(ctx context.Context, keys []string, tag uint64) ([]s
 //
 // If the owner has no value, another member may still have a copy. Nothing tells which
 // tags that should have, so it is deleted.
-func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error) {
+func (c *Core) backfillKey(ctx context.Context, key string) ([]uint64, error) {
 	ctx, cancel := requestctx.WithTimeout(ctx, c.parts.RequestTimeout+c.parts.Gate.TimeoutWith(ctx, c.WriteWait()))
 	defer cancel()
 	for { // a write of the key has come in between
@@ -59,7 +59,7 @@ func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error
 		case !failure.IsMiss(err):
 			return tags, listing.FailedListing(ctx, ns, err)
 		}
-		var none V
+		var none Value
 		miss, _ := c.item(none, &f, err)
 		if err := c.DeleteIf(ctx, key, miss.Version); !errors.Is(err, failure.ErrChanged) {
 			return nil, err
@@ -69,8 +69,8 @@ func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error
 
 // addTags stores the bytes of a value again, with the same end and the tags of Options.Tags. It
 // returns these tags also if another write was faster, because the key had that value during the listing.
-func (c *Cache[V]) addTags(ctx context.Context, key string, f *calls.Found) ([]uint64, error) {
-	v, err := c.codec.Decode(slices.Clone(f.Value))
+func (c *Core) addTags(ctx context.Context, key string, f *calls.Found) ([]uint64, error) {
+	v, err := c.values.decode(slices.Clone(f.Value))
 	if err != nil {
 		c.CountUndecodable(errNoTags)
 		return nil, nil

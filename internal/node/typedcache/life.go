@@ -20,7 +20,7 @@ const (
 )
 
 // lifeOf returns the time to live that Options.TTLOf allows a value. It is at most ttl, unless that is 0.
-func (c *Cache[V]) lifeOf(key string, v V, ttl time.Duration) time.Duration {
+func (c *Core) lifeOf(key string, v Value, ttl time.Duration) time.Duration {
 	if c.o.TTLOf == nil {
 		return ttl
 	}
@@ -33,14 +33,14 @@ func (c *Cache[V]) lifeOf(key string, v V, ttl time.Duration) time.Duration {
 }
 
 // limitLife applies Options.TTLOf to a write, unless its call has the option TTL.
-func (c *Cache[V]) limitLife(key string, v V, opts []SetOption, o *calls.WriteOp) {
+func (c *Core) limitLife(key string, v Value, opts []SetOption, o *calls.WriteOp) {
 	if c.o.TTLOf != nil && !hasTTL(opts) {
 		c.parts.Calls.Bound(o, c.lifeOf(key, v, o.Write.TTL))
 	}
 }
 
 // limitEdit applies Options.TTLOf to the write of an Edit. An end that was kept stays, if the new value lasts that long.
-func (c *Cache[V]) limitEdit(key string, v V, w *result) {
+func (c *Core) limitEdit(key string, v Value, w *result) {
 	if c.o.TTLOf == nil {
 		return
 	}
@@ -58,14 +58,14 @@ func hasEnded(f *calls.Found, now time.Duration) bool {
 }
 
 // replaceEnded reads those keys of a GetMany once more whose values have expired while it waited for loaders.
-func (c *Cache[V]) replaceEnded(ctx context.Context, r *calls.ManyRead, values map[string]V) {
+func (c *Core) replaceEnded(ctx context.Context, r *calls.ManyRead, values results) {
 	var keys []string
 	var indexes []int
 	now := c.parts.Clock.Uptime()
 	for i, key := range r.Keys {
 		if r.Errs[i] == nil && hasEnded(&r.Got[i], now) {
 			keys, indexes = append(keys, key), append(indexes, i)
-			delete(values, key)
+			values.remove(key)
 		}
 	}
 	if len(keys) == 0 {

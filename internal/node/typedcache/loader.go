@@ -16,7 +16,7 @@ import (
 
 // lifetime is the time to live of a value that was loaded now. Values that were loaded together
 // should not end together.
-func (c *Cache[V]) lifetime(key string, v V) time.Duration {
+func (c *Core) lifetime(key string, v Value) time.Duration {
 	ttl := min(c.o.TTL, gate.MaxTTL)
 	if ttl >= 10 {
 		ttl -= rand.N(ttl / 10)
@@ -25,7 +25,7 @@ func (c *Cache[V]) lifetime(key string, v V) time.Duration {
 }
 
 // newLoader makes a loader from the functions of the application, of which one may be nil.
-func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loading.Loader {
+func (c *Core) newLoader(one func(context.Context, string) (Value, error), many manyLoader) *loading.Loader {
 	l := &loading.Loader{Recall: min(c.o.NegativeTTL, gate.MaxTTL), Timeout: c.o.LoadTimeout, Running: &c.running}
 	l.NewContext = c.o.LoadContext
 	l.StrictContext = c.o.StrictContext
@@ -40,7 +40,7 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 		if c.o.SourceLag > 0 && slices.ContainsFunc(turns, c.changedLately) {
 			ctx = requestctx.WithChangedLately(ctx)
 		}
-		name, get := "Load", func(t *loading.Turn) (v V, err error) {
+		name, get := "Load", func(t *loading.Turn) (v Value, err error) {
 			err = c.queries.Do(ctx, loading.Query{t}, func(ctx context.Context) error {
 				v, err = one(ctx, t.Key)
 				return err
@@ -56,29 +56,32 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 }
 
 // loadMany loads the values for turns with one call. It returns a function that has them.
-func (c *Cache[V]) loadMany(ctx context.Context, turns []*loading.Turn, many func(context.Context, []string) (map[string]V, error)) func(*loading.Turn) (V, error) {
+func (c *Core) loadMany(ctx context.Context, turns []*loading.Turn, many manyLoader) func(*loading.Turn) (Value, error) {
 	keys := make([]string, len(turns))
 	for i, t := range turns {
 		keys[i] = t.Key
 	}
-	var values map[string]V
+	var lookUp func(key string) (Value, bool)
 	err := c.parts.Callbacks.Call("LoadMany", func() error {
 		return c.queries.Do(ctx, loading.Query(turns), func(ctx context.Context) (err error) {
-			values, err = many(ctx, keys)
+			lookUp, err = many(ctx, keys)
 			return err
 		})
 	})
-	return func(t *loading.Turn) (V, error) {
-		v, ok := values[t.Key]
-		if err == nil && !ok {
+	return func(t *loading.Turn) (Value, error) {
+		if err != nil {
+			return Value{}, err
+		}
+		v, ok := lookUp(t.Key)
+		if !ok {
 			return v, failure.ErrNotFound
 		}
-		return v, err
+		return v, nil
 	}
 }
 
 // fill returns the result of a turn. It calls functions of the application, which may panic.
-func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get func(*loading.Turn) (V, error)) (r loading.Loaded) {
+func (c *Core) fill(ctx context.Context, t *loading.Turn, name string, get func(*loading.Turn) (Value, error)) (r loading.Loaded) {
 	r.Err = c.parts.Callbacks.Call(name, func() error {
 		v, err := get(t)
 		if err == nil {
@@ -96,20 +99,20 @@ func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get f
 
 // encodeLoaded puts a loader's value into r, and returns an error if the cache cannot take it. The
 // callers get the value as later readers decode it. If that is impossible, they get v itself.
-func (c *Cache[V]) encodeLoaded(ctx context.Context, t *loading.Turn, v V, r *loading.Loaded) (err error) {
+func (c *Core) encodeLoaded(ctx context.Context, t *loading.Turn, v Value, r *loading.Loaded) (err error) {
 	now := c.parts.Clock.Uptime()
 	if ttl := c.lifetime(t.Key, v); ttl > 0 {
 		r.Expires = now + ttl
 	}
-	r.Decoded = v
-	if r.Value, err = c.encodeFromLoader(v); err != nil {
+	r.Decoded = v.form
+	if r.Value, err = c.values.encodeLoaded(v); err != nil {
 		return err
 	}
-	decoded, err := c.codec.Decode(r.Value)
+	decoded, err := c.values.decode(r.Value)
 	if err != nil {
 		return err
 	}
-	r.Decoded = decoded
+	r.Decoded = decoded.form
 	r.Value = c.markLoaded(t, r.Value)
 	named, err := c.tagsToKeep(ctx, t, v)
 	r.LacksTags = err != nil
@@ -120,7 +123,7 @@ func (c *Cache[V]) encodeLoaded(ctx context.Context, t *loading.Turn, v V, r *lo
 }
 
 // changedLately reports whether a standby may lack a change of what a turn loads.
-func (c *Cache[V]) changedLately(t *loading.Turn) bool {
+func (c *Core) changedLately(t *loading.Turn) bool {
 	if t.Marks == nil {
 		return true
 	}

@@ -35,7 +35,7 @@ func joinTags(ns *registry.Namespace, named, derived []uint64) ([]uint64, error)
 }
 
 // tagsOf returns the tags of a value for which a call has named some.
-func (c *Cache[V]) tagsOf(ns *registry.Namespace, key string, v V, named []uint64) ([]uint64, error) {
+func (c *Core) tagsOf(ns *registry.Namespace, key string, v Value, named []uint64) ([]uint64, error) {
 	if c.o.Tags == nil {
 		return named, nil
 	}
@@ -47,21 +47,21 @@ func (c *Cache[V]) tagsOf(ns *registry.Namespace, key string, v V, named []uint6
 }
 
 // joinKeyTags makes Tags return those of KeyTags too. KeyTags stays only if a key tells all the tags that Tags returns.
-func (o *Options[V]) joinKeyTags() {
+func joinKeyTags(o *options) {
 	ofKey, ofValue := o.KeyTags, o.Tags
 	if ofKey == nil {
 		return
 	}
 	if ofValue == nil {
-		o.Tags = func(key string, _ V) []string { return ofKey(key) }
+		o.Tags = func(key string, _ Value) []string { return ofKey(key) }
 		return
 	}
-	o.Tags = func(key string, v V) []string { return slices.Concat(ofKey(key), ofValue(key, v)) }
+	o.Tags = func(key string, v Value) []string { return slices.Concat(ofKey(key), ofValue(key, v)) }
 	o.KeyTags = nil
 }
 
 // tagsOfKey returns the tags that a key has without a value, and with any loaded one. nil stands for every tag.
-func (c *Cache[V]) tagsOfKey(ns *registry.Namespace, key string) []uint64 {
+func (c *Core) tagsOfKey(ns *registry.Namespace, key string) []uint64 {
 	if c.o.KeyTags == nil {
 		return nil
 	}
@@ -73,11 +73,11 @@ func (c *Cache[V]) tagsOfKey(ns *registry.Namespace, key string) []uint64 {
 }
 
 // namedTags returns those tags of a stored value that a call has named, for the next value. If it cannot be decoded, all count.
-func (c *Cache[V]) namedTags(ns *registry.Namespace, key string, value []byte, tags []uint64, next V) []uint64 {
+func (c *Core) namedTags(ns *registry.Namespace, key string, value []byte, tags []uint64, next Value) []uint64 {
 	if c.o.Tags == nil || len(tags) == 0 {
 		return tags
 	}
-	old, err := c.codec.Decode(slices.Clip(value))
+	old, err := c.values.decode(slices.Clip(value))
 	if err != nil {
 		return tags
 	}
@@ -98,7 +98,7 @@ func (c *Cache[V]) namedTags(ns *registry.Namespace, key string, value []byte, t
 
 // tagsToKeep asks the owner for the named tags of the value that a turn is to replace. If the key has another
 // value by now, the owner refuses the turn's result.
-func (c *Cache[V]) tagsToKeep(ctx context.Context, t *loading.Turn, next V) ([]uint64, error) {
+func (c *Core) tagsToKeep(ctx context.Context, t *loading.Turn, next Value) ([]uint64, error) {
 	if t.Want.Over == 0 || t.Number == 0 {
 		return nil, nil
 	}

@@ -20,17 +20,25 @@ import (
 
 // Options is documented at cluster.Options.
 type Options[V any] struct {
+	Settings
+	Codec    Codec[V]
+	TTLOf    func(key string, v V) time.Duration
+	Load     func(ctx context.Context, key string) (V, error)
+	LoadMany func(ctx context.Context, keys []string) (map[string]V, error)
+	Tags     func(key string, v V) []string
+	Clone    func(V) V
+	Weigher  func(V) int64
+}
+
+// Settings are the options that do not depend on the type of the values.
+type Settings struct {
 	TTL             time.Duration
-	TTLOf           func(key string, v V) time.Duration
-	Codec           Codec[V]
 	MissOnMismatch  bool
 	KeepDeleted     time.Duration
 	WriteTimeout    time.Duration
 	WaitForFailover bool
 	Reserve         float64
 	NeverEvict      bool
-	Load            func(ctx context.Context, key string) (V, error)
-	LoadMany        func(ctx context.Context, keys []string) (map[string]V, error)
 	LoadTimeout     time.Duration
 	ChangeTimeout   time.Duration
 	SourceLag       time.Duration
@@ -40,15 +48,25 @@ type Options[V any] struct {
 	LoadContext     func(ctx context.Context) context.Context
 	StrictContext   bool // set by NewLoadingCache, see loading.Loader
 	DetachGetOrLoad bool
-	Tags            func(key string, v V) []string
 	KeyTags         func(key string) []string // nil once the cache is open, if it was given Tags too
 	BackfillTags    bool
-	Clone           func(V) V
-	Weigher         func(V) int64
 }
 
-// NewCache opens a cache. Package cluster has checked the options, and has filled in LoadTimeout.
-func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) {
+// options are the Options of a Core. Codec and Clone are in its valueType.
+type options struct {
+	Settings
+	TTLOf    func(key string, v Value) time.Duration
+	Load     func(ctx context.Context, key string) (Value, error)
+	LoadMany manyLoader
+	Tags     func(key string, v Value) []string
+	Weigher  func(Value) int64
+}
+
+// manyLoader is Options.LoadMany. It returns a function that looks into the application's map.
+type manyLoader func(ctx context.Context, keys []string) (lookUp func(key string) (Value, bool), err error)
+
+// open is the rest of NewCache.
+func (all *Caches) open(name string, values *valueType, o options) (*Core, error) {
 	p := &all.cfg
 	if err := gate.CheckName(len(name)); err != nil {
 		return nil, err
@@ -57,14 +75,13 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 		return nil, err
 	}
 	name = strings.Clone(name)
-	o.adaptToAllFields()
-	o.joinKeyTags()
-	if o.Codec == nil {
-		if err := jsonvalue.Check(reflect.TypeFor[V]()); err != nil {
+	joinKeyTags(&o)
+	if values.json != nil {
+		if err := jsonvalue.Check(values.typ); err != nil {
 			return nil, fmt.Errorf("cluster: %w: set Options.Codec", err)
 		}
 	}
-	if own := reflect.TypeFor[V](); own != reflect.TypeFor[[]byte]() {
+	if own := values.typ; own != reflect.TypeFor[[]byte]() {
 		if other, open := all.types.LoadOrStore(name, own); open && other != own {
 			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
 		}
@@ -80,11 +97,8 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 			p.Log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
 		}
 	}
-	c := &Cache[V]{parts: p, all: all, o: o, codec: o.Codec}
+	c := &Core{parts: p, all: all, o: o, values: *values}
 	c.running.Size, c.queries.Size = callback.MaxLoaders, callback.MaxLoaders
-	if c.codec == nil {
-		c.codec, c.raw = defaultCodec[V]()
-	}
 	if o.ChangeTimeout > 0 {
 		store, err := all.OpenMarks()
 		if err != nil {
@@ -92,14 +106,15 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 		}
 		c.marks = p.Changes.NewMarks(store, name, o.ChangeTimeout, o.SourceLag)
 	}
-	c.opened = openedWith(&o, c.raw)
+	roundedTTL := (min(o.TTL, gate.MaxTTL) + time.Microsecond - 1).Truncate(time.Microsecond)
+	c.opened = &registry.Opened{TTL: roundedTTL, Codec: values.codecName}
 	c.reportLostField(name)
 	c.found(p.Caches.GetOrUnlisted(name))
 	if o.KeepDeleted > 0 {
 		c.known().NoteKeepDeleted()
 	}
 	c.completions = loading.NewCompletions(o.Tags != nil)
-	c.plain = o.Clone == nil && o.Fresh == 0
+	c.plain = o.Fresh == 0
 	if o.Fresh > 0 {
 		c.refreshes = p.Loads.NewRefreshes(o.Fresh, o.MaxRefreshes)
 	}
@@ -111,8 +126,31 @@ func NewCache[V any](all *Caches, name string, o Options[V]) (*Cache[V], error) 
 	return c, nil
 }
 
+// reportLostField names a field that the default codec loses, in the statistics and once in the log.
+func (c *Core) reportLostField(name string) {
+	if c.values.json == nil {
+		return
+	}
+	field := c.values.json.LostField()
+	if field == "" {
+		return
+	}
+	if _, logged := c.all.lostFields.LoadOrStore(name, field); !logged {
+		c.parts.Log.Warn("cluster: JSON leaves out a field, so it comes back empty, and saving such a value erases it. "+
+			"To keep it, set Options.Codec to cluster.AllFields", "cache", name, "type", c.values.typ.String(), "field", field)
+	}
+}
+
+// LostField is documented at cluster.CacheStats.
+func (all *Caches) LostField(cache string) string {
+	if field, ok := all.lostFields.Load(cache); ok {
+		return field.(string)
+	}
+	return ""
+}
+
 // warnOfUnits logs the durations that seem to lack their unit.
-func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
+func (o *Settings) warnOfUnits(log *slog.Logger, name string) {
 	timing.WarnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
 	timing.WarnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
 	timing.WarnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
@@ -123,22 +161,8 @@ func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
 	timing.WarnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
 }
 
-// maxCodecName bounds the name of a codec's type.
-const maxCodecName = 128
-
-func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
-	p := &registry.Opened{TTL: (min(o.TTL, gate.MaxTTL) + time.Microsecond - 1).Truncate(time.Microsecond), Codec: "JSON"}
-	if o.Codec != nil {
-		p.Codec = fmt.Sprintf("%T", o.Codec)
-		p.Codec = p.Codec[:min(len(p.Codec), maxCodecName)]
-	} else if raw {
-		p.Codec = "none"
-	}
-	return p
-}
-
 // WriteWait returns the WriteTimeout that applies now, or 0 for none.
-func (c *Cache[V]) WriteWait() time.Duration {
+func (c *Core) WriteWait() time.Duration {
 	if c.o.WaitForFailover && c.o.WriteTimeout == 0 {
 		return c.parts.Gate.WriteTimeout()
 	}
@@ -146,7 +170,7 @@ func (c *Cache[V]) WriteWait() time.Duration {
 }
 
 // readTimeout is WriteWait for reads.
-func (c *Cache[V]) readTimeout() time.Duration {
+func (c *Core) readTimeout() time.Duration {
 	if !c.o.WaitForFailover {
 		return 0
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -21,7 +20,7 @@ func TestSimCacheOptionsDiffer(t *testing.T) {
 			s.Use(n)
 			o := cluster.Options[string]{TTL: time.Duration(i+1)*time.Minute + 1}
 			if i == 1 {
-				o.Codec = typedcache.JSONCodec[string]{}
+				o.Codec = jsonCodec[string]{}
 			}
 			users := harness.Open(t, n.Node, "users", o)
 			harness.WaitActive(t, n.Node)

@@ -9,7 +9,7 @@ import (
 )
 
 // refreshOne returns old, unless a refresh within the call replaces it or outlasts it.
-func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found, old V) (none V, _ error) {
+func (c *Core) refreshOne(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found, old Value) (none Value, _ error) {
 	list := c.refreshes.ClaimRefresh(nil, c.known(), hash, key, f.Version)
 	if c.refreshes.RefreshInBackground(ctx, l, list) {
 		return old, nil
@@ -32,7 +32,7 @@ func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *l
 
 // refreshMany refreshes the values of a GetMany if one of them is due. It includes those that are due
 // soon, which would each need a query of their own.
-func (c *Cache[V]) refreshMany(ctx context.Context, read *calls.ManyRead, values map[string]V) {
+func (c *Core) refreshMany(ctx context.Context, read *calls.ManyRead, values results) {
 	if c.o.Fresh == 0 || !slices.ContainsFunc(read.Got, func(f calls.Found) bool { return c.refreshes.IsStale(&f) }) {
 		return
 	}
@@ -53,9 +53,9 @@ func (c *Cache[V]) refreshMany(ctx context.Context, read *calls.ManyRead, values
 		}
 		replaced[r.Key] = r
 		if r.Err != nil {
-			delete(values, r.Key)
+			values.remove(r.Key)
 		} else if v, err := c.value(r.Hash, r.Key, c.loader, &r.Found); err == nil {
-			values[r.Key] = v
+			values.put(&c.values, r.Key, v)
 		}
 	}
 	for i, key := range read.Keys {
@@ -66,7 +66,7 @@ func (c *Cache[V]) refreshMany(ctx context.Context, read *calls.ManyRead, values
 }
 
 // refreshWithoutWait refreshes a value if it is due, and if that is possible in the background.
-func (c *Cache[V]) refreshWithoutWait(ctx context.Context, hash uint64, key string, f *calls.Found) {
+func (c *Core) refreshWithoutWait(ctx context.Context, hash uint64, key string, f *calls.Found) {
 	if c.loader == nil || !c.refreshes.IsStale(f) {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // CountGivenUp counts the result of calls with WithRetries, if it is a failure that they have left uncounted. It returns err.
-func (c *Cache[V]) CountGivenUp(err error) error {
+func (c *Core) CountGivenUp(err error) error {
 	if failure.IsTemporary(err) {
 		c.CountFailed(err)
 	}
@@ -16,7 +16,7 @@ func (c *Cache[V]) CountGivenUp(err error) error {
 }
 
 // CountFailed counts an error that the application gets, although no call of the cache has counted it.
-func (c *Cache[V]) CountFailed(err error) {
+func (c *Core) CountFailed(err error) {
 	if errors.Is(err, context.Canceled) {
 		return
 	}
@@ -29,7 +29,7 @@ func (c *Cache[V]) CountFailed(err error) {
 }
 
 // CountUndecodable is documented at cluster.Cache.CountUndecodable.
-func (c *Cache[V]) CountUndecodable(why error) {
+func (c *Core) CountUndecodable(why error) {
 	ns := c.known()
 	if count := ns.Counts.Undecodable.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
 		c.parts.Log.Warn("cluster: a value cannot be decoded, and counts as a miss", "cache", ns.Name, "count", count, "err", why)
@@ -37,7 +37,7 @@ func (c *Cache[V]) CountUndecodable(why error) {
 }
 
 // CountRefused is documented at cluster.Cache.CountRefused.
-func (c *Cache[V]) CountRefused(why error) {
+func (c *Core) CountRefused(why error) {
 	ns, err := c.Register()
 	if err != nil { // a cache that the node has no room for has no counters
 		return

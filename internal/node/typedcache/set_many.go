@@ -14,24 +14,24 @@ import (
 )
 
 // Write is one Set of a SetMany.
-type Write[V any] struct {
+type Write struct {
 	Key     string
-	Value   V
+	Value   Value
 	Options []SetOption
-	Err     *error // gets the result
 }
 
-// SetMany is documented at cluster.Cache.SetMany. write returns each of its count writes.
-func (c *Cache[V]) SetMany(ctx context.Context, count int, write func(i int) Write[V]) error {
+// SetMany is documented at cluster.Cache.SetMany. write returns each of its count writes, and result
+// where the error of that write goes.
+func (c *Core) SetMany(ctx context.Context, count int, write func(i int) Write, result func(i int) *error) error {
 	b := c.parts.Calls.NewBatch(calls.BatchWrites)
 	for i := range count {
 		w := write(i)
-		c.addSet(ctx, b, w.Key, w.Value, w.Options, w.Err)
+		c.addSet(ctx, b, w.Key, w.Value, w.Options, result(i))
 	}
 	b.Run(ctx)
 	var failed []error
 	for i := range count {
-		if err := *write(i).Err; err != nil {
+		if err := *result(i); err != nil {
 			failed = append(failed, err)
 		}
 	}
@@ -50,7 +50,7 @@ func (c *Cache[V]) SetMany(ctx context.Context, count int, write func(i int) Wri
 }
 
 // addSet adds a Set to a batch. If that is full or has the key already, its writes are carried out first.
-func (c *Cache[V]) addSet(ctx context.Context, b *calls.Batch, key string, v V, opts []SetOption, err *error) {
+func (c *Core) addSet(ctx context.Context, b *calls.Batch, key string, v Value, opts []SetOption, err *error) {
 	if !b.HasRoomFor(c.namespace().Hasher.Hash(key)) {
 		b.SendAndWait(ctx)
 	}

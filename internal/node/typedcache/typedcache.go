@@ -1,5 +1,6 @@
-// Package typedcache has Cache[V], which stands behind cluster.Cache. It applies a cache's options, encodes and decodes
-// its values, and builds Update and Edit from reads and conditional writes. It owns the state of each open cache.
+// Package typedcache stands behind cluster.Cache. Its Core applies a cache's options, encodes and decodes its values, and
+// builds Update and Edit from reads and conditional writes. It owns the state of each open cache. Only the thin Cache[V]
+// knows the type of the values.
 //
 // It may call the layers in Config, and read the view and the local store. It sends nothing itself, and never sees a slot.
 package typedcache

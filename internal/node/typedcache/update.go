@@ -18,12 +18,17 @@ import (
 	"github.com/peercache/peercache/internal/node/tasks"
 )
 
-// Update is documented at cluster.Cache.Update.
-func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found bool) (V, error), opts ...SetOption) (v V, err error) {
+// updater has the function of an Update.
+type updater interface {
+	update(t *valueType, old Value, found bool) (Value, error)
+}
+
+// update is Cache.Update.
+func (c *Core) update(ctx context.Context, key string, f updater, opts []SetOption) (Value, error) {
 	if err := noCondition(opts); err != nil {
-		return v, c.unsent(err)
+		return Value{}, c.unsent(err)
 	}
-	u := update[V]{c: c, key: key, f: f, opts: opts}
+	u := update{c: c, key: key, f: f, opts: opts}
 	return u.run(ctx)
 }
 
@@ -37,14 +42,14 @@ const (
 var errQueueFull = fmt.Errorf("%w: %d calls of Update or Edit wait for the key", failure.ErrOverloaded, tasks.MaxQueued)
 
 // update is a call of Update or of Edit. Only the caller's goroutine uses it.
-type update[V any] struct {
-	c         *Cache[V]
+type update struct {
+	c         *Core
 	namespace *registry.Namespace
 	key       string
-	f         func(V, bool) (V, error)
+	f         updater
 	opts      []SetOption
-	edit      Editor[V]     // instead of f
-	known     *Item[V]      // see UpdateFrom; nil once another write is likely to have come since
+	edit      editor        // instead of f
+	known     *Item[[]byte] // see UpdateFrom; nil once another write is likely to have come since
 	attempts  int           // that have failed
 	took      time.Duration // the last run of f
 	until     time.Duration // a read that has timed out is repeated until then; see Options.WriteTimeout
@@ -52,7 +57,7 @@ type update[V any] struct {
 }
 
 // run makes attempts until one ends the call.
-func (u *update[V]) run(ctx context.Context) (v V, err error) {
+func (u *update) run(ctx context.Context) (v Value, err error) {
 	c := u.c
 	u.key = strings.Clone(u.key) // its queue and its round may outlive the call
 	if c.WriteWait() > 0 {
@@ -63,7 +68,7 @@ func (u *update[V]) run(ctx context.Context) (v V, err error) {
 			u.namespace, err = c.Register()
 		}
 		if err != nil {
-			var none V
+			var none Value
 			return none, c.unsent(err)
 		}
 		v, again, err = u.attempt(ctx)
@@ -72,7 +77,7 @@ func (u *update[V]) run(ctx context.Context) (v V, err error) {
 }
 
 // attempt takes part in one round. again says that nothing was stored, and that the call starts over.
-func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
+func (u *update) attempt(ctx context.Context) (v Value, again bool, err error) {
 	r, begun, err := u.join(ctx)
 	if err != nil {
 		return v, false, u.c.unsent(err)
@@ -122,11 +127,11 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 }
 
 // join waits until the caller holds a round. begun says whether that has read the key.
-func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) {
+func (u *update) join(ctx context.Context) (r *round, begun bool, err error) {
 	p := u.c.parts
 	var scope any = u.c // other handles may have other Options
 	if u.edit != nil {
-		scope = editsOf[V]{u.c}
+		scope = editsOf{u.c}
 	}
 	q, ticket := u.namespace.Updates.Join(tasks.QueueKey{Scope: scope, Key: u.key})
 	if q == nil {
@@ -154,9 +159,9 @@ func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) 
 }
 
 // input returns the value for f. If there is an error, the round has ended.
-func (u *update[V]) input(ctx context.Context, r *round, begun bool) (old V, err error) {
+func (u *update) input(ctx context.Context, r *round, begun bool) (old Value, err error) {
 	c, ok := u.c, false
-	defer func() { // also if the Codec or Clone panics
+	defer func() { // also if the Codec panics
 		switch {
 		case ok:
 		case begun:
@@ -169,32 +174,30 @@ func (u *update[V]) input(ctx context.Context, r *round, begun bool) (old V, err
 	case !begun:
 		old, err = u.read(ctx, r)
 	case r.found:
-		if old, err = c.codec.Decode(slices.Clip(r.value)); err == nil && c.o.Clone != nil {
-			old = c.o.Clone(old)
-		}
+		old, err = c.values.decode(slices.Clip(r.value))
 	}
 	ok = err == nil
 	return old, err
 }
 
 // read begins a round.
-func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
+func (u *update) read(ctx context.Context, r *round) (Value, error) {
 	if u.attempts > 1 { // a permit has not helped, and some other writer must get through
 		tasks.Sleep(ctx, rand.N(time.Millisecond<<min(u.attempts-2, 4)))
 	}
 	if err := u.awaitMarks(ctx, r.hash); err != nil {
-		return *new(V), err
+		return Value{}, err
 	}
 	if r.queue != nil {
 		r.permit = r.parts.Permits.AwaitPermit(ctx, r.namespace, r.hash)
 		r.last = r.queue.Last()
 	}
 	if known := u.known; known != nil && u.attempts == 0 && r.permit == (permits.Permit{}) {
-		r.value, r.found, r.version, r.until = rawBytes(known.Value), true, known.Version, r.parts.Clock.Uptime()+roundFor
-		return known.Value, nil
+		r.value, r.found, r.version, r.until = slices.Clip(known.Value), true, known.Version, r.parts.Clock.Uptime()+roundFor
+		return Value{bytes: known.Value}, nil
 	}
 	f := calls.Found{ForUpdate: true}
-	var item Item[V]
+	var item Item[Value]
 	err := u.missAgain(ctx, r, &f)
 	switch {
 	case err != nil:
@@ -218,7 +221,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 
 // apply calls f and makes *w the write of its result. holds is false if that took too long. Then
 // the round has ended, as it has if f does not return. So f may even call Update for the same key.
-func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V, holds bool, err error) {
+func (u *update) apply(ctx context.Context, r *round, old Value, w *result) (v Value, holds bool, err error) {
 	before, begin, limit := r.state, r.parts.Clock.Uptime(), quickFor+u.took
 	if u.took > slowFor {
 		limit = 0
@@ -231,7 +234,7 @@ func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V,
 	}()
 	if u.edit != nil {
 		err = u.applyEdit(ctx, &before, old, w)
-	} else if v, err = u.f(old, before.found); err == nil {
+	} else if v, err = u.f.update(&u.c.values, old, before.found); err == nil {
 		err = u.c.buildSet(ctx, u.key, v, u.opts, &w.WriteOp)
 	}
 	u.took = r.parts.Clock.Uptime() - begin
@@ -239,7 +242,7 @@ func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V,
 }
 
 // leave passes the round on, with w if the caller has a result. The last caller ends the round.
-func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool) {
+func (u *update) leave(ctx context.Context, r *round, w *result, writes bool) {
 	shared := r.write != nil
 	if writes {
 		r.add(ctx, w)
@@ -254,14 +257,14 @@ func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool)
 }
 
 // rereads reports whether an Update or an Edit starts over after its read has failed.
-func (u *update[V]) rereads(ctx context.Context, err error) bool {
+func (u *update) rereads(ctx context.Context, err error) bool {
 	timeLeft := u.c.parts.Clock.Uptime() < u.until && ctx.Err() == nil
 	return errors.Is(err, failure.ErrUnavailable) && retry.ReadsAgain(err, timeLeft)
 }
 
 // confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
 // the round, it does that for the later callers too. After an error the round has ended.
-func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss calls.OwnersMiss, holds bool) error {
+func (u *update) confirmMiss(ctx context.Context, r *round, miss calls.OwnersMiss, holds bool) error {
 	drop := calls.Deleting(u.namespace, r.hash, u.key, u.c.WriteWait())
 	err := r.parts.Calls.ConfirmMiss(ctx, &drop, miss)
 	if !holds {
@@ -276,7 +279,7 @@ func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss calls.Owners
 }
 
 // awaitHolders pauses an Update or an Edit whose key is unknown. The error makes it read again while it has time.
-func (u *update[V]) awaitHolders(ctx context.Context) error {
+func (u *update) awaitHolders(ctx context.Context) error {
 	p := u.c.parts
 	if u.until == 0 {
 		u.until = p.Clock.Uptime() + p.RequestTimeout - gate.LastRetry

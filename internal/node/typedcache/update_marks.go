@@ -24,7 +24,7 @@ type lastRead struct {
 }
 
 // noteRead sets u.last.
-func (u *update[V]) noteRead(f *calls.Found, v V, err error) {
+func (u *update) noteRead(f *calls.Found, v Value, err error) {
 	c, hasWaited := u.c, u.last.bareMiss
 	u.last = lastRead{marked: f.Basis == loading.MarkedBasis}
 	switch {
@@ -43,7 +43,7 @@ func (u *update[V]) noteRead(f *calls.Found, v V, err error) {
 }
 
 // awaitMarks waits until the marks have ended that concern the last read. Until then each attempt would query in vain.
-func (u *update[V]) awaitMarks(ctx context.Context, hash uint64) error {
+func (u *update) awaitMarks(ctx context.Context, hash uint64) error {
 	if u.c.marks == nil || !u.last.marked && !u.last.bareMiss {
 		return nil
 	}
@@ -55,7 +55,7 @@ func (u *update[V]) awaitMarks(ctx context.Context, hash uint64) error {
 //
 // It asks the owner, reads the marks, and then queries. So a Change of the write's tags is over before the query, or
 // is in r.markedTags, or invalidates them after the owner's answer. That refuses or removes the write.
-func (u *update[V]) missAgain(ctx context.Context, r *round, f *calls.Found) error {
+func (u *update) missAgain(ctx context.Context, r *round, f *calls.Found) error {
 	if !u.last.bareMiss {
 		return nil
 	}

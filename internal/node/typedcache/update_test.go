@@ -20,7 +20,9 @@ import (
 )
 
 // inOneRound queues calls of Update for the key "k" in their order, and then lets them run.
-func inOneRound[V any](c *cluster.Cache[V], calls ...func()) { inOneRoundOf(c, node.Behind(c), calls) }
+func inOneRound[V any](c *cluster.Cache[V], calls ...func()) {
+	inOneRoundOf(c, node.Behind(c).Core(), calls)
+}
 
 func inOneRoundOf[V any](c *cluster.Cache[V], scope any, calls []func()) {
 	ns, _ := register(c)

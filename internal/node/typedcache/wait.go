@@ -20,25 +20,25 @@ import (
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// Wait is documented at cluster.Cache.Wait.
-func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V], error) {
+// wait is Cache.Wait.
+func (c *Core) wait(ctx context.Context, key string, read Version) (Item[Value], error) {
 	ns, err := c.enterWait(ctx, key)
 	if err != nil {
-		return Item[V]{}, err
+		return Item[Value]{}, err
 	}
 	defer c.parts.Waits.Leave(ns)
 	key = strings.Clone(key)
 	seen := seenKey{State: waiting.State{Version: read.on.Entry}, tags: c.tagsOfKey(ns, key)}
 	if c.marks != nil && read.on.Entry == 0 && read != (Version{}) {
 		if err := c.seeMiss(ctx, key, read, &seen); err != nil {
-			return Item[V]{}, err
+			return Item[Value]{}, err
 		}
 	}
 	return c.next(ctx, key, &seen)
 }
 
 // seeMiss makes *seen what a read without a stored value has seen, so that the next Change of the key ends a Wait.
-func (c *Cache[V]) seeMiss(ctx context.Context, key string, read Version, seen *seenKey) error {
+func (c *Core) seeMiss(ctx context.Context, key string, read Version, seen *seenKey) error {
 	seen.State = unread
 	l, _, err := c.advance(ctx, ctx, key, seen)
 	if err != nil {
@@ -60,13 +60,13 @@ func (c *Cache[V]) seeMiss(ctx context.Context, key string, read Version, seen *
 	return nil
 }
 
-// Watch is documented at cluster.Cache.Watch.
-func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], error] {
+// watch is Cache.Watch.
+func (c *Core) watch(ctx context.Context, key string) iter.Seq2[Item[Value], error] {
 	key = strings.Clone(key)
-	return func(yield func(Item[V], error) bool) {
+	return func(yield func(Item[Value], error) bool) {
 		ns, err := c.enterWait(ctx, key)
 		if err != nil {
-			yield(Item[V]{}, err)
+			yield(Item[Value]{}, err)
 			return
 		}
 		defer c.parts.Waits.Leave(ns)
@@ -83,7 +83,7 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this node, which is the limit", failure.ErrOverloaded, waiting.MaxWaiters)
 
 // enterWait counts a waiter, if the call can be made.
-func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespace, error) {
+func (c *Core) enterWait(ctx context.Context, key string) (*registry.Namespace, error) {
 	ns := c.known()
 	if err := c.parts.Gate.Check(context.WithoutCancel(ctx), key); err != nil {
 		return nil, calls.Counted(ns, nil, err)
@@ -115,11 +115,11 @@ type seenKey struct {
 // next returns what a key has once it differs from *seen, or once one of the marks has ended. It updates *seen.
 //
 // A Change removes a key twice, and then ends its marks. For a key that had no value, only the last is news.
-func (c *Cache[V]) next(ctx context.Context, key string, seen *seenKey) (Item[V], error) {
+func (c *Core) next(ctx context.Context, key string, seen *seenKey) (Item[Value], error) {
 	woken, wasMiss := seen.State != unread, seen.Version == 0
 	l, markEnded, err := c.advance(ctx, ctx, key, seen)
 	if err != nil {
-		return Item[V]{}, err
+		return Item[Value]{}, err
 	}
 	if wasMiss && !markEnded && len(seen.marks) > 0 {
 		l = c.outwaitChange(ctx, key, seen, l)
@@ -139,7 +139,7 @@ func (c *Cache[V]) next(ctx context.Context, key string, seen *seenKey) (Item[V]
 }
 
 // outwaitChange is advance for changePause at most, and ignores further removals. If it fails, the last look counts.
-func (c *Cache[V]) outwaitChange(ctx context.Context, key string, seen *seenKey, last *waiting.Look) *waiting.Look {
+func (c *Core) outwaitChange(ctx context.Context, key string, seen *seenKey, last *waiting.Look) *waiting.Look {
 	brief, cancel := requestctx.WithTimeout(ctx, changePause)
 	defer cancel()
 	later := *seen
@@ -156,7 +156,7 @@ func (c *Cache[V]) outwaitChange(ctx context.Context, key string, seen *seenKey,
 // or patience does, which is ctx or derived from it, the next look counts.
 //
 // It reads the marks after the key. So a Change that is not over by then either shows its mark, or removes the key later.
-func (c *Cache[V]) advance(ctx, patience context.Context, key string, seen *seenKey) (_ *waiting.Look, ended bool, _ error) {
+func (c *Core) advance(ctx, patience context.Context, key string, seen *seenKey) (_ *waiting.Look, ended bool, _ error) {
 	whileMarked, stop := c.marks.UntilOneEnds(patience, seen.marks)
 	l, err := c.NextLook(whileMarked, key, seen.State, seen.tags...)
 	ended = err != nil && whileMarked.Err() != nil && ctx.Err() == nil
@@ -178,7 +178,7 @@ func (c *Cache[V]) advance(ctx, patience context.Context, key string, seen *seen
 
 // NextLook returns the first look at a key that differs from a state.
 // The key must be a copy, because other waiters share the look.
-func (c *Cache[V]) NextLook(ctx context.Context, key string, seen waiting.State, tags ...uint64) (*waiting.Look, error) {
+func (c *Core) NextLook(ctx context.Context, key string, seen waiting.State, tags ...uint64) (*waiting.Look, error) {
 	doubt := errNoLook // why the last look has failed
 	for target := unread; ctx.Err() == nil; {
 		l, err := c.parts.Waits.Look(ctx, c.known(), key, target, tags...)
@@ -204,9 +204,9 @@ func (c *Cache[V]) NextLook(ctx context.Context, key string, seen waiting.State,
 }
 
 // looked returns the result of a look to one of its callers.
-func (c *Cache[V]) looked(key string, l *waiting.Look) (Item[V], error) {
+func (c *Core) looked(key string, l *waiting.Look) (Item[Value], error) {
 	f, err := l.Found, l.Err
-	var v V
+	var v Value
 	if err == nil {
 		if v, err = c.value(c.known().Hasher.Hash(key), key, nil, &f); err != nil { // it cannot be decoded
 			err = failure.ErrNotFound

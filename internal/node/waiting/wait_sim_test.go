@@ -213,7 +213,7 @@ func TestSimWaitAcrossFaults(t *testing.T) {
 
 // keyInSlotOf returns another key of the same slot.
 func keyInSlotOf(c *cluster.Cache[[]byte], key string) string {
-	hasher := node.Behind(c).Namespace().Hasher
+	hasher := node.Behind(c).Core().Namespace().Hasher
 	for i := 0; ; i++ {
 		if other := fmt.Sprint("neighbour", i); ring.SlotOf(hasher.Hash(other)) == ring.SlotOf(hasher.Hash(key)) {
 			return other

@@ -80,7 +80,7 @@ func TestSimWaitAtFullOwner(t *testing.T) {
 		t, nodes := s.T, s.Cluster(2)
 		c, conn := nodes[0].C, node.Of(nodes[0]).Parts().Peers.Get(node.Of(nodes[1]).Parts().ID).Conn()
 		key := "0"
-		for i := 1; node.Of(nodes[0]).Parts().Members.View().Owner(ring.SlotOf(node.Behind(c).Namespace().Hasher.Hash(key))).Peer == nil; i++ {
+		for i := 1; node.Of(nodes[0]).Parts().Members.View().Owner(ring.SlotOf(node.Behind(c).Core().Namespace().Hasher.Hash(key))).Peer == nil; i++ {
 			key = fmt.Sprint(i)
 		}
 		for id := range uint64(server.MaxParkedWaits + 1) {

@@ -16,7 +16,9 @@ import (
 )
 
 // writeTimeout is that of the unit's cache. It also bounds the retries of a write that depends on a read.
-func (u unit) writeTimeout() time.Duration { return node.Behind(u.first.space.Cache).WriteTimeout() }
+func (u unit) writeTimeout() time.Duration {
+	return node.Behind(u.first.space.Cache).Core().WriteTimeout()
+}
 
 // run sets the replies of the steps, with the cheapest call that is enough.
 func (u unit) run(ctx context.Context) error {
@@ -141,7 +143,7 @@ func (u unit) overwriteIf(ctx context.Context) error {
 
 // create stores a record if its key has no value, with one request.
 func (u unit) create(ctx context.Context, r *keyop.Record, now int64) error {
-	return node.Behind(u.first.space.Cache).Create(ctx, u.first.key, r.Stored, timeToLive(r, now))
+	return node.Behind(u.first.space.Cache).Core().Create(ctx, u.first.key, r.Stored, timeToLive(r, now))
 }
 
 // edit writes what the steps make of the present value.

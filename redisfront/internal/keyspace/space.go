@@ -30,12 +30,12 @@ type Space struct {
 	// OnKey, if not nil, learns of each command's key before the command runs. It must not keep the key.
 	OnKey func(key []byte, writes bool)
 
-	memory *typedcache.Cache[[]byte]
+	memory *typedcache.Core
 }
 
 // NewSpace returns a space that is ready for use, with the exported fields of s.
 func NewSpace(s Space) *Space {
-	s.memory = node.Behind(s.Cache)
+	s.memory = node.Behind(s.Cache).Core()
 	return &s
 }
 

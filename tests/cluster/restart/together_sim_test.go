@@ -86,7 +86,7 @@ var stopStories = map[string]story{
 	"the last node does not wait for work that needs a quorum": {2, fenced, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stop(m[0])
-		node.Behind(m[1].cache()).Go(func(ctx context.Context) { <-ctx.Done() })
+		node.Behind(m[1].cache()).Core().Go(func(ctx context.Context) { <-ctx.Done() })
 		begin := time.Now()
 		_ = m[1].node().Leave(ctx) // its error names that work
 		if took := time.Since(begin); took > cluster.FenceFor {
