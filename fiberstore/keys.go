@@ -116,7 +116,7 @@ func (s *Storage) learnPrefixes(ctx context.Context, id string) error {
 		}
 	}
 	for cursor := uint64(0); ; {
-		keys, next, err := s.sessions.Cache.KeysPage(ctx, cursor, 0)
+		keys, next, err := s.sessions.Cache.Core().KeysPage(ctx, cursor, 0)
 		for _, key := range keys {
 			s.prefixes.note(key)
 		}

@@ -132,7 +132,7 @@ func (s *Storage) values(b []byte) (values map[any]any, err error) {
 		err = errUndecodable
 	}
 	if err != nil {
-		s.sessions.Cache.CountUndecodable(err)
+		s.sessions.Cache.Core().CountUndecodable(err)
 	}
 	return values, err
 }
