@@ -29,9 +29,16 @@ func (g *Gossip) newList(at netip.AddrPort) error {
 	g.rounds.Store(roundsTicker(list))
 	signal(g.transport.news) // so that the new ticker is slowed too
 	if old := g.list.Swap(list); old != nil {
-		return old.Shutdown()
+		return old.(*memberlist.Memberlist).Shutdown()
 	}
 	return nil
+}
+
+// listOf returns nil until memberlist has started. No field or method of Gossip names its type, or each package that can
+// reach a Gossip would compile memberlist's generic B-tree again.
+func listOf(g *Gossip) *memberlist.Memberlist {
+	list, _ := g.list.Load().(*memberlist.Memberlist)
+	return list
 }
 
 // reconsider chooses the advertised address again, unless it is final. If reachedAt is valid, a node has

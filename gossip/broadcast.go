@@ -9,9 +9,10 @@ import (
 	"slices"
 	"sync"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/hashicorp/memberlist"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/peercache/peercache/internal/recent"
 )
 
 // The errors of Broadcast, besides ErrClosed. Test for them with errors.Is.
@@ -35,7 +36,7 @@ const (
 // broadcasts has the messages that this node still has to send or to deliver.
 type broadcasts struct {
 	sending chan struct{} // has an element for each stream
-	seen    *lru.Cache[string, struct{}]
+	seen    recent.Map[string, struct{}]
 	inbox   chan []byte // for OnMessage
 
 	largeBytes, inboxBytes *semaphore.Weighted
@@ -45,9 +46,8 @@ type broadcasts struct {
 }
 
 func newBroadcasts() *broadcasts {
-	seen, _ := lru.New[string, struct{}](maxSeen) // the size is valid
 	return &broadcasts{
-		sending: make(chan struct{}, maxSending), seen: seen, inbox: make(chan []byte, maxQueued),
+		sending: make(chan struct{}, maxSending), seen: recent.New[string, struct{}](maxSeen), inbox: make(chan []byte, maxQueued),
 		largeBytes: semaphore.NewWeighted(maxHeld), inboxBytes: semaphore.NewWeighted(maxHeld),
 	}
 }
@@ -91,7 +91,7 @@ func (g *Gossip) sendToEach(b []byte) {
 		g.casts.sending <- struct{}{}
 		streams.Go(func() { // ends with the stream
 			defer func() { <-g.casts.sending }()
-			_ = g.list.Load().SendReliable(&memberlist.Node{Name: m.ID, Addr: at.Addr().AsSlice(), Port: at.Port()}, b)
+			_ = listOf(g).SendReliable(&memberlist.Node{Name: m.ID, Addr: at.Addr().AsSlice(), Port: at.Port()}, b)
 		})
 	}
 	streams.Wait()

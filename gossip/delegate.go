@@ -44,7 +44,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) { d.happened(Updated, n) }
 // NotifyLeave takes a member that left or failed.
 func (d *delegate) NotifyLeave(n *memberlist.Node) {
 	kind := Failed
-	if hasLeft(d.list.Load(), n.Name) {
+	if hasLeft(listOf((*Gossip)(d)), n.Name) {
 		kind = Left
 	}
 	d.happened(kind, n)

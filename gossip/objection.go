@@ -48,7 +48,7 @@ func (g *Gossip) objectAgain() {
 	if g.ctx.Err() != nil || g.left {
 		return
 	}
-	if list := g.list.Load(); list.NumMembers() <= smallCluster {
+	if list := listOf(g); list.NumMembers() <= smallCluster {
 		_ = list.UpdateNode(noWait) // the error only says that it did not wait
 	}
 }

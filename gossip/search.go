@@ -181,7 +181,7 @@ func (g *Gossip) try(addr string) {
 // a stream to addr.
 func (g *Gossip) ask(addr string) error {
 	g.transport.asks.Store(addr, nil)
-	_, err := g.list.Load().Join([]string{addr})
+	_, err := listOf(g).Join([]string{addr})
 	noted, _ := g.transport.asks.LoadAndDelete(addr)
 	if why, failed := noted.(error); failed && err != nil {
 		return why

@@ -206,13 +206,13 @@ func (t *transport) newStream(c net.Conn) *stream {
 // endProbes gives memberlist answers to its last pings, once the transport is down. For each
 // ping it runs a goroutine that ends with the answer or after half a second. memberlist ignores
 // answers that it already had.
-func (t *transport) endProbes(list *memberlist.Memberlist) {
+func (t *transport) endProbes(lastPing func() uint32) {
 	answer := func(ping uint32) {
 		ack := append([]byte{msgAck}, "\x82\xa7Payload\xc0\xa5SeqNo\xce"...)
 		t.packets <- &memberlist.Packet{Buf: binary.BigEndian.AppendUint32(ack, ping), From: new(net.UDPAddr)}
 	}
 	answer(0) // memberlist takes it when it is done with the packet before, which may begin a ping
-	last := lastPing(list)
+	last := lastPing()
 	for i := range uint32(64) {
 		answer(last - i)
 	}

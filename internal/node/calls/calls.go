@@ -23,8 +23,6 @@ import (
 	"sync"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
-
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
@@ -43,6 +41,7 @@ import (
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/recent"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -81,14 +80,14 @@ type Engine struct {
 	batches sync.Pool // of *batch
 	timers  timerPool
 	flights flights
-	grants  *lru.Cache[uint64, lastGrant] // by the hash of the key
+	grants  recent.Map[uint64, lastGrant] // by the hash of the key
 }
 
 // New returns an engine.
 func New(cfg Config) *Engine {
 	e := &Engine{cfg: cfg}
 	e.locals.New = func() any { return make(server.LocalCall, 1) }
-	e.grants, _ = lru.New[uint64, lastGrant](recentGrants) // fails only for a size below 1
+	e.grants = recent.New[uint64, lastGrant](recentGrants)
 	return e
 }
 

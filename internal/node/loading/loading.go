@@ -21,6 +21,7 @@ import (
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/recent"
 )
 
 // Config is what the package needs of the node. cluster.Config explains the settings.
@@ -47,7 +48,7 @@ type Loads struct {
 
 // New returns the loads of a node.
 func New(cfg Config) *Loads {
-	return &Loads{cfg: cfg, failedTurns: failedTurns{newRecent[calls.TurnID, error]()}}
+	return &Loads{cfg: cfg, failedTurns: failedTurns{recent.New[calls.TurnID, error](recentKeys)}}
 }
 
 // Loader is how an application gets the values that no node has.

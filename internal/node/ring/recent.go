@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"github.com/peercache/peercache/internal/recent"
 )
 
 // Recent keeps the rings used last. Calls wait while a ring is made, so the node makes the
 // next one ahead. The zero Recent is ready to use.
 type Recent struct {
 	mu    sync.Mutex // guards rings; held while a ring is made, for which others wait
-	rings *simplelru.LRU[string, *Ring]
+	rings recent.Map[string, *Ring]
 }
 
 const maxRecent = 12
@@ -43,7 +43,7 @@ func (r *Recent) get(key string, build func() *Ring) *Ring {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.rings == nil {
-		r.rings, _ = simplelru.NewLRU[string, *Ring](maxRecent, nil) // fails for a size below 1 only
+		r.rings = recent.New[string, *Ring](maxRecent)
 	}
 	ring, ok := r.rings.Get(key)
 	if !ok {

@@ -201,7 +201,7 @@ func TestRecentKeepsTheLastUsed(t *testing.T) {
 		}
 		r.InZones(namesOf(i+3), nil, 0)
 	}
-	if n := r.rings.Len(); n != maxRecent {
+	if n := r.rings.(interface{ Len() int }).Len(); n != maxRecent {
 		t.Errorf("%d rings are kept, want %d", n, maxRecent)
 	}
 }
