@@ -42,6 +42,22 @@ func TestSimPlans(t *testing.T) {
 	}
 }
 
+// This is the part of the written plans that make test plays.
+func TestSimMainJobUnderEachFault(t *testing.T) {
+	slow.NotShort(t)
+	plans := writtenPlans()
+	for column, fault := range countedFaults {
+		t.Run(fault.name, func(t *testing.T) {
+			sum := expectPromises(t, read(t, resolve(plans["everyday/"+fault.name], 1)))
+			for _, workload := range []string{"sessions", "local"} {
+				if sum[subject{workload, mainClaims[workload]}].under[column].binding == 0 {
+					t.Errorf("the workload %s has no binding check under this fault", workload)
+				}
+			}
+		})
+	}
+}
+
 var (
 	comment   = regexp.MustCompile(`#.*`)
 	variant   = regexp.MustCompile(`\[[^]]*]`)
