@@ -108,7 +108,7 @@ func meetAtSeed(t *testing.T, all ...*peer) {
 	t.Helper()
 	until(t, "all have joined the seed", func() bool { return len(all[0].Members()) == len(all)-1 })
 	for _, p := range all[1:] {
-		if _, err := listOf(p).Join([]string{all[0].Addr()}); err != nil {
+		if _, err := listOf(p.Gossip).Join([]string{all[0].Addr()}); err != nil {
 			t.Fatal(err)
 		}
 	}

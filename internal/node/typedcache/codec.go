@@ -3,6 +3,7 @@ package typedcache
 import (
 	"fmt"
 	"reflect"
+	"unsafe"
 
 	"github.com/peercache/peercache/internal/node/allfields"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
@@ -10,15 +11,22 @@ import (
 
 // Value is a V that the Core carries without knowing its type. Cache makes and unwraps it.
 type Value struct {
-	bytes []byte // if the cache's values are bytes already; nobody may change them
-	form  any    // otherwise a V or a *V, whichever saves an allocation. It is a *V if V is an interface.
+	raw  string // if the cache's values are bytes already. With a slice, a Value would not stay in registers.
+	form any    // otherwise a V or a *V, whichever saves an allocation. It is a *V if V is an interface.
 }
+
+// rawValue returns bytes as a Value that shares them.
+func rawValue(b []byte) Value { return Value{raw: unsafe.String(unsafe.SliceData(b), len(b))} }
+
+// bytes is the inverse of rawValue. Nobody may change the result.
+func (v Value) bytes() []byte { return unsafe.Slice(unsafe.StringData(v.raw), len(v.raw)) }
 
 // valueType is what the Core knows of V, and encodes and decodes it. Exactly one of the four ways to do that is set.
 type valueType struct {
 	typ, pointer reflect.Type // V and *V
-	needsPointer bool         // a new Value should have a *V
-	clone        any          // Options.Clone, or nil
+	isInterface  bool
+	has          func(form any) bool // whether that is a Value's form; another handle of the cache may have another type
+	clone        any                 // Options.Clone, or nil
 	codecName    string
 
 	isRaw     bool // values are bytes already
@@ -50,13 +58,6 @@ func (t *valueType) chooseCodec(given any, untyped Codec[Value]) {
 	default:
 		t.own = untyped
 	}
-	t.needsPointer = t.allFields != nil || t.typ.Kind() == reflect.Interface
-}
-
-// has reports whether a decoded form is a V. Another handle of the cache may have left one of another type.
-func (t *valueType) has(form any) bool {
-	typ := reflect.TypeOf(form)
-	return typ == t.pointer || typ == t.typ
 }
 
 // pointerTo returns a value as a *V.
@@ -93,7 +94,7 @@ func (t *valueType) number(n int64) Value {
 func (t *valueType) encode(v Value) ([]byte, error) {
 	switch {
 	case t.isRaw:
-		return append([]byte{}, v.bytes...), nil
+		return append([]byte{}, v.raw...), nil
 	case t.own != nil:
 		return t.own.Append([]byte{}, v)
 	case t.allFields != nil:
@@ -120,7 +121,7 @@ func (t *valueType) encodeLoaded(v Value) ([]byte, error) {
 func (t *valueType) decode(b []byte) (Value, error) {
 	switch {
 	case t.isRaw:
-		return Value{bytes: b}, nil
+		return rawValue(b), nil
 	case t.own != nil:
 		return t.own.Decode(b)
 	case t.allFields != nil:

@@ -32,7 +32,7 @@ type Core struct {
 	running      callback.Limit  // for the runs of loaders
 	queries      callback.Limit  // for the calls of Load and LoadMany, of which a run may make several
 	opened       *registry.Opened
-	plain        bool      // without Options.Fresh: a hit is returned as it is
+	plain        bool      // without Options.Fresh: a hit needs no more than its V
 	told         sync.Once // that a value could not be decoded
 	toldMismatch sync.Once // that a value was written for another version of its type
 	toldTTL      sync.Once // that the TTL of a call seems to lack its unit
@@ -102,8 +102,8 @@ func (c *Core) prepareSet(ctx context.Context, key string, v Value, only protoco
 	if err != nil {
 		return c.unsent(err)
 	}
-	if len(v.bytes) > 0 && cache.Copies(v.bytes) {
-		o.Write.Value = v.bytes
+	if b := v.bytes(); len(b) > 0 && cache.Copies(b) {
+		o.Write.Value = b
 		o.Write.Borrowed = true
 	}
 	return c.buildSet(ctx, key, v, opts, o)

@@ -48,7 +48,7 @@ func (u *update) readWhole(ctx context.Context, r *round, f *calls.Found) (Item[
 		return item, err
 	}
 	*f = calls.Found{ForUpdate: true}
-	if item, err = u.c.read(ctx, u.key, f); err != nil {
+	if item, err = u.c.readItem(ctx, u.key, f); err != nil {
 		return item, err
 	}
 	if f.Version == 0 { // the value was not stored, so the owner knows nothing of it
@@ -112,7 +112,7 @@ func (u *update) applyEdit(ctx context.Context, before *state, old Value, w *res
 		return c.buildWrite(ctx, codec.KindDelete, u.key, nil, &w.WriteOp)
 	}
 	if c.adopts {
-		w.Write.Value = e.Value.bytes
+		w.Write.Value = e.Value.bytes()
 	}
 	if err := c.buildWrite(ctx, codec.KindSet, u.key, nil, &w.WriteOp); err != nil {
 		return err

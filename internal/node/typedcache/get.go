@@ -37,25 +37,31 @@ const (
 	versionedMiss missKind = false // what a write can depend on, which only the owner knows
 )
 
-// get looks into this node's memory first, and then asks the key's owner. With a loader it
-// loads what is not there. *f is zero before.
-func (c *Core) get(ctx context.Context, key string, l *loading.Loader, miss missKind, f *calls.Found) (v Value, err error) {
+// get returns the value of a key. With a loader it loads what is not there. *f is zero before.
+func (c *Core) get(ctx context.Context, key string, l *loading.Loader, miss missKind, f *calls.Found) (Value, error) {
+	hash, err := c.lookUp(ctx, key, l, miss, f)
+	switch {
+	case err != nil:
+		return Value{}, err
+	case c.plain && c.values.isRaw:
+		return rawValue(f.Value), nil
+	case c.plain && c.values.has(f.Decoded):
+		return Value{form: f.Decoded}, nil
+	}
+	return c.finish(ctx, hash, key, l, f)
+}
+
+// lookUp fills *f from this node's memory, or else asks the key's owner.
+func (c *Core) lookUp(ctx context.Context, key string, l *loading.Loader, miss missKind, f *calls.Found) (hash uint64, err error) {
 	ns := c.namespace()
 	if ns.Number == registry.Unlisted { // saves a hit one call
 		ns = c.known()
 	}
-	hash := ns.Hasher.Hash(key)
-	if !c.parts.Calls.Hit(ns, hash, key, f) {
-		if err = c.ask(ctx, ns, hash, key, l, miss, f); err != nil {
-			return v, err
-		}
-	} else if c.plain && !c.values.isRaw && c.values.has(f.Decoded) {
-		return Value{form: f.Decoded}, nil
+	hash = ns.Hasher.Hash(key)
+	if c.parts.Calls.Hit(ns, hash, key, f) {
+		return hash, nil
 	}
-	if c.plain && c.values.isRaw {
-		return Value{bytes: f.Value}, nil
-	}
-	return c.finish(ctx, hash, key, l, f)
+	return hash, c.ask(ctx, ns, hash, key, l, miss, f)
 }
 
 // ask gets a key that is not in this node's memory. *f may have the rest of an attempt to find it

@@ -15,26 +15,24 @@ import (
 
 // Item is documented at cluster.Item.
 type Item[V any] struct {
-	Value   V
+	Value V
+	Facts
+}
+
+// Facts are what a read has learnt beside the value.
+type Facts struct {
 	Version Version
 	Expires time.Time
 	Source  calls.Source
 	Deleted bool
 }
 
-// find is Cache.Find.
-func (c *Core) find(ctx context.Context, key string) (Item[Value], error) {
-	var f calls.Found
-	v, err := c.get(ctx, key, c.loader, bareMiss, &f)
-	return c.item(v, &f, err)
-}
-
 // read is Cache.Read. *f is zero before, and gets the encoded value.
-func (c *Core) read(ctx context.Context, key string, f *calls.Found) (Item[Value], error) {
+func (c *Core) read(ctx context.Context, key string, f *calls.Found) (Value, error) {
 	forUpdate := f.ForUpdate
 	v, err := c.get(ctx, key, c.loader, versionedMiss, f)
 	if f.Basis == loading.MarkedBasis || gate.CheckKey(key) != nil { // no write may depend on it
-		return c.item(v, f, err)
+		return v, err
 	}
 	switch {
 	case c.loader != nil && failure.IsMiss(err) && c.marks == nil:
@@ -51,6 +49,12 @@ func (c *Core) read(ctx context.Context, key string, f *calls.Found) (Item[Value
 			f.Basis = before.Basis
 		}
 	}
+	return v, err
+}
+
+// readItem is read with all that it has learnt.
+func (c *Core) readItem(ctx context.Context, key string, f *calls.Found) (Item[Value], error) {
+	v, err := c.read(ctx, key, f)
 	return c.item(v, f, err)
 }
 
@@ -59,7 +63,15 @@ var failedRead = Version{protocol.Basis{Taken: loading.MarkedBasis.Taken - 1}}
 
 // item returns what a read has learnt.
 func (c *Core) item(v Value, f *calls.Found, err error) (Item[Value], error) {
-	item := Item[Value]{Value: v, Version: Version{f.Basis}, Deleted: f.Deleted}
+	item := Item[Value]{Value: v}
+	c.describe(&item.Facts, f, err)
+	return item, err
+}
+
+// describe fills a zero *item.
+func (c *Core) describe(item *Facts, f *calls.Found, err error) {
+	item.Version = Version{f.Basis}
+	item.Deleted = f.Deleted
 	if err == nil {
 		if item.Source = f.Source; f.Source == (calls.Source{}) {
 			item.Source.Kind = f.Kind.String()
@@ -72,14 +84,13 @@ func (c *Core) item(v Value, f *calls.Found, err error) (Item[Value], error) {
 		item.Expires = time.Now().Add(f.Expires - c.parts.Clock.Uptime())
 	}
 	if item.Version != (Version{}) {
-		return item, err
+		return
 	}
 	item.Version = failedRead
 	if err == nil || failure.IsMiss(err) {
 		// Nothing is known about this miss. The owner refuses a write that depends on this version.
 		item.Version = Version{protocol.Basis{Owner: c.parts.ID, Taken: math.MaxUint64}}
 	}
-	return item, err
 }
 
 // miss asks a key's owner about a key without a value. The result is zero if there is a value by

@@ -194,7 +194,7 @@ func (u *update) read(ctx context.Context, r *round) (Value, error) {
 	}
 	if known := u.known; known != nil && u.attempts == 0 && r.permit == (permits.Permit{}) {
 		r.value, r.found, r.version, r.until = slices.Clip(known.Value), true, known.Version, r.parts.Clock.Uptime()+roundFor
-		return Value{bytes: known.Value}, nil
+		return rawValue(known.Value), nil
 	}
 	f := calls.Found{ForUpdate: true}
 	var item Item[Value]
@@ -203,7 +203,7 @@ func (u *update) read(ctx context.Context, r *round) (Value, error) {
 	case err != nil:
 		item, err = u.c.item(item.Value, &f, err)
 	case u.edit == nil:
-		item, err = u.c.read(ctx, u.key, &f)
+		item, err = u.c.readItem(ctx, u.key, &f)
 	default:
 		item, err = u.readWhole(ctx, r, &f)
 	}

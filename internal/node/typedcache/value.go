@@ -23,7 +23,7 @@ var errMismatch = errors.New("cluster: the value was written for another version
 // value returns the value that was found, or an error if a caller with the loader l cannot use it.
 func (c *Core) value(hash uint64, key string, l *loading.Loader, f *calls.Found) (Value, error) {
 	if c.values.isRaw {
-		return Value{bytes: f.Value}, nil
+		return rawValue(f.Value), nil
 	}
 	return c.decoded(hash, key, l, f)
 }
