@@ -10,6 +10,8 @@ const (
 	// sweepTicks is how many ticks a sweep over all slots takes. It reads nearly all records, if they
 	// have a time to live: with 400,000 of them that takes 3 ms of processor time a second.
 	sweepTicks = 32
+	// extraPerTick is how many live entries the extra passes after clears may read in a tick, on average.
+	extraPerTick = 10_000
 )
 
 // sweep frees entries that have ended, until ctx is done. Each tick visits the next part of the
@@ -20,12 +22,14 @@ func (s *Store) sweep(ctx context.Context, newTicker func(time.Duration) (<-chan
 	}
 	ticks, stop := newTicker(sweepEvery)
 	defer stop()
+	var extra extraPasses
 	for n := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticks:
 		}
+		extra.tick(ctx, s)
 		s.noteRoom()
 		s.cool()
 		s.limitNearCopies()
@@ -38,6 +42,36 @@ func (s *Store) sweep(ctx context.Context, newTicker func(time.Duration) (<-chan
 				s.freeIndex(kind)
 			}
 		}
+	}
+}
+
+// extraPasses frees cleared and invalidated entries early, so that they leave the figures. Only the sweeper uses it.
+type extraPasses struct {
+	seen  uint64 // Store.clears at the last tick
+	freed uint64 // what seen was at the last pass
+	rest  int    // ticks until the next pass may run
+}
+
+// tick makes a pass for the clears that are at least one tick old. By then the other members have usually cleared too,
+// so the entries need no tombstones. A pass also reads all live entries, so the more there are, the longer the rest after it.
+func (p *extraPasses) tick(ctx context.Context, s *Store) {
+	p.rest = max(p.rest-1, 0)
+	if p.rest == 0 && p.freed != p.seen {
+		p.freed = p.seen
+		s.FreeEnded(ctx)
+		st := s.Stats()
+		p.rest = (st.Owned.Entries + st.Near.Entries + st.Staged.Entries) / extraPerTick
+	}
+	p.seen = s.clears.Load()
+}
+
+// FreeEnded frees the entries that have expired, were cleared or invalidated, without waiting for the sweeper.
+// It may read all entries, and stops early when ctx is done.
+func (s *Store) FreeEnded(ctx context.Context) {
+	for slot := 0; slot < Slots && ctx.Err() == nil; slot++ {
+		sh, sl := s.lockSlot(slot)
+		sh.expire(slot, sl)
+		sh.unlock()
 	}
 }
 

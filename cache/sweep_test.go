@@ -92,3 +92,66 @@ func TestCloseStopsTheSweeper(t *testing.T) {
 		put(t, s, Ref{Hash: 1}, Entry{Version: 1})
 	})
 }
+
+// After a clear or an invalidation the sweeper reads all entries at once, so it must rest the longer the more there are.
+func TestSweepAfterAClear(t *testing.T) {
+	const tag, count = 7, 1000
+	for name, end := range map[string]func(s *Store, version uint64){
+		"clear": func(s *Store, version uint64) { clearEverywhere(s, 1, version) },
+		"tag":   func(s *Store, version uint64) { s.InvalidateTagIn(1, tag, version) },
+	} {
+		for others, wantSecondSoon := range map[int]bool{0: true, 100_000: false} {
+			synctest.Test(t, func(t *testing.T) {
+				s, err := New(Config{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer s.Close()
+				for i := range others {
+					put(t, s, Ref{Hash: mix(uint64(count + i))}, Entry{Version: 1})
+				}
+				isFreedWithin := func(d time.Duration, version uint64) bool {
+					for i := range count {
+						put(t, s, Ref{Hash: mix(uint64(i)), Cache: 1}, Entry{Version: version, Generation: version - 1, Tags: []uint64{tag}})
+					}
+					end(s, version)
+					time.Sleep(d)
+					synctest.Wait()
+					return s.Usage(1).Entries == 0
+				}
+				if !isFreedWithin(2*sweepEvery, 1) {
+					t.Errorf("%s beside %d entries: %d are left", name, others, s.Usage(1).Entries)
+				}
+				if got := isFreedWithin(2*sweepEvery, 2); got != wantSecondSoon {
+					t.Errorf("second %s beside %d entries: freed at once is %t, want %t", name, others, got, wantSecondSoon)
+				}
+				time.Sleep(10 * sweepEvery)
+				synctest.Wait()
+				if got := s.Stats().Owned.Entries; got != others {
+					t.Errorf("%s: %d entries after the rest, want %d", name, got, others)
+				}
+			})
+		}
+	}
+}
+
+// A cleared entry needs a tombstone until all members have cleared, which takes a round trip.
+func TestSweepWaitsForTheOtherMembersToClear(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		put(t, s, Ref{Hash: Slots - 1}, Entry{Version: 1})
+		s.RaiseGeneration(0, 1)
+		time.Sleep(sweepEvery)
+		synctest.Wait()
+		s.ClearedEverywhere(0, 1)
+		time.Sleep(sweepEvery)
+		synctest.Wait()
+		if st := s.Stats(); st.Owned.Entries != 0 || st.Tombstones != 0 {
+			t.Errorf("%d entries and %d tombstones, want none", st.Owned.Entries, st.Tombstones)
+		}
+	})
+}

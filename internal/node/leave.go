@@ -114,6 +114,7 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	}
 	n.Journal.HandOver(handing)
 	n.services.leave(handing)
+	n.store.FreeEnded(handing) // so that warn counts only live entries
 	if n.folder != nil {
 		var hungUp error
 		err = n.restarts.Stop(ctx, err, lifecycle.Node{

@@ -2,7 +2,10 @@ package membership
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -44,6 +47,39 @@ func TestSimLeaveLogsWhatItGivesUp(t *testing.T) {
 				check("after Leave")
 				_ = n.Leave(context.Background()) // waits for the first
 				check("in the end")
+			})
+		})
+	}
+}
+
+// Entries that nobody can read any more are no loss, even if the sweeper has not freed them yet.
+func TestSimLeaveDoesNotWarnOfEndedEntries(t *testing.T) {
+	for name, end := range map[string]func(context.Context, *cluster.Cache[string]) error{
+		"cleared":     func(ctx context.Context, c *cluster.Cache[string]) error { return c.Clear(ctx) },
+		"invalidated": func(ctx context.Context, c *cluster.Cache[string]) error { return c.InvalidateTags(ctx, "tag") },
+		"expired": func(context.Context, *cluster.Cache[string]) error {
+			time.Sleep(time.Minute)
+			return nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				var log harness.NodeLog
+				s.Change = harness.LogTo(&log)
+				n := s.Cluster(1)[0]
+				ctx := context.Background()
+				c := harness.Open(s.T, n.Node, "users", cluster.Options[string]{TTL: time.Minute})
+				for i := range 30 {
+					if err := c.Set(ctx, fmt.Sprint(i), "v", cluster.Tags("tag")); err != nil {
+						t.Error(err)
+					}
+				}
+				if err := errors.Join(end(ctx, c), n.Leave(ctx)); err != nil {
+					t.Error(err)
+				}
+				if log.Count("cluster: left") != 1 || log.Count("not handed over") > 0 {
+					t.Errorf("the log has:\n%s", &log)
+				}
 			})
 		})
 	}
