@@ -27,6 +27,8 @@ func rowOf(node string) string {
 	return fmt.Sprintf(`(document.querySelector('#nodes tr[data-id="%s"]')?.innerText ?? '')`, node)
 }
 
+const openDetails = `[...document.querySelectorAll('details')].map(e => e.open = true).length`
+
 // A browser shows three real nodes. One of them is killed. The page says so,
 // and no read is stale meanwhile.
 func TestBrowser(t *testing.T) {
@@ -59,6 +61,7 @@ func TestBrowser(t *testing.T) {
 	}
 
 	troubleACache(t, b, nodes[0])
+	b.Eval(openDetails, new(int))
 	dir := *screenshots
 	if dir == "" {
 		dir = t.TempDir()

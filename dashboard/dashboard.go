@@ -1,6 +1,6 @@
-// Package dashboard is a web page that shows a cluster. Its headline tells what is wrong now, and what
-// to do. Below are the troubles of the last 15 minutes, the nodes, the caches, charts and hot keys. It also
-// finds a key. It looks the same from every node.
+// Package dashboard is a web page that shows a cluster. Its top says whether all is well, whether the cache
+// helps, and whether it is big enough. Below are the caches and the nodes. Charts, hot keys and a search
+// for a key open on demand. It looks the same from every node.
 //
 //	http.Handle("/peercache/", dashboard.New(node, dashboard.Options{}))
 //
@@ -18,7 +18,7 @@ package dashboard
 //   - http.go finds what was asked for, and has the security headers. page.go has the page.
 //   - collect.go asks all members for their reports (ask.go), and report.go is their answer.
 //   - state.go turns the reports into what the page shows, and table.go that into plain text.
-//   - headline.go shows the verdict of package health. verdict.go and memory.go say what may fail now.
+//   - headline.go answers the three questions at the top. verdict.go and memory.go say what may fail now.
 //   - history.go adds up the counts of all members, and caches.go lists them by cache. local.go is about local caches.
 //   - starting.go is the page of a node that waits for the others.
 //   - find.go looks for a key, and deletes one.

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/health"
@@ -47,11 +48,61 @@ func (s *state) untroubled(r *recent, here []*member) verdict {
 		v.Title = "No trouble since the start, " + words.Ago(time.Duration(s.Now-from)*time.Millisecond)
 	}
 	v.Text = "The nodes have counted " + words.Plural(r.total(allCalls), "call") + "."
-	if _, n := evictionsIn(s.caches(false)); n > 0 {
-		v.Text += " Memory is full: " + words.Plural(n, "eviction") + " made room."
+	return v
+}
+
+// leastReads is how many reads a hit ratio needs before it says anything about the cache.
+const leastReads = 100
+
+// benefit says whether the caches help.
+func (r *recent) benefit() verdict {
+	hits, reads := r.total(found), r.total(found)+r.total(missed)
+	if reads == 0 {
+		return verdict{Level: "off", Title: "No reads yet", Text: "The nodes have counted none in the last 15 minutes."}
+	}
+	v := verdict{Level: "off", Title: percent(quotient(hits, reads)) + " of reads are hits"}
+	v.Text = "The nodes have counted " + words.Plural(hits, "hit") + " in " + words.Plural(reads, "read") + " in the last 15 minutes."
+	if reads < leastReads {
+		v.Title = "Too few reads to tell"
+	} else if 2*hits >= reads {
+		v.Level = "good"
+	}
+	return v
+}
+
+// capacity says whether the caches are big enough. Evictions alone do not say no, because their keys may never be read again.
+func (s *state) capacity(r *recent, here []*member) verdict {
+	if s.Sizing != "" {
+		return verdict{Level: "warn", Title: "Memory is too small", Text: s.Sizing}
+	}
+	if n := r.total(evictedProtected); n > 0 {
+		return verdict{Level: "warn", Title: "Memory is too small", Text: "Protected caches had " + words.Plural(n, "eviction") + " in the last 15 minutes."}
 	}
 	if full, n := evictionsIn(s.caches(true)); n > 0 {
-		v.Text += " Size is reached in " + words.Few(full) + ": " + words.Plural(n, "eviction") + " made room."
+		text := "Size is reached in " + words.Few(full) + ": " + words.Plural(n, "eviction") + " made room. A larger Size may give more hits."
+		return verdict{Level: "off", Title: "A local cache is full", Text: text}
+	}
+	if _, n := evictionsIn(s.caches(false)); n > 0 {
+		text := words.Plural(n, "eviction") + " made room. The nodes have counted few or no misses of evicted keys."
+		return verdict{Level: "off", Title: "Memory is full", Text: text}
+	}
+	var fullest float64
+	for _, n := range s.Nodes {
+		isOld := slices.ContainsFunc(here, func(m *member) bool { return m.name == n.Name && m.Health == nil })
+		if n.Why != "" || isOld {
+			return verdict{Level: "off", Title: "Evictions are not known", Text: n.Name + " does not report its evictions."}
+		}
+		if n.isFull() {
+			return verdict{Level: "off", Title: "Memory is nearly full", Text: n.Name + " may soon have to evict entries."}
+		}
+		fullest = max(fullest, float64(n.ownBytes())/float64(max(n.Budget, 1)))
+	}
+	if len(s.Table) == 0 {
+		return verdict{Level: "off", Title: "Nothing is cached yet", Text: "No cache has entries."}
+	}
+	v := verdict{Level: "good", Title: "Big enough so far", Text: "No cache had evictions in the last 15 minutes."}
+	if !s.OnlyLocal {
+		v.Text += " The fullest node uses " + percent(&fullest) + " of its Memory."
 	}
 	return v
 }

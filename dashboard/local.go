@@ -101,7 +101,7 @@ func (r *recent) verification() verdict {
 		return verdict{}
 	}
 	if len(with) == 0 {
-		return verdict{Level: "off", Title: "No cache has Verify", Text: "So no value is compared with your database. A local cache does that with Options.Verify."}
+		return verdict{Level: "off", Unused: true, Title: "No cache has Verify", Text: "So no value is compared with your database. A local cache does that with Options.Verify."}
 	}
 	v := verdict{Level: "off", Title: "Verify has compared no value", Text: "That covers a sample of the hits of " + words.Few(with) + " in the last 15 minutes."}
 	if count := r.total(verified); count > 0 {

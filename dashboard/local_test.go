@@ -147,7 +147,7 @@ func TestStatusSaysWhyLocalValuesWereDropped(t *testing.T) {
 
 // cutOff lists the texts that reach out of their section, or out of the ring's picture.
 const cutOff = `[...document.querySelectorAll('#ring text, .node, tbody td, tbody th')].filter(e => {
-	const box = e.getBoundingClientRect(), room = e.closest('svg, section').getBoundingClientRect()
+	const box = e.getBoundingClientRect(), room = e.closest('svg, section, details').getBoundingClientRect()
 	return box.width > 0 && (box.left < room.left - 1 || box.right > room.right + 1)
 }).map(e => e.textContent)`
 
@@ -170,6 +170,7 @@ func TestPageWithLocalCachesAndLongNames(t *testing.T) {
 	b := browser.Start(t)
 	b.Open(server.URL + "/")
 	look := func(picture string) {
+		b.Eval(openDetails, new(int))
 		for _, width := range []int{1280, 800, 360} {
 			b.Look(width, false)
 			var cut []string
@@ -195,7 +196,7 @@ func TestPageWithLocalCachesAndLongNames(t *testing.T) {
 	}
 
 	var isFirst bool
-	b.Eval(`document.querySelector('#local').offsetTop < document.querySelector('#ring').offsetTop`, &isFirst)
+	b.Eval(`document.querySelector('#local').offsetTop < document.querySelector('#nodes').offsetTop`, &isFirst)
 	if !isFirst || strings.Contains(shown, "Slots") || strings.Contains(shown, "Memory") {
 		t.Errorf("the page does not begin with the local caches, or shows what only shared ones have: %s", shown)
 	}

@@ -20,6 +20,8 @@ type state struct {
 	Slots     int                    `json:"slots"`
 	Headline  verdict                `json:"headline"` // the worst thing of the present
 	Troubles  []verdict              `json:"troubles"` // the others, and then those of the last 15 minutes
+	Benefit   verdict                `json:"benefit"`  // does the cache help?
+	Capacity  verdict                `json:"capacity"` // is it big enough?
 	Table     []cacheState           `json:"table"`
 	Sizing    string                 `json:"sizing,omitempty"`     // says that more memory would help
 	LocalNote string                 `json:"local_note,omitempty"` // is shown below the table of local caches
@@ -44,6 +46,7 @@ type nodeState struct {
 	State   string         `json:"state"` // "joining", "alive", "leaving", "failed" or "silent"
 	Why     string         `json:"why,omitempty"`
 	Self    bool           `json:"self"`
+	Address string         `json:"address"` // the one that users configure, in Bind, Advertise and Join
 	Peer    string         `json:"peer"`
 	Zone    string         `json:"zone,omitempty"`
 	Backing map[string]int `json:"backing"` // how many of its slots each other node backs up
@@ -70,7 +73,7 @@ func (d *dashboard) state(since float64) *state {
 	backing := d.backing()
 	var here []*member // those whose reports are up to date
 	for _, m := range d.node.Members() {
-		n := nodeState{Name: m.Name, State: m.State, Self: m.Self, Peer: m.Peer, Zone: m.Zone, Backing: backing[m.Name]}
+		n := nodeState{Name: m.Name, State: m.State, Self: m.Self, Address: m.Gossip, Peer: m.Peer, Zone: m.Zone, Backing: backing[m.Name]}
 		if m.State == "dead" {
 			n.State = "failed"
 		}
@@ -102,6 +105,8 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0 && !hasLoss // a cache that was lost whole has no row
 	s.Verify = r.verification()
 	s.Sizing = sizingAdvice(s.Table)
+	s.Benefit = r.benefit()
+	s.Capacity = s.capacity(r, here)
 	s.Safety = s.safety(here)
 	if s.Safety.Level == "good" {
 		isMove := func(c health.Condition) bool { return c.Name == "rebalancing" }

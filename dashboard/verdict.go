@@ -7,8 +7,7 @@ import (
 	"github.com/peercache/peercache/internal/words"
 )
 
-// verdict answers one of the questions at the top of the page. What went wrong? May a node crash now?
-// Was an answer stale?
+// verdict answers one of the page's questions. What went wrong? Does the cache help? May a node crash now?
 type verdict struct {
 	Level string  `json:"level"` // "good", "busy", "warn", "bad" or "off"
 	Title string  `json:"title"`
@@ -20,6 +19,8 @@ type verdict struct {
 	Advice string `json:"advice,omitempty"`
 	// Past marks a trouble that is over. It is listed after the present ones, and is never the headline.
 	Past bool `json:"past,omitempty"`
+	// Unused says that the verdict is about a feature that is turned off. The page leaves it out.
+	Unused bool `json:"unused,omitempty"`
 }
 
 const unknownBackups = "So nobody knows whether all entries have a backup."
@@ -99,7 +100,7 @@ func freshness(members map[string]*member) (verdict, []staleRead) {
 	case wrong > 0:
 		v.Level = "bad"
 	case !on:
-		return verdict{Level: "off", Title: "The sampler is off", Text: "To look for stale reads of test keys, set Options.Sampler, or give the program -sampler on."}, list
+		return verdict{Level: "off", Unused: true, Title: "The sampler is off", Text: "To look for stale reads of test keys, set Options.Sampler, or give the program -sampler on."}, list
 	case right == 0:
 		return verdict{Level: "busy", Title: "Looking for stale reads of test keys", Text: "There are no answers yet."}, list
 	}
@@ -137,7 +138,7 @@ func (s *state) zones(here []*member) verdict {
 	case len(sizes) == 1:
 		return verdict{Level: "warn", Title: no, Text: "All nodes are in zone " + largest + "."}
 	case nodes-sizes[largest] < fence:
-		return verdict{Level: "warn", Title: "Zone " + largest + " may not fail", Text: fmt.Sprintf("The other nodes are fewer than Config.Fence, %d, and would serve nothing.", fence)}
+		return verdict{Level: "warn", Title: "Zone " + largest + " may not fail", Text: fmt.Sprintf("The other nodes are fewer than the quorum of %d, and would serve nothing.", fence)}
 	case s.Safety.Text == unknownBackups:
 		return verdict{Level: s.Safety.Level, Title: "Nobody knows whether a zone may fail", Text: s.Safety.Title + "."}
 	case s.Safety.Level != "good":

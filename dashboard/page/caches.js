@@ -1,14 +1,15 @@
-// The headline, the further troubles below it, and the tables of caches.
+// The three answers at the top, the further troubles, and the tables of figures.
 
 // During an upgrade a node of an older version may answer this page. It sends none of these.
 const olderNode = { level: 'off', title: 'Trouble cannot be seen', text: 'The node that answers this page runs an older version.' }
+const unknown = { ...olderNode, title: 'Not known' }
 
 function showHeadline(s) {
   const headline = s.headline ?? olderNode
   showVerdict($('#headline'), headline)
   showAdvice($('#headline > .advice'), headline)
-  prose($('#sizing'), s.sizing ?? '')
-  $('#sizing').hidden = !s.sizing
+  showVerdict($('#benefit'), s.benefit ?? unknown)
+  showVerdict($('#capacity'), s.capacity ?? unknown)
   document.title = `${headline.title} · peercache`
   list($('#troubles'), (s.troubles ?? []).map((v, i) => ({ ...v, i })), v => v.i, () => {
     const title = make('b'), words = make('span'), advice = make('p', { className: 'advice' })
@@ -27,45 +28,51 @@ function showAdvice(element, v) {
   element.hidden = !v.advice
 }
 
-const cacheFormats = { fill: String, bytes: size, hit_ratio: percent, evicted_share: percent, load_ms: milliseconds }
-const plainColumns = [...Object.keys(cacheFormats), 'entries', 'hits', 'misses', 'loads', 'evictions', 'refused', 'changes', 'drops']
+const formats = { fill: String, memory: String, bytes: size, mapped_bytes: size, hit_ratio: percent, evicted_share: percent, load_ms: milliseconds, latency: milliseconds }
+const evenIfZero = ['hit_ratio', 'calls']
+const troubleColumns = ['failed', 'in_doubt', 'not_decoded', 'mismatched', 'not_stored', 'tags_forgotten']
 
 function showTable(s) {
-  const local = (s.table ?? []).filter(c => c.local), shared = (s.table ?? []).filter(c => !c.local)
-  showRows($('#local'), local)
+  const caches = (s.table ?? []).map(c => ({ ...c, note: c.warning }))
+  const local = caches.filter(c => c.local), shared = caches.filter(c => !c.local)
+  const label = name => name || '(others)'
+  showRows($('#local'), local, label)
   $('#local').hidden = !local.length
   text($('#local .note'), s.local_note ?? '')
-  showRows($('#table'), shared)
+  showRows($('#table'), shared, label)
   $('#table').hidden = local.length > 0 && !shared.length
   text($('#table-title'), local.length ? 'Shared caches' : 'Caches')
   $('#table .scroll').hidden = !shared.length
   text($('#table .note'), shared.length
-    ? 'Entries and memory are those of now, with backups and near copies. The other columns count the last 15 minutes.'
+    ? 'Entries and memory include backups and near copies. The other columns count the last 15 minutes.'
     : s.headline ? 'No cache has entries, or has had a call in the last 15 minutes.' : olderNode.text)
 }
 
-function showRows(section, caches) {
-  const cacheHeads = [...section.querySelectorAll('th[data-of]')]
-  const cacheColumns = cacheHeads.map(th => th.dataset.of)
-  list(section.querySelector('tbody'), caches, c => c.name, c => {
-    const cells = cacheHeads.map(th => {
+// showRows fills a table whose heads name the fields of the rows. A column of only zeros is hidden.
+function showRows(section, rows, label) {
+  const heads = [...section.querySelectorAll('th[data-of]')]
+  const isZero = (row, column) => evenIfZero.includes(column) ? row[column] == null : !row[column]
+  for (const th of heads) th.hidden = rows.every(row => isZero(row, th.dataset.of))
+  list(section.querySelector('tbody'), rows, row => row.name, row => {
+    const cells = heads.map(th => {
       const e = make('td', { className: 'num' })
       e.dataset.label = th.textContent // for small screens, where the head of the table is hidden
       return e
     })
-    const name = make('th', { scope: 'row', className: c.name ? '' : 'soft', textContent: c.name || '(others)' })
-    const warning = name.appendChild(make('div', { className: 'soft' }))
-    const showCells = c => cacheColumns.forEach((column, i) => {
-      const format = cacheFormats[column] ?? number
-      const isKnown = (c[column] ?? null) !== null
-      text(cells[i], isKnown ? format(c[column]) : '–')
-      cells[i].classList.toggle('zero', !isKnown || c[column] === 0 && column !== 'hit_ratio')
-      const isTrouble = column === 'evictions' ? c.protected === true : !plainColumns.includes(column)
-      cells[i].classList.toggle('trouble', c[column] > 0 && isTrouble)
-    })
-    return [make('tr', {}, name, ...cells), c => {
-      text(warning, c.warning ?? '')
-      showCells(c)
+    const note = make('span', { className: 'state' })
+    const tr = make('tr', {}, make('th', { scope: 'row' }, label(row.name), note), ...cells)
+    return [tr, row => {
+      text(note, row.note ?? '')
+      note.classList.toggle('trouble', row.state === 'failed' || row.state === 'silent')
+      tr.classList.toggle('silent', row.state === 'silent') // its figures are old
+      heads.forEach((th, i) => {
+        const column = th.dataset.of, format = formats[column] ?? number
+        const isTrouble = column === 'evictions' ? row.protected === true : troubleColumns.includes(column)
+        text(cells[i], row[column] == null ? '–' : format(row[column]))
+        cells[i].hidden = th.hidden
+        cells[i].classList.toggle('zero', isZero(row, column))
+        cells[i].classList.toggle('trouble', row[column] > 0 && isTrouble)
+      })
     }]
   })
 }

@@ -74,5 +74,6 @@ document.addEventListener('keydown', e => {
   e.preventDefault()
   const form = $('#find form').elements
   const field = form.cache.value ? form.key : form.cache
+  $('#find').open = true
   field.focus()
 })

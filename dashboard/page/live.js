@@ -81,5 +81,10 @@ function show(s) {
   showCaches(s)
 }
 
+// Open details stay open after a reload.
+for (const details of document.querySelectorAll('details')) {
+  details.open = sessionStorage.getItem('peercache-' + details.id) === 'true'
+  details.addEventListener('toggle', () => sessionStorage.setItem('peercache-' + details.id, details.open))
+}
 document.addEventListener('visibilitychange', refresh)
 refresh()
