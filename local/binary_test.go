@@ -57,7 +57,7 @@ func TestTypeOfValueAddsLittleToTheBinary(t *testing.T) {
 	slow.Programs(t)
 	each := (programSize(t, 4) - programSize(t, 1)) / 3
 	t.Logf("each type adds %d bytes", each)
-	if each > 150_000 {
-		t.Error("that is over 150 kB")
+	if each > 120_000 {
+		t.Error("that is over 120 kB")
 	}
 }

@@ -3,100 +3,66 @@ package local
 import (
 	"context"
 	"errors"
-	"strings"
-	"sync"
-	"sync/atomic"
-	"time"
+	"hash/maphash"
+	"reflect"
+	"unsafe"
 
-	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/callback"
-	"github.com/peercache/peercache/internal/node/journal"
-	"github.com/peercache/peercache/internal/node/loading"
-	"github.com/peercache/peercache/internal/node/registry"
 )
 
-var errNoLoader = errors.New("local: Get and GetMany need Options.Load or LoadMany: set one, or call GetOrLoad")
+// Generic code is compiled again for each type of cache, in each package that uses it. So it only touches keys and values,
+// and core does all the rest.
+
+var (
+	errNoLoader   = errors.New("local: Get and GetMany need Options.Load or LoadMany: set one, or call GetOrLoad")
+	errNoFunction = errors.New("local: GetOrLoad needs a function, and has got nil")
+)
 
 // Cache is one replica's cache of a source. Its methods may be called from any goroutine.
 type Cache[K comparable, V any] struct {
-	name    string
-	o       Options[K, V]
-	node    *cluster.Node
-	parts   *node.Local
-	counts  registry.Counts
-	keys    *keyFormat[K]
-	shape   string // of the keys; never empty
-	records records[K, V]
-	sweeper func(part int) // see startSweeping
-
-	followsHits bool               // it has Fresh, TTLOf or Verify
-	refreshes   *loading.Refreshes // nil without Fresh
-	verifier    verifier
-	pausedUntil atomic.Int64 // on the node's clock; pauseAfter changes it under mu
-	failedTry   atomic.Int64 // on the node's clock: when the last failed query of a hurried hit began
-
-	runner          runner
-	lastQuery       atomic.Uint64 // the number of the last query that has begun
-	warnedOfTags    atomic.Bool
-	warnedOfWeigher atomic.Bool
-
-	mu      sync.Mutex // guards flights, and changes of records; taken before the locks of the journal
-	flights map[K]keyFlights[K, V]
+	core  *core
+	clone func(V) V // may be nil
 }
+
+// entry is a record with its key and value, in one allocation so that a hit follows no further pointer.
+type entry[K comparable, V any] struct {
+	record record // must be first, see entryOf
+	key    K
+	value  V
+}
+
+// newEntry makes all records of a cache.
+func newEntry[K comparable, V any](key anyKey, v V, found bool) *record {
+	e := &entry[K, V]{record: record{key: key, missing: !found}, key: key.boxed.(K)}
+	if found {
+		e.value = v
+	}
+	return &e.record
+}
+
+// entryOf needs a record from newEntry with the same types.
+func entryOf[K comparable, V any](r *record) *entry[K, V] { return (*entry[K, V])(unsafe.Pointer(r)) }
 
 // New opens a local cache on a node. Changes reach the caches of that name on all replicas, and no shared cache may have it.
 // Each call makes a new, empty cache, so keep the result.
 func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*Cache[K, V], error) {
-	if n == nil {
-		return nil, errors.New("local: New needs a node")
-	}
-	o, err := o.withDefaults()
+	core, err := newCore(n, name, settingsOf(o), reflect.TypeFor[K]())
 	if err != nil {
 		return nil, err
 	}
-	keys, err := newKeyFormat[K]()
-	if err != nil {
-		return nil, err
-	}
-	name = strings.Clone(name)
-	parts, err := node.Of(n).OpenLocal(name, keys.fields.shape())
-	if err != nil {
-		return nil, err
-	}
-	warnOfUnits(o.durations(), parts.Log, name)
-	counts := parts.Namespace.Counts
-	counts.Local.Options.Store(&registry.LocalOptions{Size: int64(o.Size), HasVerify: o.Verify != nil, KeyShape: keys.fields.shape(), CanHaveKey: keys.fields.canHave})
-	c := &Cache[K, V]{
-		name: name, o: o, node: n, parts: parts, counts: counts, keys: keys, shape: keys.fields.shape(),
-		runner: runner{
-			name: name, parts: parts, timeout: o.LoadTimeout, loadContext: o.LoadContext,
-			places: callback.Limit{Size: callback.MaxLoaders}, toWorker: make(chan *run),
-		},
-		flights: make(map[K]keyFlights[K, V]),
-	}
-	c.records = newRecords[K](o.Size, &holding{isWeighed: o.Weigher != nil, usage: &counts.Local}, parts.Clock.Uptime, c.isAlive)
-	c.followsHits = o.Fresh > 0 || o.TTLOf != nil || o.Verify != nil
-	c.verifier.comparing = make(chan struct{}, maxComparisons)
-	if o.Fresh > 0 {
-		c.refreshes = parts.Loads.NewRefreshes(o.Fresh, 0)
-	}
-	c.sweeper = c.sweep
-	startSweeping(parts.Tasks, &c.sweeper, c.records.held)
-	return c, nil
+	return &Cache[K, V]{core: core, clone: o.Clone}, nil
 }
 
 // Name returns the cache's name.
-func (c *Cache[K, V]) Name() string { return c.name }
+func (c *Cache[K, V]) Name() string { return c.core.name }
 
 // Stats returns this replica's counters for the cache.
 func (c *Cache[K, V]) Stats() cluster.CacheStats {
-	all := c.node.Stats()
-	if s, ok := all.Caches[c.name]; ok {
+	all := c.core.node.Stats()
+	if s, ok := all.Caches[c.core.name]; ok {
 		return s
 	}
-	return all.Unwritten[c.name]
+	return all.Unwritten[c.core.name]
 }
 
 // Get returns the value of a key, and queries it if this replica has no current one. It returns cluster.ErrNotFound
@@ -104,154 +70,129 @@ func (c *Cache[K, V]) Stats() cluster.CacheStats {
 // in a *cluster.LoadError. While the node cannot tell what has changed, each read is served by a query.
 // Without Load or LoadMany, Get and GetMany always fail.
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, err error) {
-	if !c.hasLoader() {
-		return v, c.failRead(errNoLoader)
+	if !c.core.hasLoader() {
+		return v, c.core.failRead(errNoLoader)
 	}
-	view := c.parts.Journal.Sync(ctx)
-	r := c.current(key, view)
-	if r == nil {
-		return c.loadOne(ctx, key, view, nil)
+	view := c.core.parts.Journal.Sync(ctx)
+	r := c.find(key)
+	if !c.core.mayServe(r, view) {
+		return c.resultOf(c.core.loadOne(ctx, c.keep(key), view, nil))
 	}
-	c.countHit(r)
-	if c.followsHits {
-		c.followUp(ctx, []hit[K, V]{{key, r}}, view.Now)
+	c.core.countHit(r)
+	if c.core.followsHits {
+		c.core.followUp(ctx, []*record{r}, view.Now)
 	}
-	return c.valueOf(r)
+	return c.resultOf(r, nil)
 }
 
-func (c *Cache[K, V]) hasLoader() bool { return c.o.Load != nil || c.o.LoadMany != nil }
-
-// hit is a record that a call has got, with its key.
-type hit[K comparable, V any] struct {
-	key    K
-	record *record[V]
-}
-
-// followUp starts the background queries that are due for the hits of a call.
-func (c *Cache[K, V]) followUp(ctx context.Context, hits []hit[K, V], now time.Duration) {
-	c.refresh(ctx, hits, now)
-	for _, h := range hits {
-		if c.isToVerify(h.record, now) {
-			c.verifyInBackground(ctx, h)
+// GetOrLoad is Get with load in the place of Options.Load. All callers of a key share the result, so the key must have all
+// that the result depends on. Never query in a transaction, whose rows may be old, or may be rolled back.
+//
+// load runs at most once, on the caller's goroutine, so it may use the request's variables. Its context ends with ctx, or
+// after LoadTimeout, and has only the values of LoadContext. Pass that context to nested reads. A panic reaches this caller,
+// and those that wait get an error. Once ctx has ended, the result is dropped, and one of them queries instead.
+// So use Options.Load for a query that may outlast its requests.
+//
+// The limit of 1,024 running loaders does not apply to load. If nested reads get the request's context and not that of load,
+// a circular read fails only after LoadTimeout.
+//
+// With Fresh or Verify, a hit may call load too. If that fails, it returns the cached value, unless that has expired or
+// was invalidated. After a timeout, no hit calls its function for as long again, and for at least a second.
+// While a hit calls load, other callers get the cached value. But a page whose values all need a refresh is as slow as
+// without a cache, until its deadline is near: a hit does not call load if ctx has less time left than twice what the
+// value's query took. Once the value is about a minute old, and twice as old as Fresh, such a hit tries with half of its time.
+// If that fails, none tries for a minute. Running out of that time does not count as a failure of the source.
+func (c *Cache[K, V]) GetOrLoad(ctx context.Context, key K, load func(ctx context.Context) (V, error)) (v V, err error) {
+	if load == nil {
+		return v, c.core.failRead(errNoFunction)
+	}
+	untyped := func(ctx context.Context, key anyKey) (*record, error) {
+		v, err := load(ctx)
+		return newEntry[K](key, v, err == nil), err
+	}
+	view := c.core.parts.Journal.Sync(ctx)
+	r := c.find(key)
+	if !c.core.mayServe(r, view) {
+		return c.resultOf(c.core.loadOne(ctx, c.keep(key), view, untyped))
+	}
+	if c.core.followsHits && (r.isDue(view.Now) || c.core.isToVerify(r, view.Now)) {
+		r, err = c.core.queryInCall(ctx, r, view, untyped)
+		if err != nil {
+			return v, c.core.failRead(err)
 		}
 	}
-}
-
-func (c *Cache[K, V]) loadOne(ctx context.Context, key K, view journal.View, load func(context.Context) (V, error)) (v V, err error) {
-	read := c.load(ctx, []K{key}, view, load)[0]
-	if read.err != nil {
-		return v, read.err
-	}
-	return c.valueOf(read.record)
+	c.core.countHit(r)
+	return c.resultOf(r, nil)
 }
 
 // GetMany returns the values of those keys that the source has. It queries all that this replica lacks with LoadMany, if
 // there is one. If some keys fail, it returns the other values and a *cluster.KeysError, which has the keys as text.
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
-	if !c.hasLoader() {
-		return nil, c.failRead(errNoLoader)
+	if !c.core.hasLoader() {
+		return nil, c.core.failRead(errNoLoader)
 	}
-	view := c.parts.Journal.Sync(ctx)
+	view := c.core.parts.Journal.Sync(ctx)
 	values := make(map[K]V, len(keys))
-	var got []hit[K, V]
-	add := func(key K, r *record[V]) {
-		if c.followsHits {
-			got = append(got, hit[K, V]{key, r})
+	var got []*record
+	add := func(r *record) {
+		if c.core.followsHits {
+			got = append(got, r)
 		}
-		if v, err := c.valueOf(r); err == nil {
-			values[key] = v
+		if v, err := c.resultOf(r, nil); err == nil {
+			values[entryOf[K, V](r).key] = v
 		}
 	}
-	var lacking []K
+	var lacking []read
 	for _, key := range keys {
-		if r := c.current(key, view); r != nil {
-			c.countHit(r)
-			add(key, r)
+		if r := c.find(key); c.core.mayServe(r, view) {
+			c.core.countHit(r)
+			add(r)
 		} else {
-			lacking = append(lacking, key)
+			lacking = append(lacking, read{key: c.keep(key)})
 		}
 	}
-	c.followUp(ctx, got, view.Now)
-	var failed []string
-	var errs []error
-	mayExpire := c.o.TTLOf != nil // values that expire during the queries are loaded once more
-	for len(lacking) > 0 {
-		batch := lacking[:min(len(lacking), c.batchSize())]
-		lacking = lacking[len(batch):]
-		for _, read := range c.load(ctx, batch, view, nil) {
-			if read.err == nil {
-				add(read.key, read.record)
-				continue
+	c.core.followUp(ctx, got, view.Now)
+	c.core.loadAll(ctx, lacking, view, add)
+	if first := len(lacking); first > 0 && c.core.o.TTLOf != nil { // values that have expired during the queries are loaded once more
+		view.Now = c.core.parts.Clock.Uptime()
+		for _, r := range got {
+			if !r.missing && r.expires != 0 && view.Now >= r.expires {
+				delete(values, entryOf[K, V](r).key)
+				lacking = append(lacking, read{key: r.key})
 			}
-			text, _ := c.keys.text(read.key)
-			failed, errs = append(failed, text), append(errs, read.err)
 		}
-		if len(lacking) == 0 && mayExpire {
-			mayExpire = false
-			view.Now = c.parts.Clock.Uptime()
-			lacking = removeExpired(values, got, view.Now)
-		}
+		c.core.loadAll(ctx, lacking[first:], view, add)
 	}
-	return values, c.parts.Errors.KeysError(failed, errs)
+	return values, c.core.keysError(lacking)
 }
 
-// removeExpired takes those values out of a result that have expired, and returns their keys.
-func removeExpired[K comparable, V any](values map[K]V, got []hit[K, V], now time.Duration) (keys []K) {
-	for _, h := range got {
-		if r := h.record; !r.missing && r.expires != 0 && now >= r.expires {
-			delete(values, h.key)
-			keys = append(keys, h.key)
+// find is index.get for a hit, which must not box its key.
+func (c *Cache[K, V]) find(key K) *record {
+	x := &c.core.records.index
+	hash := maphash.Comparable(x.seed, key)
+	for l := x.chain(hash).Load(); l != nil; l = l.next.Load() {
+		if l.hash == hash && entryOf[K, V](l.record).key == key {
+			return l.record
 		}
 	}
-	return keys
+	return nil
 }
 
-// current returns the record of a key, or nil if there is none that a read with this view may return.
-func (c *Cache[K, V]) current(key K, view journal.View) *record[V] {
-	r := c.records.get(key)
-	if r == nil || view.Now >= r.expires || !c.isCurrent(r, view) {
-		return nil
-	}
-	return r
+// keep returns a copy of a caller's key.
+func (c *Cache[K, V]) keep(key K) anyKey {
+	c.core.keys.cloneStrings(unsafe.Pointer(&key))
+	return anyKey{boxed: key, hash: maphash.Comparable(c.core.records.index.seed, key)}
 }
 
-// isCurrent reports whether no change that a read with this view must see names the record.
-func (c *Cache[K, V]) isCurrent(r *record[V], view journal.View) bool {
-	if view.Tick == 0 || r.names == nil {
-		return false
-	}
-	confirmed := journal.Tick(r.confirmed.Load())
-	return confirmed >= view.Tick || c.confirm(r, confirmed)
-}
-
-// isAlive reports whether a stored record has neither expired nor been named by a change.
-func (c *Cache[K, V]) isAlive(r *record[V]) bool {
-	return c.parts.Clock.Uptime() < r.expires && c.confirm(r, journal.Tick(r.confirmed.Load()))
-}
-
-// confirm asks the journal whether a record that was current at a tick still is, and notes the answer.
-func (c *Cache[K, V]) confirm(r *record[V], since journal.Tick) bool {
-	tick := c.parts.Journal.Confirm(since, r.names)
-	if tick != 0 {
-		r.confirmed.Store(uint64(tick))
-	}
-	return tick != 0
-}
-
-func (c *Cache[K, V]) countHit(r *record[V]) {
-	if r.missing {
-		c.counts.Misses.Add(1)
-	} else {
-		c.counts.Hits.Add(cache.Owned)
-	}
-}
-
-func (c *Cache[K, V]) valueOf(r *record[V]) (V, error) {
+// resultOf returns what a caller gets for a record or an error.
+func (c *Cache[K, V]) resultOf(r *record, err error) (none V, _ error) {
 	switch {
+	case err != nil:
+		return none, err
 	case r.missing:
-		return r.value, cluster.ErrNotFound
-	case c.o.Clone != nil:
-		return c.o.Clone(r.value), nil
+		return none, cluster.ErrNotFound
+	case c.clone != nil:
+		return c.clone(entryOf[K, V](r).value), nil
 	}
-	return r.value, nil
+	return entryOf[K, V](r).value, nil
 }

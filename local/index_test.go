@@ -9,19 +9,23 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
+// intKey gives four keys the same hash.
+func intKey(key int) anyKey { return anyKey{hash: uint64(key / 4), boxed: key} }
+
 // Readers find the keys that stay, while the writer adds and removes others in their chains, and the table grows.
 func TestIndexIsReadWhileItChanges(t *testing.T) {
 	const staying, passing = 64, 20_000
-	x := newIndex[int, int]()
+	var x index
+	x.init()
 	for key := range staying {
-		x.add(key, &record[int]{value: key})
+		x.replace(nil, &record{key: intKey(key)})
 	}
 	var over atomic.Bool
 	var readers sync.WaitGroup
 	for range 2 {
 		readers.Go(func() {
 			for i := 0; !over.Load(); i++ {
-				if r := x.get(i % staying); r == nil || r.value != i%staying {
+				if r := x.get(intKey(i % staying)); r == nil || r.key.boxed != i%staying {
 					t.Errorf("key %d has the record %v", i%staying, r)
 					return
 				}
@@ -29,16 +33,16 @@ func TestIndexIsReadWhileItChanges(t *testing.T) {
 		})
 	}
 	for i := range passing {
-		x.add(staying+i, &record[int]{value: staying + i})
+		x.replace(nil, &record{key: intKey(staying + i)})
 		if i%2 == 1 {
-			x.remove(staying + i/2)
+			x.remove(x.get(intKey(staying + i/2)))
 		}
 	}
 	over.Store(true)
 	readers.Wait()
 	for i := range passing {
-		r, isRemoved := x.get(staying+i), i < passing/2
-		if (r == nil) != isRemoved || r != nil && r.value != staying+i {
+		r, isRemoved := x.get(intKey(staying+i)), i < passing/2
+		if (r == nil) != isRemoved || r != nil && r.key.boxed != staying+i {
 			t.Fatalf("key %d has the record %v", staying+i, r)
 		}
 	}
@@ -46,17 +50,17 @@ func TestIndexIsReadWhileItChanges(t *testing.T) {
 
 // A hit that found no record during a refresh would wait for a place.
 func TestKeyHasARecordWhileThatIsReplaced(t *testing.T) {
-	var all records[int, int]
-	var meanwhile *record[int]
-	all = newRecords[int](2, &holding{isWeighed: true, usage: new(registry.LocalUsage)}, func() time.Duration { return 0 }, func(*record[int]) bool {
-		meanwhile = all.get(1)
+	var all records
+	var meanwhile *record
+	all.init(2, &holding{isWeighed: true, usage: new(registry.LocalUsage)}, func() time.Duration { return 0 }, func(*record) bool {
+		meanwhile = all.index.get(intKey(1))
 		return true
 	})
-	old, larger := new(record[int]), &record[int]{weight: 2}
-	all.add(1, 0, old)
-	all.add(2, 0, new(record[int]))
-	all.add(1, 0, larger)
-	if meanwhile != old || all.get(1) != larger || all.index.count != 1 || all.held.entries.Load() != 1 {
-		t.Errorf("the key had %v, and has %v among %d records", meanwhile, all.get(1), all.index.count)
+	old, larger := &record{key: intKey(1), weight: 1}, &record{key: intKey(1), weight: 2}
+	all.add(old)
+	all.add(&record{key: intKey(2), weight: 1})
+	all.add(larger)
+	if meanwhile != old || all.index.get(intKey(1)) != larger || all.index.count != 1 || all.held.entries.Load() != 1 {
+		t.Errorf("the key had %v, and has %v among %d records", meanwhile, all.index.get(intKey(1)), all.index.count)
 	}
 }

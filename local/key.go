@@ -15,19 +15,25 @@ import (
 	"github.com/peercache/peercache/internal/node/gate"
 )
 
-// keyFormat makes the text of keys, as the package comment describes it, and copies them. It works with offsets,
+// anyKey is a key without its type. It shares no memory with a caller's key.
+type anyKey struct {
+	hash  uint64
+	boxed any
+}
+
+// keyFormat makes the text of keys, as the package comment describes it, and copies their strings. It writes by offsets,
 // because the fields of a key are often unexported.
-type keyFormat[K comparable] struct {
+type keyFormat struct {
 	fields  keyFields
 	strings []uintptr // the offsets of all strings in a key
 }
 
 // keyField is a part of a key that has a text of its own.
 type keyField struct {
-	name   string // in lower case, without underscores
-	offset uintptr
-	typ    reflect.Type
-	class  class
+	name  string // in lower case, without underscores
+	index []int  // of the nested fields that lead to it
+	typ   reflect.Type
+	class class
 }
 
 // class says how a field gets its text.
@@ -57,8 +63,8 @@ func classOf(t reflect.Type) class {
 
 var errMarshalText = errors.New("local: MarshalText of a key has failed") // its own error may have the key
 
-func newKeyFormat[K comparable]() (*keyFormat[K], error) {
-	f, t := new(keyFormat[K]), reflect.TypeFor[K]()
+func newKeyFormat(t reflect.Type) (*keyFormat, error) {
+	f := new(keyFormat)
 	err := cmp.Or(f.addStrings(t, 0), f.addFields(keyField{typ: t}))
 	if err == nil && len(f.fields) == 0 {
 		err = errors.New("it has no field")
@@ -76,7 +82,7 @@ func newKeyFormat[K comparable]() (*keyFormat[K], error) {
 }
 
 // addStrings notes the strings in a part of the key. It refuses a type whose equal values may be different keys, or may change.
-func (f *keyFormat[K]) addStrings(t reflect.Type, offset uintptr) (err error) {
+func (f *keyFormat) addStrings(t reflect.Type, offset uintptr) (err error) {
 	switch {
 	case t.ConvertibleTo(reflect.TypeFor[time.Time]()):
 		return errors.New("one time has many forms")
@@ -98,7 +104,7 @@ func (f *keyFormat[K]) addStrings(t reflect.Type, offset uintptr) (err error) {
 }
 
 // addFields notes a part of the key, or its fields.
-func (f *keyFormat[K]) addFields(part keyField) (err error) {
+func (f *keyFormat) addFields(part keyField) (err error) {
 	t := part.typ
 	part.class = classOf(t)
 	if part.class != "" {
@@ -111,7 +117,7 @@ func (f *keyFormat[K]) addFields(part keyField) (err error) {
 	for i := range t.NumField() {
 		if field := t.Field(i); field.Name != "_" {
 			name := strings.ToLower(strings.ReplaceAll(field.Name, "_", ""))
-			err = cmp.Or(err, f.addFields(keyField{name: name, offset: part.offset + field.Offset, typ: field.Type}))
+			err = cmp.Or(err, f.addFields(keyField{name: name, index: slices.Concat(part.index, field.Index), typ: field.Type}))
 		}
 	}
 	return err
@@ -131,28 +137,28 @@ func embedsMarshaler(t reflect.Type) bool {
 	return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous && isMarshaler(f.Type) })
 }
 
-// clone returns a key that shares no memory with its original. Some routers reuse the bytes of their strings.
-func (f *keyFormat[K]) clone(key K) K {
+// cloneStrings makes a key share no memory with its original. Some routers reuse the bytes of their strings.
+func (f *keyFormat) cloneStrings(key unsafe.Pointer) {
 	for _, offset := range f.strings {
-		s := (*string)(unsafe.Add(unsafe.Pointer(&key), offset))
+		s := (*string)(unsafe.Add(key, offset))
 		*s = strings.Clone(*s)
 	}
-	return key
 }
 
-// stringBytes returns the length of all strings in a key.
-func (f *keyFormat[K]) stringBytes(key K) (sum int) {
+// bytes returns what the key of an entry takes. Its record has a second copy, which shares the strings.
+func (f *keyFormat) bytes(key reflect.Value) int {
+	sum := 2 * int(key.Type().Size())
 	for _, offset := range f.strings {
-		sum += len(*(*string)(unsafe.Add(unsafe.Pointer(&key), offset)))
+		sum += len(*(*string)(unsafe.Add(unsafe.Pointer(key.UnsafeAddr()), offset)))
 	}
 	return sum
 }
 
 // text returns the text of a key, or an error if no change can name it.
-func (f *keyFormat[K]) text(key K) (string, error) {
+func (f *keyFormat) text(key any) (string, error) {
 	parts := make([]string, len(f.fields))
 	for i, field := range f.fields {
-		part, err := field.text(unsafe.Pointer(&key))
+		part, err := field.text(reflect.ValueOf(key))
 		if err != nil {
 			return "", err
 		}
@@ -168,10 +174,16 @@ func (f *keyFormat[K]) text(key K) (string, error) {
 
 func (f keyField) takesAnyText() bool { return f.class == classString || f.class == classMarshaler }
 
+func (f keyField) in(key reflect.Value) reflect.Value {
+	for _, i := range f.index {
+		key = key.Field(i)
+	}
+	return key
+}
+
 // text returns the field's text in a key.
-func (f keyField) text(key unsafe.Pointer) (string, error) {
-	pointer := reflect.NewAt(f.typ, unsafe.Add(key, f.offset))
-	switch v := pointer.Elem(); {
+func (f keyField) text(key reflect.Value) (string, error) {
+	switch v := f.in(key); {
 	case f.class == classString:
 		return v.String(), nil
 	case f.class == classBool:
@@ -181,6 +193,9 @@ func (f keyField) text(key unsafe.Pointer) (string, error) {
 	case v.CanUint():
 		return strconv.FormatUint(v.Uint(), 10), nil
 	}
+	whole := reflect.New(key.Type()).Elem() // a copy, because MarshalText may need an address
+	whole.Set(key)
+	pointer := reflect.NewAt(f.typ, unsafe.Pointer(f.in(whole).UnsafeAddr()))
 	text, err := pointer.Interface().(encoding.TextMarshaler).MarshalText()
 	if err != nil {
 		return "", errMarshalText

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"net/netip"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -30,7 +31,7 @@ func (s *slug) MarshalText() ([]byte, error) {
 
 func wantText[K comparable](t *testing.T, key K, want string) {
 	t.Helper()
-	f, err := newKeyFormat[K]()
+	f, err := newKeyFormat(reflect.TypeFor[K]())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +74,7 @@ func TestKeyTexts(t *testing.T) {
 
 func wantRefused[K comparable](t *testing.T, why string) {
 	t.Helper()
-	if _, err := newKeyFormat[K](); err == nil || !strings.Contains(err.Error(), why) {
+	if _, err := newKeyFormat(reflect.TypeFor[K]()); err == nil || !strings.Contains(err.Error(), why) {
 		t.Errorf("%T: got %v, want a refusal with %q", *new(K), err, why)
 	}
 }
@@ -92,7 +93,7 @@ func TestRefusedKeys(t *testing.T) {
 }
 
 func TestKeyWithoutText(t *testing.T) {
-	f, _ := newKeyFormat[slug]()
+	f, _ := newKeyFormat(reflect.TypeFor[slug]())
 	for _, text := range []string{"", strings.Repeat("x", 4097), "secret"} {
 		if _, err := f.text(slug{text}); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("a key of %d bytes: got %v", len(text), err)
@@ -108,8 +109,9 @@ func TestKeptKeyIsACopy(t *testing.T) {
 	}
 	buffer := []byte("tea")
 	reused := unsafe.String(&buffer[0], len(buffer))
-	f, _ := newKeyFormat[key]()
-	kept := f.clone(key{1, reused, slug{reused}})
+	f, _ := newKeyFormat(reflect.TypeFor[key]())
+	kept := key{1, reused, slug{reused}}
+	f.cloneStrings(unsafe.Pointer(&kept))
 	copy(buffer, "rum")
 	if kept != (key{1, "tea", slug{"tea"}}) {
 		t.Errorf("the kept key has become %v", kept)
@@ -118,7 +120,7 @@ func TestKeptKeyIsACopy(t *testing.T) {
 
 func wantPossible[K comparable](t *testing.T, want bool, texts ...string) {
 	t.Helper()
-	f, _ := newKeyFormat[K]()
+	f, _ := newKeyFormat(reflect.TypeFor[K]())
 	for _, text := range texts {
 		if got := f.fields.canHave(text); got != want {
 			t.Errorf("that a %T can have the text %q is %v", *new(K), text, got)
@@ -147,7 +149,7 @@ func TestPossibleTexts(t *testing.T) {
 }
 
 func shapeOf[K comparable]() string {
-	f, _ := newKeyFormat[K]()
+	f, _ := newKeyFormat(reflect.TypeFor[K]())
 	return f.fields.shape()
 }
 

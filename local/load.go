@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -30,14 +31,14 @@ var errAllGaveUp = fmt.Errorf("local: for twice LoadTimeout, each GetOrLoad that
 const maxBatch = 1000
 
 // batchSize returns how many keys of a call are loaded at a time.
-func (c *Cache[K, V]) batchSize() int {
+func (c *core) batchSize() int {
 	if c.o.LoadMany == nil {
 		return tasks.KeysAtATime
 	}
 	return maxBatch
 }
 
-func (c *Cache[K, V]) keysPerQuery() int {
+func (c *core) keysPerQuery() int {
 	if c.o.LoadMany == nil {
 		return 1
 	}
@@ -46,33 +47,33 @@ func (c *Cache[K, V]) keysPerQuery() int {
 
 // keyFlights are the flights of one key that have not ended. Only the latest one can be waiting for its turn,
 // because it is not outdated before it has begun.
-type keyFlights[K comparable, V any] struct {
-	latest *flight[K, V] // the one that reads may join, or nil
+type keyFlights struct {
+	latest *flight // the one that reads may join, or nil
 	count  int
 }
 
-func (k keyFlights[K, V]) isFull() bool { return k.count >= callback.MaxOfKey }
+func (k keyFlights) isFull() bool { return k.count >= callback.MaxOfKey }
 
 // flight is the part of a query that is for one key.
-type flight[K comparable, V any] struct {
-	key   K // a copy
-	query *query[K, V]
+type flight struct {
+	key   anyKey
+	query *query
 	names atomic.Pointer[[]journal.Name] // of the key; set before the loader runs
 	turn  chan struct{}                  // gets a signal when it may begin; nil: it need not wait
 
-	replaces *record[V] // in a refresh; any result ends it, also one that is not stored
-	heir     bid        // the best one of the calls of GetOrLoad that have joined; guarded like the result
+	replaces *record // in a refresh; any result ends it, also one that is not stored
+	heir     bid     // the best one of the calls of GetOrLoad that have joined; guarded like the result
 
-	// Cache.mu guards the result until the query is done.
-	record    *record[V]
+	// core.mu guards the result until the query is done.
+	record    *record
 	err       error
 	isExcused bool // err is no failure of the source
 }
 
-func (f *flight[K, V]) hasEnded() bool { return f.record != nil || f.err != nil }
+func (f *flight) hasEnded() bool { return f.record != nil || f.err != nil }
 
 // wait returns the error of a flight when that has ended. f may be nil.
-func (f *flight[K, V]) wait() error {
+func (f *flight) wait() error {
 	if f == nil {
 		return nil
 	}
@@ -81,21 +82,51 @@ func (f *flight[K, V]) wait() error {
 }
 
 // read is a caller's wait for one key. It is over when it has a record or an error.
-type read[K comparable, V any] struct {
-	key     K
+type read struct {
+	key     anyKey
 	bid     *bid          // nil unless the call is a GetOrLoad
 	begun   time.Duration // on the node's clock
-	flight  *flight[K, V]
+	flight  *flight
 	isOwn   bool   // the call has started the flight
 	earlier uint64 // the number of the last query that began before the call
-	record  *record[V]
+	record  *record
 	err     error
 }
 
-func (r *read[K, V]) isOver() bool { return r.record != nil || r.err != nil }
+func (r *read) isOver() bool { return r.record != nil || r.err != nil }
 
-// load gets the results of keys that have no current record. A GetOrLoad passes its function, and one key.
-func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View, load func(context.Context) (V, error)) []read[K, V] {
+func (c *core) loadOne(ctx context.Context, key anyKey, view journal.View, load function) (*record, error) {
+	reads := []read{{key: key}}
+	c.load(ctx, reads, view, load)
+	return reads[0].record, reads[0].err
+}
+
+// loadAll calls add with the record of each read that succeeds.
+func (c *core) loadAll(ctx context.Context, reads []read, view journal.View, add func(*record)) {
+	for batch := range slices.Chunk(reads, c.batchSize()) {
+		c.load(ctx, batch, view, nil)
+		for _, r := range batch {
+			if r.err == nil {
+				add(r.record)
+			}
+		}
+	}
+}
+
+func (c *core) keysError(reads []read) error {
+	var texts []string
+	var errs []error
+	for _, r := range reads {
+		if r.err != nil {
+			text, _ := c.keys.text(r.key.boxed)
+			texts, errs = append(texts, text), append(errs, r.err)
+		}
+	}
+	return c.parts.Errors.KeysError(texts, errs)
+}
+
+// load ends reads that have only their key, and no current record. A GetOrLoad passes its function, and one key.
+func (c *core) load(ctx context.Context, reads []read, view journal.View, load function) {
 	ctx, end := c.parts.Callbacks.Observe(ctx, callback.StepCall, "get", c.name)
 	failure := errNoReturn
 	defer func() { end.With(failure) }()
@@ -105,9 +136,8 @@ func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View, loa
 		defer by.withdraw()
 	}
 	begun, earlier := c.parts.Clock.Uptime(), c.lastQuery.Load()
-	reads := make([]read[K, V], len(keys))
-	for i, key := range keys {
-		reads[i] = read[K, V]{key: key, bid: by, begun: begun, earlier: earlier}
+	for i := range reads {
+		reads[i].bid, reads[i].begun, reads[i].earlier = by, begun, earlier
 	}
 	if len(reads) > 1 && c.o.LoadMany != nil {
 		c.awaitUnusable(ctx, reads, view)
@@ -123,11 +153,10 @@ func (c *Cache[K, V]) load(ctx context.Context, keys []K, view journal.View, loa
 			failure = c.failRead(r.err)
 		}
 	}
-	return reads
 }
 
 // failRead counts the error of a read, and returns it.
-func (c *Cache[K, V]) failRead(err error) error {
+func (c *core) failRead(err error) error {
 	if !errors.Is(err, context.Canceled) {
 		calls.CountFailedRead(c.parts.Namespace, err)
 	}
@@ -136,7 +165,7 @@ func (c *Cache[K, V]) failRead(err error) error {
 
 // awaitUnusable waits for the running queries whose results the reads cannot take. Otherwise a batch would make one query
 // for its other keys now, and a second one for these keys later.
-func (c *Cache[K, V]) awaitUnusable(ctx context.Context, reads []read[K, V], view journal.View) {
+func (c *core) awaitUnusable(ctx context.Context, reads []read, view journal.View) {
 	for i := range reads {
 		r := &reads[i]
 		c.mu.Lock()
@@ -150,7 +179,7 @@ func (c *Cache[K, V]) awaitUnusable(ctx context.Context, reads []read[K, V], vie
 }
 
 // isUnusable reports whether the flight of a read began earlier, and a running change may name it. The caller holds mu.
-func (c *Cache[K, V]) isUnusable(r *read[K, V], view journal.View) bool {
+func (c *core) isUnusable(r *read, view journal.View) bool {
 	f := r.flight
 	if f == nil || f.query.number == 0 || f.query.number > r.earlier || c.isOutdated(f) {
 		return false
@@ -160,9 +189,9 @@ func (c *Cache[K, V]) isUnusable(r *read[K, V], view journal.View) bool {
 }
 
 // loadRound lets each read that is not over wait for one query, and reports whether all are over then.
-func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view journal.View, load func(context.Context) (V, error)) bool {
+func (c *core) loadRound(ctx context.Context, reads []read, view journal.View, load function) bool {
 	if len(reads) == 1 {
-		if err := c.joinOrStart(ctx, []*read[K, V]{&reads[0]}, view, load); err != nil {
+		if err := c.joinOrStart(ctx, []*read{&reads[0]}, view, load); err != nil {
 			reads[0].err = err
 		}
 	} else {
@@ -181,8 +210,8 @@ func (c *Cache[K, V]) loadRound(ctx context.Context, reads []read[K, V], view jo
 }
 
 // splitByTurn returns the reads that are not over. A busy key's next query has to wait, so it must not hold up other keys.
-func (c *Cache[K, V]) splitByTurn(reads []read[K, V]) (free, busy []*read[K, V]) {
-	free = make([]*read[K, V], 0, len(reads))
+func (c *core) splitByTurn(reads []read) (free, busy []*read) {
+	free = make([]*read, 0, len(reads))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := range reads {
@@ -200,7 +229,7 @@ func (c *Cache[K, V]) splitByTurn(reads []read[K, V]) (free, busy []*read[K, V])
 }
 
 // startQueries gives each read a flight, a record or an error.
-func (c *Cache[K, V]) startQueries(ctx context.Context, reads []*read[K, V], view journal.View) {
+func (c *core) startQueries(ctx context.Context, reads []*read, view journal.View) {
 	perQuery := c.keysPerQuery()
 	for i := 0; i < len(reads); i += perQuery {
 		batch := reads[i:min(i+perQuery, len(reads))]
@@ -215,7 +244,7 @@ func (c *Cache[K, V]) startQueries(ctx context.Context, reads []*read[K, V], vie
 
 // joinOrStart gives each read a flight, a record or an error, and starts one query for the new flights.
 // If that is the query of a GetOrLoad, it returns when load has.
-func (c *Cache[K, V]) joinOrStart(ctx context.Context, reads []*read[K, V], view journal.View, load func(context.Context) (V, error)) error {
+func (c *core) joinOrStart(ctx context.Context, reads []*read, view journal.View, load function) error {
 	if err := c.parts.Gate.Check(ctx); err != nil {
 		return err
 	}
@@ -236,19 +265,19 @@ func (c *Cache[K, V]) joinOrStart(ctx context.Context, reads []*read[K, V], view
 	default:
 		own.from.err = callback.ErrNoReturn // it stays if LoadContext ends this goroutine
 		defer own.start()
-		own.from = own.originOf(ctx, nesting, c.parts.Callbacks.CallHere)
+		own.from = c.originOf(ctx, nesting, c.parts.Callbacks.CallHere)
 	}
 	return nil
 }
 
 // joinFlights gives each read the flight of its key, and adds the new ones to the query.
-func (q *query[K, V]) joinFlights(reads []*read[K, V], view journal.View, nesting callback.Nesting) {
-	c := q.cache
+func (q *query) joinFlights(reads []*read, view journal.View, nesting callback.Nesting) {
+	c := q.core
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range reads {
-		r.record = c.current(r.key, view) // a flight may just have ended
-		if r.record != nil {
+		if stored := c.records.index.get(r.key); c.mayServe(stored, view) { // a flight may just have ended
+			r.record = stored
 			continue
 		}
 		ofKey := c.flights[r.key]
@@ -259,7 +288,7 @@ func (q *query[K, V]) joinFlights(reads []*read[K, V], view journal.View, nestin
 			continue
 		}
 		if !joins {
-			r.flight = q.addFlight(c.keys.clone(r.key))
+			r.flight = q.addFlight(r.key)
 		}
 		r.isOwn = r.flight.query == q
 		if r.bid != nil {
@@ -272,10 +301,10 @@ func (q *query[K, V]) joinFlights(reads []*read[K, V], view journal.View, nestin
 }
 
 // isLoading reports whether one of the loaders of a nesting is still loading a key. The caller holds mu.
-func (c *Cache[K, V]) isLoading(nesting callback.Nesting, key K) bool {
+func (c *core) isLoading(nesting callback.Nesting, key anyKey) bool {
 	return nesting.HasQuery(func(outer any) bool {
-		q, ok := outer.(*query[K, V])
-		if !ok || q.cache != c {
+		q, ok := outer.(*query)
+		if !ok || q.core != c {
 			return false
 		}
 		for _, f := range q.flights {
@@ -288,7 +317,7 @@ func (c *Cache[K, V]) isLoading(nesting callback.Nesting, key K) bool {
 }
 
 // isOutdated reports whether a change has ended that keeps new callers from taking the result of a flight.
-func (c *Cache[K, V]) isOutdated(f *flight[K, V]) bool {
+func (c *core) isOutdated(f *flight) bool {
 	names := f.names.Load()
 	if names != nil && f.replaces != nil { // the result probably has the old value's tags too
 		names = &f.replaces.names
@@ -297,7 +326,7 @@ func (c *Cache[K, V]) isOutdated(f *flight[K, V]) bool {
 }
 
 // await waits for the flight of a read, and ends the read if it may take the result.
-func (c *Cache[K, V]) await(ctx context.Context, r *read[K, V], view journal.View) {
+func (c *core) await(ctx context.Context, r *read, view journal.View) {
 	f := r.flight
 	if !awaitDone(ctx, f.query.done) {
 		r.err = c.parts.Gate.Ended(ctx)

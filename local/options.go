@@ -3,13 +3,13 @@ package local
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"log/slog"
+	"reflect"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/gate"
-	"github.com/peercache/peercache/internal/timing"
 )
 
 // The defaults of Options.
@@ -91,8 +91,83 @@ type Options[K comparable, V any] struct {
 	SourceLag time.Duration
 }
 
+// function queries one key. With an error, its record is that of a missing row.
+type function func(context.Context, anyKey) (*record, error)
+
+// settings are Options without their types. A function is nil if that of the options is.
+type settings struct {
+	Load        function
+	LoadMany    func(context.Context, []*flight) ([]*record, error) // a record for each flight
+	LoadContext func(context.Context) context.Context
+	KeyTags     func(anyKey) []string
+	Tags        func(*record) []string
+	TTLOf       func(*record) time.Duration
+	Weigher     func(*record) int64
+	Verify      func(cached, loaded *record) bool
+	contentOf   func(*record) (key, value reflect.Value) // set with Weigher
+
+	Size                                                           int
+	TTL, Fresh, NegativeTTL, LoadTimeout, ChangeTimeout, SourceLag time.Duration
+}
+
+func settingsOf[K comparable, V any](o Options[K, V]) settings {
+	s := settings{
+		LoadContext: o.LoadContext, Size: o.Size, TTL: o.TTL, Fresh: o.Fresh,
+		NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout, ChangeTimeout: o.ChangeTimeout, SourceLag: o.SourceLag,
+	}
+	if o.Load != nil {
+		s.Load = func(ctx context.Context, key anyKey) (*record, error) {
+			v, err := o.Load(ctx, key.boxed.(K))
+			return newEntry[K](key, v, err == nil), err
+		}
+	}
+	if o.LoadMany != nil {
+		s.LoadMany = func(ctx context.Context, flights []*flight) ([]*record, error) {
+			keys := make([]K, len(flights))
+			for i, f := range flights {
+				keys[i] = f.key.boxed.(K)
+			}
+			values, err := o.LoadMany(ctx, keys)
+			if err != nil && !cluster.IsMiss(err) {
+				return nil, err
+			}
+			if err != nil && len(values) > 0 {
+				return nil, errors.New("local: LoadMany has returned values and ErrNotFound: leave the missing keys out, and return nil")
+			}
+			results := make([]*record, len(flights))
+			for i, f := range flights {
+				v, found := values[f.key.boxed.(K)]
+				results[i] = newEntry[K](f.key, v, found)
+			}
+			return results, nil
+		}
+	}
+	if o.KeyTags != nil {
+		s.KeyTags = func(key anyKey) []string { return o.KeyTags(key.boxed.(K)) }
+	}
+	if o.Tags != nil {
+		s.Tags = func(r *record) []string { return o.Tags(r.key.boxed.(K), entryOf[K, V](r).value) }
+	}
+	if o.TTLOf != nil {
+		s.TTLOf = func(r *record) time.Duration { return o.TTLOf(r.key.boxed.(K), entryOf[K, V](r).value) }
+	}
+	if o.Weigher != nil {
+		s.Weigher = func(r *record) int64 { return o.Weigher(entryOf[K, V](r).value) }
+		s.contentOf = func(r *record) (key, value reflect.Value) {
+			e := entryOf[K, V](r)
+			return reflect.ValueOf(&e.key).Elem(), reflect.ValueOf(&e.value).Elem()
+		}
+	}
+	if o.Verify != nil {
+		s.Verify = func(cached, loaded *record) bool {
+			return o.Verify(cached.key.boxed.(K), entryOf[K, V](cached).value, entryOf[K, V](loaded).value)
+		}
+	}
+	return s
+}
+
 // withDefaults checks the options, and fills in the defaults.
-func (o Options[K, V]) withDefaults() (Options[K, V], error) {
+func (o settings) withDefaults() (settings, error) {
 	switch {
 	case o.Size < 0:
 		return o, fmt.Errorf("local: Size is %d: want 0 for the default, or more", o.Size)
@@ -125,7 +200,7 @@ type duration struct {
 	value time.Duration
 }
 
-func (o Options[K, V]) durations() []duration {
+func (o settings) durations() []duration {
 	return []duration{
 		{"TTL", o.TTL},
 		{"Fresh", o.Fresh},
@@ -133,12 +208,5 @@ func (o Options[K, V]) durations() []duration {
 		{"LoadTimeout", o.LoadTimeout},
 		{"ChangeTimeout", o.ChangeTimeout},
 		{"SourceLag", o.SourceLag},
-	}
-}
-
-// warnOfUnits logs the durations that seem to lack their unit.
-func warnOfUnits(durations []duration, log *slog.Logger, name string) {
-	for _, d := range durations {
-		timing.WarnOfUnit(log, "local.Options."+d.name, d.value, "cache", name)
 	}
 }

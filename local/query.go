@@ -1,6 +1,7 @@
 package local
 
 import (
+	"container/list"
 	"context"
 	"database/sql"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/journal"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -15,118 +17,122 @@ import (
 
 // query is one run of the loader, for the keys of its flights. Unless it is that of a GetOrLoad, it goes on if its caller
 // gives up, because others may wait.
-type query[K comparable, V any] struct {
-	run
-	cache     *Cache[K, V]
-	flights   []*flight[K, V]
+type query struct {
+	core      *core
+	flights   []*flight
 	mayStore  bool // the caller has read the journal
 	isProbe   bool // it is for Options.Verify, so no read joins it, and it stores nothing
 	isHurried bool // it is that of a hit whose caller probably has too little time
 
-	// begin sets these under Cache.mu, before the loader runs.
+	// begin sets these under core.mu, before the loader runs.
 	number uint64 // counts from 1
 	since  journal.Tick
+
+	bid   *bid          // of its caller, if it runs the function of a GetOrLoad
+	place chan struct{} // otherwise it has a place in this semaphore
+	then  func()        // finish calls it; may be nil
+	done  chan struct{} // closed when all flights have ended
+
+	from    origin // with the values for the loader
+	endStep callback.Ending
+	cancel  context.CancelFunc // ends the loader's context
+
+	// core.runMu guards these.
+	began      time.Duration // on the node's clock
+	watched    *list.Element // in core.running; nil: it has not begun
+	isFinished bool
 }
 
-func (c *Cache[K, V]) newQuery(mayStore bool) *query[K, V] {
-	q := &query[K, V]{cache: c, mayStore: mayStore}
-	q.runner, q.query, q.done = &c.runner, q, make(chan struct{})
-	return q
+func (c *core) newQuery(mayStore bool) *query {
+	return &query{core: c, mayStore: mayStore, done: make(chan struct{})}
 }
 
-// addFlight adds a key, which must be a copy. The caller holds Cache.mu.
-func (q *query[K, V]) addFlight(key K) *flight[K, V] {
-	f := &flight[K, V]{key: key, query: q}
+// addFlight adds a key. The caller holds core.mu.
+func (q *query) addFlight(key anyKey) *flight {
+	f := &flight{key: key, query: q}
 	q.flights = append(q.flights, f)
-	ofKey := q.cache.flights[key]
+	ofKey := q.core.flights[key]
 	if ofKey.isFull() {
 		f.turn = make(chan struct{}, 1)
-		q.turns = append(q.turns, f.turn)
 	}
 	ofKey.count++
 	if !q.isProbe {
 		ofKey.latest = f
 	}
-	q.cache.flights[key] = ofKey
+	q.core.flights[key] = ofKey
 	return f
 }
 
 // begin notes what the loader can have seen.
-func (q *query[K, V]) begin() {
-	c := q.cache
+func (q *query) begin() {
+	c := q.core
 	c.counts.Loads.Add(uint64(len(q.flights)))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	q.number, q.since = c.lastQuery.Add(1), c.parts.Journal.Tick()
 }
 
-func (q *query[K, V]) callLoader(ctx context.Context) error {
-	if q.cache.o.Load == nil || len(q.flights) > 1 {
-		return q.parts.Callbacks.CallHere("LoadMany, or a function of its options", func() error { return q.loadMany(ctx) })
+func (q *query) callLoader(ctx context.Context) error {
+	if q.core.o.Load == nil || len(q.flights) > 1 {
+		return q.core.parts.Callbacks.CallHere("LoadMany, or a function of its options", func() error { return q.loadMany(ctx) })
 	}
-	return q.parts.Callbacks.CallHere("Load, or a function of its options", func() error { return q.loadOne(ctx) })
+	return q.core.parts.Callbacks.CallHere("Load, or a function of its options", func() error { return q.loadOne(ctx) })
 }
 
 // callFunction runs the query of a GetOrLoad. A panic of load passes, and one of the options' functions becomes an error.
-func (q *query[K, V]) callFunction(caller context.Context, load func(context.Context) (V, error)) {
+func (q *query) callFunction(caller context.Context, load function) {
 	const options = "a function of local.Options"
 	q.runInCall(caller, func(ctx context.Context) error {
 		var names []journal.Name
-		err := q.parts.Callbacks.CallHere(options, func() error {
-			names = q.cache.namesOf(q.flights[0])
+		err := q.core.parts.Callbacks.CallHere(options, func() error {
+			names = q.core.namesOf(q.flights[0])
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		v, err := load(q.withLag(ctx, names))
+		r, err := load(q.withLag(ctx, names), q.flights[0].key)
 		if gone := q.bid.whyGone(caller); gone != nil {
 			return gone
 		}
-		return q.parts.Callbacks.CallHere(options, func() error { return q.takeResult(names, v, err) })
+		return q.core.parts.Callbacks.CallHere(options, func() error { return q.takeResult(names, r, err) })
 	})
 }
 
-func (q *query[K, V]) loadOne(ctx context.Context) error {
+func (q *query) loadOne(ctx context.Context) error {
 	f := q.flights[0]
-	names := q.cache.namesOf(f)
-	v, err := q.cache.o.Load(q.withLag(ctx, names), f.key)
-	return q.takeResult(names, v, err)
+	names := q.core.namesOf(f)
+	r, err := q.core.o.Load(q.withLag(ctx, names), f.key)
+	return q.takeResult(names, r, err)
 }
 
 // takeResult ends the only flight with a value or a missing row. It returns any other error.
-func (q *query[K, V]) takeResult(names []journal.Name, v V, err error) error {
+func (q *query) takeResult(names []journal.Name, r *record, err error) error {
 	missing := cluster.IsMiss(err) || errors.Is(err, sql.ErrNoRows)
 	if err != nil && !missing {
 		return err
 	}
-	f := q.flights[0]
-	q.succeed(f, q.newRecord(f.key, names, v, missing))
+	q.complete(r, names)
+	q.succeed(q.flights[0], r)
 	return nil
 }
 
-func (q *query[K, V]) loadMany(ctx context.Context) error {
-	keys, names := make([]K, len(q.flights)), make([][]journal.Name, len(q.flights))
+func (q *query) loadMany(ctx context.Context) error {
+	names := make([][]journal.Name, len(q.flights))
 	for i, f := range q.flights {
-		keys[i], names[i] = f.key, q.cache.namesOf(f)
+		names[i] = q.core.namesOf(f)
 	}
-	values, err := q.cache.o.LoadMany(q.withLag(ctx, names...), keys)
-	if err != nil && !cluster.IsMiss(err) {
-		return err
+	results, err := q.core.o.LoadMany(q.withLag(ctx, names...), q.flights)
+	for i, r := range results {
+		q.complete(r, names[i])
+		q.succeed(q.flights[i], r)
 	}
-	if err != nil && len(values) > 0 {
-		return errors.New("local: LoadMany has returned values and ErrNotFound: leave the missing keys out, and return nil")
-	}
-	for i, f := range q.flights {
-		v, found := values[f.key]
-		q.succeed(f, q.newRecord(f.key, names[i], v, !found))
-	}
-	return nil
+	return err
 }
 
 // namesOf returns the names that each result of a flight's key has, or nil if no change could name the key.
-func (c *Cache[K, V]) namesOf(f *flight[K, V]) []journal.Name {
-	text, err := c.keys.text(f.key)
+func (c *core) namesOf(f *flight) []journal.Name {
+	text, err := c.keys.text(f.key.boxed)
 	if err != nil {
 		c.countNotStored(err)
 		return nil
@@ -141,7 +147,7 @@ func (c *Cache[K, V]) namesOf(f *flight[K, V]) []journal.Name {
 }
 
 // appendTags returns nil if no change could name one of the tags.
-func (c *Cache[K, V]) appendTags(names []journal.Name, tags []string) []journal.Name {
+func (c *core) appendTags(names []journal.Name, tags []string) []journal.Name {
 	if err := checkTags(tags); err != nil {
 		c.countNotStored(err)
 		return nil
@@ -152,14 +158,14 @@ func (c *Cache[K, V]) appendTags(names []journal.Name, tags []string) []journal.
 	return names
 }
 
-func (c *Cache[K, V]) countNotStored(cause error) {
+func (c *core) countNotStored(cause error) {
 	c.counts.NotStored.Add(1)
 	c.parts.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", c.name, "err", cause)
 }
 
 // withLag tells the loader to read the primary if a standby may lack a change of what it returns for keys with these names.
-func (q *query[K, V]) withLag(ctx context.Context, keys ...[]journal.Name) context.Context {
-	c := q.cache
+func (q *query) withLag(ctx context.Context, keys ...[]journal.Name) context.Context {
+	c := q.core
 	if c.o.SourceLag == 0 {
 		return ctx
 	}
@@ -179,41 +185,36 @@ func (q *query[K, V]) withLag(ctx context.Context, keys ...[]journal.Name) conte
 	return ctx
 }
 
-// newRecord returns the record of a result. names are those of its key.
-func (q *query[K, V]) newRecord(key K, names []journal.Name, v V, missing bool) *record[V] {
-	o, own := &q.cache.o, journal.Names(q.cache.name)
-	r := &record[V]{missing: missing, names: names, expires: q.began + o.NegativeTTL}
-	r.took = q.parts.Clock.Uptime() - q.began
-	if !missing {
-		r.value = v
-		r.expires = q.expiryOf(key, v)
-	}
-	if o.Fresh > 0 && (!missing || o.NegativeTTL > o.Fresh) {
-		r.due = q.cache.parts.Clock.Uptime() + spread(o.Fresh)
-	}
-	if !missing && o.Weigher != nil {
-		r.weight = o.Weigher(v)
-		q.cache.checkWeight(v, r.weight)
+// complete fills in a record that has only its key and value. names are those of its key.
+func (q *query) complete(r *record, names []journal.Name) {
+	c := q.core
+	r.names, r.took = names, c.parts.Clock.Uptime()-q.began
+	r.expires = q.expiryOf(r)
+	if c.o.Fresh > 0 && (!r.missing || c.o.NegativeTTL > c.o.Fresh) {
+		r.due = c.parts.Clock.Uptime() + spread(c.o.Fresh)
 	}
 	switch {
-	case o.Tags == nil || names == nil:
-	case missing:
-		r.names = append(r.names, own.AnyTag())
+	case c.o.Tags == nil || names == nil:
+	case r.missing:
+		r.names = append(r.names, journal.Names(c.name).AnyTag())
 	default:
-		r.names = q.cache.appendTags(r.names, o.Tags(key, v))
+		r.names = c.appendTags(r.names, c.o.Tags(r))
 	}
-	return r
+	r.weight = c.weigh(r)
 }
 
-// expiryOf returns record.expires for a value that has just been loaded.
-func (q *query[K, V]) expiryOf(key K, v V) time.Duration {
-	c := q.cache
+// expiryOf returns record.expires for a result that has just been loaded.
+func (q *query) expiryOf(r *record) time.Duration {
+	c := q.core
+	if r.missing {
+		return q.began + c.o.NegativeTTL
+	}
 	latest := q.began + spread(c.o.TTL)
 	if c.o.TTLOf == nil {
 		return latest
 	}
 	now := c.parts.Clock.Uptime()
-	life := c.o.TTLOf(key, v)
+	life := c.o.TTLOf(r)
 	if life <= 0 || latest <= now {
 		return 0
 	}
@@ -224,8 +225,8 @@ func (q *query[K, V]) expiryOf(key K, v V) time.Duration {
 func spread(d time.Duration) time.Duration { return d - rand.N(d/10+1) }
 
 // succeed ends a flight with a result, and stores that if no change names it.
-func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
-	c := q.cache
+func (q *query) succeed(f *flight, r *record) {
+	c := q.core
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if f.hasEnded() { // it was abandoned
@@ -241,18 +242,18 @@ func (q *query[K, V]) succeed(f *flight[K, V], r *record[V]) {
 	case !c.confirm(r, q.since) || !q.mayStore:
 		c.counts.LoadsMarked.Add(1)
 	case r.expires <= q.began:
-		c.records.remove(f.key)
-	case !c.records.add(f.key, c.keys.stringBytes(f.key), r):
+		c.records.remove(c.records.index.get(f.key))
+	case !c.records.add(r):
 		c.counts.NotStored.Add(1)
 	}
 	if f.replaces != nil {
-		c.records.discard(f.key, f.replaces)
+		c.records.remove(f.replaces)
 	}
 }
 
 // endFlights gives err to the flights that have no result.
-func (q *query[K, V]) endFlights(err error, took time.Duration) {
-	c := q.cache
+func (q *query) endFlights(err error, took time.Duration) {
+	c := q.core
 	c.counts.LoadTime.Add(int64(took) * int64(len(q.flights)))
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -269,8 +270,8 @@ func (q *query[K, V]) endFlights(err error, took time.Duration) {
 	}
 }
 
-// excuses reports whether the error of a flight says nothing about the source. The caller holds Cache.mu.
-func (q *query[K, V]) excuses(f *flight[K, V], took time.Duration) bool {
+// excuses reports whether the error of a flight says nothing about the source. The caller holds core.mu.
+func (q *query) excuses(f *flight, took time.Duration) bool {
 	hasBegun := q.number != 0
 	if _, isGivenUp := f.err.(givenUp); isGivenUp && (q.isHurried || !hasBegun) {
 		return true
@@ -280,7 +281,7 @@ func (q *query[K, V]) excuses(f *flight[K, V], took time.Duration) bool {
 }
 
 // removeFlight makes room for the next query of a key. The caller holds mu.
-func (c *Cache[K, V]) removeFlight(f *flight[K, V]) {
+func (c *core) removeFlight(f *flight) {
 	ofKey := c.flights[f.key]
 	ofKey.count--
 	if ofKey.count == 0 {

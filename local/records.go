@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
@@ -14,23 +13,24 @@ import (
 )
 
 // record is the result of a query. Once its flight has ended, only its atomic fields and its place in the queues change.
-type record[V any] struct {
-	confirmed   atomic.Uint64 // the journal's tick at which it was last known to be current; 0: never
-	isUsed      atomic.Bool   // since it was queued
-	missing     bool
-	expires     time.Duration // on the node's clock; 0: it is only for the callers of its query
-	value       V
-	names       []journal.Name // by which a change ends it; nil: no change could name it
-	due         time.Duration  // when a hit refreshes it; 0: never
-	took        time.Duration  // by its query
+// What a hit reads comes last, next to the key and value of its entry.
+type record struct {
+	key         anyKey
+	took        time.Duration // by its query
 	weight      int64
-	queued      *list.Element
-	isNew       bool // it is in the small queue
+	queued      *list.Element  // nil: it is not stored
+	pausedUntil atomic.Int64   // see isPaused
+	due         time.Duration  // when a hit refreshes it; 0: never
+	names       []journal.Name // by which a change ends it; nil: no change could name it
+	expires     time.Duration  // on the node's clock; 0: it is only for the callers of its query
+	confirmed   atomic.Uint64  // the journal's tick at which it was last known to be current; 0: never
+	isUsed      atomic.Bool    // since it was queued
 	isVerifying atomic.Bool
-	pausedUntil atomic.Int64 // see isPaused
+	isNew       bool // it is in the small queue
+	missing     bool
 }
 
-func (r *record[V]) isDue(now time.Duration) bool { return r.due != 0 && now >= r.due }
+func (r *record) isDue(now time.Duration) bool { return r.due != 0 && now >= r.due }
 
 const (
 	// maxSpared is how many records one new record passes over at most, while other misses wait for the lock.
@@ -47,16 +47,23 @@ const (
 // small queue. The oldest record of the main queue is evicted too, unless it was used, and then it goes to the back.
 // A record that has ended is never spared.
 //
-// Unlike an LRU list, this lets get do without a lock. Cache.mu guards the other methods.
-type records[K comparable, V any] struct {
-	index       *index[K, V]
-	small, main list.List // of keys, the oldest first
+// Unlike an LRU list, this lets a hit read the index without a lock. core.mu guards all else.
+type records struct {
+	index       index
+	small, main list.List // of records, the oldest first
 	smallWeight int64
-	ghosts      *simplelru.LRU[uint64, struct{}] // at most as many as there are records
+	ghosts      ghosts // at most as many as there are records
 	size        int64
 	held        *holding
-	isAlive     func(*record[V]) bool
+	isAlive     func(*record) bool
 	now         func() time.Duration
+}
+
+// ghosts hides a simplelru.LRU, which each importer would compile again if a field had that type.
+type ghosts interface {
+	Add(hash uint64, _ struct{}) bool
+	Remove(hash uint64) bool
+	Resize(size int) int
 }
 
 // holding is one cache's part of the usage of its name. It outlives the cache, so that this part can be taken back.
@@ -75,68 +82,55 @@ func (h *holding) add(entries, weight int64) {
 	}
 }
 
-func newRecords[K comparable, V any](size int, held *holding, now func() time.Duration, isAlive func(*record[V]) bool) records[K, V] {
-	ghosts, _ := simplelru.NewLRU[uint64, struct{}](1, nil) // fails only for a size below 1
-	return records[K, V]{index: newIndex[K, V](), ghosts: ghosts, size: int64(size), held: held, isAlive: isAlive, now: now}
+func (all *records) init(size int, held *holding, now func() time.Duration, isAlive func(*record) bool) {
+	all.index.init()
+	all.ghosts, _ = simplelru.NewLRU[uint64, struct{}](1, nil) // fails only for a size below 1
+	all.size, all.held, all.now, all.isAlive = int64(size), held, now, isAlive
 }
 
-// get returns the record of a key, or nil. It does not write to a record that is used all the time.
-func (all *records[K, V]) get(key K) *record[V] {
-	r := all.index.get(key)
-	if r != nil && !r.isUsed.Load() {
-		r.isUsed.Store(true)
-	}
-	return r
-}
-
-// add replaces the record of a key, whose strings have keyBytes. It returns false if the record alone is too large.
-func (all *records[K, V]) add(key K, keyBytes int, r *record[V]) bool {
-	r.weight = all.weigh(keyBytes, r)
+// add replaces the record of a key. It returns false if the record alone is too large.
+func (all *records) add(r *record) bool {
+	old := all.index.get(r.key)
 	if r.weight > all.size {
-		all.remove(key)
+		all.remove(old)
 		return false
 	}
-	old := all.index.get(key)
 	if old != nil { // it stays in the index for hits
 		all.release(old)
 	}
-	hadGhost := all.ghosts.Remove(all.index.hash(key))
+	hadGhost := all.ghosts.Remove(r.key.hash)
 	r.isNew = !hadGhost && old == nil
 	all.makeRoom(r.weight)
-	all.enqueue(key, r)
-	all.index.add(key, r)
+	all.enqueue(r)
+	all.index.replace(old, r)
 	all.held.add(1, r.weight)
 	return true
 }
 
-// weigh returns what a record counts towards the size. Its weight is still the result of the Weigher, or 0.
-func (all *records[K, V]) weigh(keyBytes int, r *record[V]) int64 {
-	if !all.held.isWeighed {
+// weigh returns what a record counts towards the size.
+func (c *core) weigh(r *record) (weight int64) {
+	if c.o.Weigher == nil {
 		return 1
 	}
-	if all.size < minBytes {
-		if r.weight > 0 {
-			return r.weight
+	if !r.missing {
+		weight = c.o.Weigher(r)
+	}
+	if c.o.Size < minBytes {
+		if weight > 0 {
+			return weight
 		}
-		return max(all.size>>14, 1) // missing rows and empty values must not fill the memory
+		return max(int64(c.o.Size)>>14, 1) // missing rows and empty values must not fill the memory
 	}
-	var key K // the index and the queue each have a copy
-	own := int64(recordBytes + 2*int(unsafe.Sizeof(key)) + keyBytes + 8*len(r.names))
-	value := max(r.weight, int64(unsafe.Sizeof(r.value)))
-	return max(value, value+own) // the sum may overflow
-}
-
-// checkWeight warns once if a cache that counts bytes is full, and its Weigher seems to count something else.
-func (c *Cache[K, V]) checkWeight(v V, weight int64) {
-	if weight <= 0 || c.o.Size < minBytes || c.counts.Local.Evictions.Load() == 0 || c.warnedOfWeigher.Load() {
-		return
-	}
-	least := leastBytes(reflect.ValueOf(v))
-	if weight < least/2 && !c.warnedOfWeigher.Swap(true) {
+	key, value := c.o.contentOf(r)
+	isFull := c.counts.Local.Evictions.Load() > 0
+	if isFull && weight > 0 && weight < leastBytes(value)/2 && !c.warnedOfWeigher.Swap(true) {
 		c.parts.Log.Warn("cluster: the Weigher of a full local cache seems to count rows. A Size of 1 MiB or more counts bytes, "+
 			"with about 370 for each entry, so far fewer values fit. Return bytes, or remove the Weigher to count entries",
 			"cache", c.name, "Size", c.o.Size, "entries", c.records.held.entries.Load())
 	}
+	own := int64(recordBytes + c.keys.bytes(key) + 8*len(r.names))
+	weight = max(weight, int64(value.Type().Size()))
+	return max(weight, weight+own) // the sum may overflow
 }
 
 // leastBytes returns what a value takes, without following its pointers.
@@ -144,6 +138,8 @@ func leastBytes(v reflect.Value) int64 {
 	switch v.Kind() {
 	case reflect.Invalid:
 		return 0
+	case reflect.Interface:
+		return leastBytes(v.Elem())
 	case reflect.String:
 		return int64(v.Len())
 	case reflect.Slice, reflect.Map:
@@ -153,56 +149,50 @@ func leastBytes(v reflect.Value) int64 {
 }
 
 // makeRoom evicts until a weight fits. Only a record that was still alive counts as evicted.
-func (all *records[K, V]) makeRoom(weight int64) {
+func (all *records) makeRoom(weight int64) {
 	for spared := 0; all.held.weight.Load() > all.size-weight; {
-		key := all.nextToEvict()
-		r := all.index.get(key)
+		r := all.nextToEvict()
 		alive := all.isAlive(r)
 		if alive && r.isUsed.Load() && spared < maxSpared {
 			spared++
 			r.isUsed.Store(false)
 			all.dequeue(r)
 			r.isNew = false
-			all.enqueue(key, r)
+			all.enqueue(r)
 			continue
 		}
 		if alive {
 			all.held.usage.Evictions.Add(1)
 		}
-		all.remove(key)
+		all.remove(r)
 		if alive && r.isNew {
-			all.ghosts.Add(all.index.hash(key), struct{}{})
+			all.ghosts.Add(r.key.hash, struct{}{})
 		}
 	}
 }
 
-// nextToEvict returns the oldest key of one queue. The small queue may exceed its share at the cost of ended records.
-func (all *records[K, V]) nextToEvict() K {
+// nextToEvict returns the oldest record of one queue. The small queue may exceed its share at the cost of ended records.
+func (all *records) nextToEvict() *record {
 	if oldest := all.main.Front(); oldest != nil {
-		key := oldest.Value.(K)
-		if all.smallWeight <= all.size/4 || !all.isAlive(all.index.get(key)) {
-			return key
+		r := oldest.Value.(*record)
+		if all.smallWeight <= all.size/4 || !all.isAlive(r) {
+			return r
 		}
 	}
-	return all.small.Front().Value.(K)
+	return all.small.Front().Value.(*record)
 }
 
-// discard removes the record of a key if that is r.
-func (all *records[K, V]) discard(key K, r *record[V]) {
-	if all.index.get(key) == r {
-		all.remove(key)
-	}
-}
-
-func (all *records[K, V]) remove(key K) {
-	if r := all.index.remove(key); r != nil {
+// remove does nothing if the record is nil, or has been removed or replaced.
+func (all *records) remove(r *record) {
+	if r != nil && r.queued != nil {
+		all.index.remove(r)
 		all.release(r)
 		all.ghosts.Resize(all.index.count)
 	}
 }
 
 // release accounts for a record that is removed or replaced.
-func (all *records[K, V]) release(r *record[V]) {
+func (all *records) release(r *record) {
 	all.dequeue(r)
 	all.held.add(-1, -r.weight)
 	if all.now() >= r.expires {
@@ -210,20 +200,21 @@ func (all *records[K, V]) release(r *record[V]) {
 	}
 }
 
-func (all *records[K, V]) enqueue(key K, r *record[V]) {
+func (all *records) enqueue(r *record) {
 	if r.isNew {
 		all.smallWeight += r.weight
-		r.queued = all.small.PushBack(key)
+		r.queued = all.small.PushBack(r)
 	} else {
-		r.queued = all.main.PushBack(key)
+		r.queued = all.main.PushBack(r)
 	}
 }
 
-func (all *records[K, V]) dequeue(r *record[V]) {
+func (all *records) dequeue(r *record) {
 	if r.isNew {
 		all.smallWeight -= r.weight
 		all.small.Remove(r.queued)
 	} else {
 		all.main.Remove(r.queued)
 	}
+	r.queued = nil
 }

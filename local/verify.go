@@ -20,16 +20,15 @@ type verifier struct {
 }
 
 // isToVerify reports whether a hit is chosen for a verification.
-func (c *Cache[K, V]) isToVerify(r *record[V], now time.Duration) bool {
+func (c *core) isToVerify(r *record, now time.Duration) bool {
 	if c.o.Verify == nil || r.isDue(now+c.o.Fresh/10) { // it may get a refresh, and a hit must not cost two queries
 		return false
 	}
 	return c.verifier.sampler.chooses(now) && !r.isVerifying.Load()
 }
 
-func (c *Cache[K, V]) verifyInBackground(ctx context.Context, h hit[K, V]) {
-	chosen := hit[K, V]{c.keys.clone(h.key), h.record}
-	from := c.runner.originOf(ctx, callback.Nesting{}, c.parts.Callbacks.CallHere)
+func (c *core) verifyInBackground(ctx context.Context, chosen *record) {
+	from := c.originOf(ctx, callback.Nesting{}, c.parts.Callbacks.CallHere)
 	c.parts.Tasks.Go(func(ending context.Context) { // ends after a query and ChangeTimeout
 		q := c.newQuery(false)
 		q.isProbe = true
@@ -39,16 +38,16 @@ func (c *Cache[K, V]) verifyInBackground(ctx context.Context, h hit[K, V]) {
 }
 
 // verify waits for a flight of addAgain. The source may just have changed, so it compares only if no change follows.
-func (c *Cache[K, V]) verify(ending context.Context, cached hit[K, V], f *flight[K, V]) {
-	if f == nil || cached.record.isVerifying.Swap(true) {
+func (c *core) verify(ending context.Context, cached *record, f *flight) {
+	if f == nil || cached.isVerifying.Swap(true) {
 		return
 	}
-	defer cached.record.isVerifying.Store(false)
+	defer cached.isVerifying.Store(false)
 	if f.wait() != nil { // LoadFailures has counted it
 		return
 	}
 	tasks.Sleep(ending, c.o.ChangeTimeout)
-	if !c.isCurrent(cached.record, c.parts.Journal.Sync(ending)) {
+	if !c.isCurrent(cached, c.parts.Journal.Sync(ending)) {
 		return
 	}
 	err := c.parts.Callbacks.SpawnOneOf(c.verifier.comparing, &c.verifier.abandoned, func(_ context.Context, r *callback.Run) {
@@ -65,11 +64,11 @@ func (c *Cache[K, V]) verify(ending context.Context, cached hit[K, V], f *flight
 }
 
 // compare drops and reports a cached record that differs from the loaded one.
-func (c *Cache[K, V]) compare(cached hit[K, V], loaded *record[V]) {
-	same := cached.record.missing == loaded.missing
+func (c *core) compare(cached, loaded *record) {
+	same := cached.missing == loaded.missing
 	if same && !loaded.missing {
 		err := c.parts.Callbacks.Call("Verify", func() error { // it logs a panic
-			same = c.o.Verify(cached.key, cached.record.value, loaded.value)
+			same = c.o.Verify(cached, loaded)
 			return nil
 		})
 		if err != nil {
@@ -80,7 +79,7 @@ func (c *Cache[K, V]) compare(cached hit[K, V], loaded *record[V]) {
 	if same {
 		return
 	}
-	c.discard(cached.key, cached.record)
+	c.discard(cached)
 	count := c.counts.Local.Differed.Add(1)
 	c.parts.Log.Warn("cluster: a value of a local cache differs from its source, and no change has named it. "+
 		"Look for a write without an invalidation, a late outbox, or a caller that changes a shared value",
