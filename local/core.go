@@ -44,12 +44,10 @@ type core struct {
 	warnedOfTags    atomic.Bool
 	warnedOfWeigher atomic.Bool
 
-	mu      sync.Mutex // guards flights, and changes of records; taken before the locks of the journal
-	flights map[anyKey]keyFlights
-
-	runMu     sync.Mutex // guards what follows, and the last three fields of each query
-	running   list.List  // of the queries that have begun and not finished, the oldest first
-	isWatched bool       // the watchdog runs
+	mu        sync.Mutex // guards what follows, and changes of records; taken before the locks of the journal
+	flights   map[anyKey]keyFlights
+	running   list.List // of the queries that have begun and not finished, the oldest first
+	isWatched bool      // the watchdog runs
 }
 
 func newCore(n *cluster.Node, name string, o settings, keyType reflect.Type) (*core, error) {

@@ -261,7 +261,7 @@ func (c *core) joinOrStart(ctx context.Context, reads []*read, view journal.View
 	case len(own.flights) == 0:
 		own.freePlace()
 	case load != nil:
-		own.callFunction(ctx, load)
+		own.runInCall(ctx, load)
 	default:
 		own.from.err = callback.ErrNoReturn // it stays if LoadContext ends this goroutine
 		defer own.start()

@@ -24,9 +24,12 @@ type query struct {
 	isProbe   bool // it is for Options.Verify, so no read joins it, and it stores nothing
 	isHurried bool // it is that of a hit whose caller probably has too little time
 
-	// begin sets these under core.mu, before the loader runs.
-	number uint64 // counts from 1
-	since  journal.Tick
+	// core.mu guards these. All but the last are set by begin, before the loader runs.
+	number     uint64 // counts from 1
+	since      journal.Tick
+	began      time.Duration // on the node's clock
+	watched    *list.Element // in core.running; nil: it has not begun
+	isFinished bool
 
 	bid   *bid          // of its caller, if it runs the function of a GetOrLoad
 	place chan struct{} // otherwise it has a place in this semaphore
@@ -36,11 +39,6 @@ type query struct {
 	from    origin // with the values for the loader
 	endStep callback.Ending
 	cancel  context.CancelFunc // ends the loader's context
-
-	// core.runMu guards these.
-	began      time.Duration // on the node's clock
-	watched    *list.Element // in core.running; nil: it has not begun
-	isFinished bool
 }
 
 func (c *core) newQuery(mayStore bool) *query {
@@ -63,15 +61,6 @@ func (q *query) addFlight(key anyKey) *flight {
 	return f
 }
 
-// begin notes what the loader can have seen.
-func (q *query) begin() {
-	c := q.core
-	c.counts.Loads.Add(uint64(len(q.flights)))
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	q.number, q.since = c.lastQuery.Add(1), c.parts.Journal.Tick()
-}
-
 func (q *query) callLoader(ctx context.Context) error {
 	if q.core.o.Load == nil || len(q.flights) > 1 {
 		return q.core.parts.Callbacks.CallHere("LoadMany, or a function of its options", func() error { return q.loadMany(ctx) })
@@ -80,23 +69,21 @@ func (q *query) callLoader(ctx context.Context) error {
 }
 
 // callFunction runs the query of a GetOrLoad. A panic of load passes, and one of the options' functions becomes an error.
-func (q *query) callFunction(caller context.Context, load function) {
+func (q *query) callFunction(ctx, caller context.Context, load function) error {
 	const options = "a function of local.Options"
-	q.runInCall(caller, func(ctx context.Context) error {
-		var names []journal.Name
-		err := q.core.parts.Callbacks.CallHere(options, func() error {
-			names = q.core.namesOf(q.flights[0])
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		r, err := load(q.withLag(ctx, names), q.flights[0].key)
-		if gone := q.bid.whyGone(caller); gone != nil {
-			return gone
-		}
-		return q.core.parts.Callbacks.CallHere(options, func() error { return q.takeResult(names, r, err) })
+	var names []journal.Name
+	err := q.core.parts.Callbacks.CallHere(options, func() error {
+		names = q.core.namesOf(q.flights[0])
+		return nil
 	})
+	if err != nil {
+		return err
+	}
+	r, err := load(q.withLag(ctx, names), q.flights[0].key)
+	if gone := q.bid.whyGone(caller); gone != nil {
+		return gone
+	}
+	return q.core.parts.Callbacks.CallHere(options, func() error { return q.takeResult(names, r, err) })
 }
 
 func (q *query) loadOne(ctx context.Context) error {
@@ -108,8 +95,7 @@ func (q *query) loadOne(ctx context.Context) error {
 
 // takeResult ends the only flight with a value or a missing row. It returns any other error.
 func (q *query) takeResult(names []journal.Name, r *record, err error) error {
-	missing := cluster.IsMiss(err) || errors.Is(err, sql.ErrNoRows)
-	if err != nil && !missing {
+	if err != nil && !cluster.IsMiss(err) && !errors.Is(err, sql.ErrNoRows) {
 		return err
 	}
 	q.complete(r, names)
@@ -251,12 +237,21 @@ func (q *query) succeed(f *flight, r *record) {
 	}
 }
 
-// endFlights gives err to the flights that have no result.
-func (q *query) endFlights(err error, took time.Duration) {
+// endFlights gives err to the flights that have no result. It returns false if it has been called before.
+func (q *query) endFlights(err error) bool {
 	c := q.core
-	c.counts.LoadTime.Add(int64(took) * int64(len(q.flights)))
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if q.isFinished {
+		return false
+	}
+	q.isFinished = true
+	var took time.Duration
+	if q.watched != nil {
+		c.running.Remove(q.watched)
+		took = c.parts.Clock.Uptime() - q.began
+	}
+	c.counts.LoadTime.Add(int64(took) * int64(len(q.flights)))
 	for _, f := range q.flights {
 		if f.hasEnded() {
 			continue
@@ -268,6 +263,7 @@ func (q *query) endFlights(err error, took time.Duration) {
 		}
 		c.removeFlight(f)
 	}
+	return true
 }
 
 // excuses reports whether the error of a flight says nothing about the source. The caller holds core.mu.
