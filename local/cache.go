@@ -13,12 +13,15 @@ import (
 // Generic code is compiled again for each type of cache, in each package that uses it. So it only touches keys and values,
 // and core does all the rest.
 
-var (
-	errNoLoader   = errors.New("local: Get and GetMany need Options.Load or LoadMany: set one, or call GetOrLoad")
-	errNoFunction = errors.New("local: GetOrLoad needs a function, and has got nil")
-)
+var errNoLoader = errors.New("local: Get and GetMany need Options.Load or LoadMany: set one, or call GetOrLoad")
 
-// Cache is one replica's cache of a source. Its methods may be called from any goroutine.
+// Cache is one replica's cache. It is safe for concurrent use.
+//
+// Reads are current: none returns a value that was invalidated before it began, by a committed [cluster.Node.Change] or
+// a successful Delete on any replica. A node that cannot tell what was invalidated queries on every read.
+// [Guarantees] lists the exceptions, such as a network partition without a quorum.
+//
+// [Guarantees]: https://github.com/peercache/peercache/blob/main/docs/guarantees.md
 type Cache[K comparable, V any] struct {
 	core  *core
 	clone func(V) V // may be nil
@@ -43,8 +46,8 @@ func newEntry[K comparable, V any](key anyKey, v V, found bool) *record {
 // entryOf needs a record from newEntry with the same types.
 func entryOf[K comparable, V any](r *record) *entry[K, V] { return (*entry[K, V])(unsafe.Pointer(r)) }
 
-// New opens a local cache on a node. Changes reach the caches of that name on all replicas, and no shared cache may have it.
-// Each call makes a new, empty cache, so keep the result.
+// New opens an empty cache, so keep the result. Invalidations reach the caches with this name on all replicas.
+// It fails if an argument or the key type is invalid, or a shared cache has the name.
 func New[K comparable, V any](n *cluster.Node, name string, o Options[K, V]) (*Cache[K, V], error) {
 	core, err := newCore(n, name, settingsOf(o), reflect.TypeFor[K]())
 	if err != nil {
@@ -65,10 +68,14 @@ func (c *Cache[K, V]) Stats() cluster.CacheStats {
 	return all.Unwritten[c.core.name]
 }
 
-// Get returns the value of a key, and queries it if this replica has no current one. It returns cluster.ErrNotFound
-// if the source has none. The callers of one replica share a query, and those that have not started it get its error
-// in a *cluster.LoadError. While the node cannot tell what has changed, each read is served by a query.
-// Without Load or LoadMany, Get and GetMany always fail.
+// Get returns a key's current value. On a miss it runs Options.Load or LoadMany, and it fails if neither is set.
+// Concurrent callers share one query, which continues if they give up. Only the first of these errors is cached:
+//
+//   - [cluster.ErrNotFound]: the source has no such row.
+//   - The query's error, in a [*cluster.LoadError] if another caller started it: handle it as without a cache.
+//   - [cluster.ErrUnavailable] with ctx's error: ctx ended first. Retry with more time.
+//   - [context.DeadlineExceeded] alone, or [cluster.ErrOverloaded]: queries are too slow or too many. Retry later.
+//   - [cluster.ErrClosed]: the node is closed. Do not retry.
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, err error) {
 	if !c.core.hasLoader() {
 		return v, c.core.failRead(errNoLoader)
@@ -85,48 +92,8 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, err error) {
 	return c.resultOf(r, nil)
 }
 
-// GetOrLoad is Get with load in the place of Options.Load. All callers of a key share the result, so the key must have all
-// that the result depends on. Never query in a transaction, whose rows may be old, or may be rolled back.
-//
-// load runs at most once, on the caller's goroutine, so it may use the request's variables. Its context ends with ctx, or
-// after LoadTimeout, and has only the values of LoadContext. Pass that context to nested reads. A panic reaches this caller,
-// and those that wait get an error. Once ctx has ended, the result is dropped, and one of them queries instead.
-// So use Options.Load for a query that may outlast its requests.
-//
-// The limit of 1,024 running loaders does not apply to load. If nested reads get the request's context and not that of load,
-// a circular read fails only after LoadTimeout.
-//
-// With Fresh or Verify, a hit may call load too. If that fails, it returns the cached value, unless that has expired or
-// was invalidated. After a timeout, no hit calls its function for as long again, and for at least a second.
-// While a hit calls load, other callers get the cached value. But a page whose values all need a refresh is as slow as
-// without a cache, until its deadline is near: a hit does not call load if ctx has less time left than twice what the
-// value's query took. Once the value is about a minute old, and twice as old as Fresh, such a hit tries with half of its time.
-// If that fails, none tries for a minute. Running out of that time does not count as a failure of the source.
-func (c *Cache[K, V]) GetOrLoad(ctx context.Context, key K, load func(ctx context.Context) (V, error)) (v V, err error) {
-	if load == nil {
-		return v, c.core.failRead(errNoFunction)
-	}
-	untyped := func(ctx context.Context, key anyKey) (*record, error) {
-		v, err := load(ctx)
-		return newEntry[K](key, v, err == nil), err
-	}
-	view := c.core.parts.Journal.Sync(ctx)
-	r := c.find(key)
-	if !c.core.mayServe(r, view) {
-		return c.resultOf(c.core.loadOne(ctx, c.keep(key), view, untyped))
-	}
-	if c.core.followsHits && (r.isDue(view.Now) || c.core.isToVerify(r, view.Now)) {
-		r, err = c.core.queryInCall(ctx, r, view, untyped)
-		if err != nil {
-			return v, c.core.failRead(err)
-		}
-	}
-	c.core.countHit(r)
-	return c.resultOf(r, nil)
-}
-
-// GetMany returns the values of those keys that the source has. It queries all that this replica lacks with LoadMany, if
-// there is one. If some keys fail, it returns the other values and a *cluster.KeysError, which has the keys as text.
+// GetMany is [Cache.Get] for many keys, and omits missing rows. It prefers LoadMany. If some keys fail, it returns the
+// other values and a [*cluster.KeysError] with the errors by key text.
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) (map[K]V, error) {
 	if !c.core.hasLoader() {
 		return nil, c.core.failRead(errNoLoader)

@@ -30,14 +30,6 @@ var errAllGaveUp = fmt.Errorf("local: for twice LoadTimeout, each GetOrLoad that
 // maxBatch is how many keys LoadMany gets at most.
 const maxBatch = 1000
 
-// batchSize returns how many keys of a call are loaded at a time.
-func (c *core) batchSize() int {
-	if c.o.LoadMany == nil {
-		return tasks.KeysAtATime
-	}
-	return maxBatch
-}
-
 func (c *core) keysPerQuery() int {
 	if c.o.LoadMany == nil {
 		return 1
@@ -103,7 +95,7 @@ func (c *core) loadOne(ctx context.Context, key anyKey, view journal.View, load 
 
 // loadAll calls add with the record of each read that succeeds.
 func (c *core) loadAll(ctx context.Context, reads []read, view journal.View, add func(*record)) {
-	for batch := range slices.Chunk(reads, c.batchSize()) {
+	for batch := range slices.Chunk(reads, max(c.keysPerQuery(), tasks.KeysAtATime)) {
 		c.load(ctx, batch, view, nil)
 		for _, r := range batch {
 			if r.err == nil {

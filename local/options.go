@@ -24,70 +24,51 @@ const (
 // maxChangeTimeout bounds how long a crash keeps a key out of the cache.
 const maxChangeTimeout = 10 * time.Minute
 
-// Options are the settings of a cache. Get and GetMany need Load or LoadMany, and all else has a default.
-// The functions are called from many goroutines at the same time. In a GetOrLoad they run on the caller's goroutine,
-// so one that hangs holds the call beyond its deadline. LoadContext does so in any miss.
+// Options configure a cache. Their functions are called concurrently. [The reference] has their limits.
+//
+// [The reference]: https://github.com/peercache/peercache/blob/main/docs/reference.md#local-caches
 type Options[K comparable, V any] struct {
-	// Load queries one value. If the source has none, it returns cluster.ErrNotFound or sql.ErrNoRows.
-	// Keep keys out of its errors, because other waiting callers receive them.
-	// Its goroutine is reused, like that of LoadMany, so leave no locked thread or profiler labels behind.
+	// Load queries one value. For a missing row, return cluster.ErrNotFound or sql.ErrNoRows.
+	// Keep keys out of errors, which other callers receive.
 	Load func(ctx context.Context, key K) (V, error)
-	// LoadMany queries up to 1,000 values, and leaves out those that the source lacks. Without Load it also serves Get.
-	//
-	// It must not wait for itself. If it is asked for a row and its parent, and looks the parent up in this cache, that lookup
-	// fails at once, but only while the parent is not cached. Query parents directly, give them their own cache, or use Load.
+	// LoadMany queries up to 1,000 values, and omits missing rows. Without Load it also serves Get.
+	// It must not read keys that it may be loading, such as a row's parent, from this cache.
 	LoadMany func(ctx context.Context, keys []K) (map[K]V, error)
-	// LoadTimeout bounds one query. Default cluster.DefaultLoadTimeout. A loader that ignores its context is abandoned.
+	// LoadTimeout limits one query. Default cluster.DefaultLoadTimeout.
 	LoadTimeout time.Duration
-	// LoadContext makes the context of a loader, before the call returns. Without it, a loader sees none of its caller's
-	// values. Start from context.Background(), and add only copies. All callers of a key get the same value.
+	// LoadContext makes a loader's context, which otherwise has none of the caller's values.
+	// Start from context.Background(), and add only copies.
 	LoadContext func(ctx context.Context) context.Context
 
-	// KeyTags returns tags that follow from the key alone, for ForTags and InvalidateTags. A missing row has them too.
-	// A value with an empty tag is not stored.
+	// KeyTags returns the tags that follow from a key, for ForTags and InvalidateTags. An empty tag prevents caching.
 	KeyTags func(key K) []string
-	// Tags returns further tags of a value. With it, a missing row counts as having every tag, so prefer KeyTags.
+	// Tags returns further tags. With it, invalidating any tag invalidates all missing rows, so prefer KeyTags.
 	Tags func(key K, v V) []string
 
-	// Size is how many entries a replica keeps, DefaultSize by default. With Weigher it is their total weight, and
-	// DefaultWeighedSize by default. A full cache first evicts values that were read only once.
-	// So a crawler evicts popular rows only if it reads each row twice.
-	// Expired and invalidated values are released within about two minutes.
+	// Size limits a replica's entries, or with Weigher their total weight. Default DefaultSize or DefaultWeighedSize.
 	Size int
-	// Weigher returns about how many bytes a value takes. If Size is at least 1 MiB, the cache adds the bytes of the key
-	// and of its own record, also for a missing row. A full cache of that size logs a warning if the weights are too low to be bytes.
+	// Weigher estimates a value's bytes. If Size is at least 1 MiB, the cache adds the key and its own overhead.
 	Weigher func(V) int64
-	// TTL is how long a value is served at most. Each gets up to a tenth less, so that they do not expire together. Default DefaultTTL.
+	// TTL limits how long a value is served. Default DefaultTTL.
 	TTL time.Duration
-	// TTLOf says how long from now a loaded value is good, as for an access token. If TTL is shorter, that counts.
-	// With zero or less, only the callers that wait for the query get the value.
+	// TTLOf shortens TTL for one value, such as an access token. With zero or less, the value is not cached.
 	TTLOf func(key K, v V) time.Duration
-	// Fresh is the age at which a hit reloads a value in the background, less up to a tenth. It must be shorter than TTL.
-	// Until that is done, and if it fails, the old value is served, but never after its time to live or a change that names it.
-	// A failure is logged, and counted in RefreshFailures. The next attempt may follow after a second, and that pause
-	// doubles up to Fresh. By default values are loaded only when there is none. GetOrLoad reloads within its call.
+	// Fresh is the age at which a hit refreshes a value in the background, and must be shorter than TTL.
+	// Until a refresh succeeds, the old value is served, unless it has expired or was invalidated.
 	Fresh time.Duration
-	// NegativeTTL is how long a missing row is remembered. Default DefaultNegativeTTL, or TTL or Fresh if that is shorter;
-	// negative: not at all. With Fresh, set it to TTL, so that a missing row is refreshed and outlasts an outage like a value.
+	// NegativeTTL is how long a missing row is cached; negative means never. The default is the shortest of
+	// DefaultNegativeTTL, TTL and Fresh. With Fresh, set it to TTL, so that missing rows outlast an outage too.
 	NegativeTTL time.Duration
-	// Clone copies a value for each caller. Without it, callers share the value, and must not change it.
+	// Clone copies a value for each caller, who may then modify it.
 	Clone func(V) V
-	// Verify finds values that are stale, as after a write that has forgotten its invalidation. With it, up to one hit a
-	// second is queried again in the background. If no change has named the value ChangeTimeout later, Verify compares
-	// the two. A row that has appeared or vanished differs without a call. A value that differs is dropped on this replica,
-	// and shows in the log, the statistics and the cluster's health. None of these has the key, so log it here.
-	//
-	// Verify must not change its arguments. It reads the value that callers share, so set Clone if they change theirs.
-	// GetOrLoad queries within its call, and only the comparison is in the background.
-	//
-	// A value that is invalidated constantly is never compared. All hits are equally likely to be checked, so a job with many
-	// hits leaves few checks for other requests. Leave Verify off for values that change without an invalidation, such as tokens.
+	// Verify finds forgotten invalidations. Up to one hit a second is queried again, and Verify compares the values
+	// without modifying them. A stale value is dropped and reported without its key, so log the key here.
+	// Leave it off for values that change without an invalidation, such as tokens.
 	Verify func(key K, cached, loaded V) (same bool)
 
-	// ChangeTimeout is the time within which the commit of a Change must take effect. Default DefaultChangeTimeout, at most 10 minutes.
+	// ChangeTimeout is the time within which a Change's commit must take effect. Default DefaultChangeTimeout.
 	ChangeTimeout time.Duration
-	// SourceLag is how far a standby that the loader reads may be behind the primary. For that long after a change,
-	// cluster.ChangedLately tells the loader to read the primary. At most 10 minutes.
+	// SourceLag is how far a standby may lag. For that long after a change, cluster.ChangedLately tells the loader to read the primary.
 	SourceLag time.Duration
 }
 

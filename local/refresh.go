@@ -63,8 +63,7 @@ func (c *core) finishRefresh(r *record, f *flight) {
 	c.refreshes.Finish(c.parts.Namespace, r.key.hash, r.version(), f != nil && f.err == nil, err)
 }
 
-// startAgain starts a new query for the keys of some hits, and returns their flights.
-// They are nil if no place is free.
+// startAgain starts a new query for the keys of some hits, and returns their flights. They are nil if no place is free.
 func (q *query) startAgain(from origin, view journal.View, hits ...*record) []*flight {
 	if q.takePlace(context.Background(), 0, 0) != nil {
 		return make([]*flight, len(hits))

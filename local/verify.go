@@ -81,7 +81,7 @@ func (c *core) compare(cached, loaded *record) {
 	}
 	c.discard(cached)
 	count := c.counts.Local.Differed.Add(1)
-	c.parts.Log.Warn("cluster: a value of a local cache differs from its source, and no change has named it. "+
-		"Look for a write without an invalidation, a late outbox, or a caller that changes a shared value",
+	c.parts.Log.Warn("cluster: a value of a local cache differs from its source, and was not invalidated. "+
+		"Look for a write without an invalidation, a late outbox, or a caller that modifies a shared value",
 		"cache", c.name, "count", count)
 }
