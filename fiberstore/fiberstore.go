@@ -16,7 +16,10 @@
 // With Options.User, a Storage lists and ends the sessions of one user: see [Storage.Sessions] and
 // [Storage.EndSessions]. [Storage.WaitEnd] tells a websocket of a logout.
 //
-// docs/frameworks.md links to example code, and docs/sessions.md explains errors and when sessions are lost.
+// [Frameworks] links to example code, and [Sessions] explains errors and when sessions are lost.
+//
+// [Frameworks]: https://github.com/peercache/peercache/blob/main/docs/frameworks.md#fiber
+// [Sessions]: https://github.com/peercache/peercache/blob/main/docs/sessions.md
 package fiberstore
 
 import (

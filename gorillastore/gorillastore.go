@@ -34,7 +34,9 @@
 // With Store.User, a Store lists and ends the sessions of one user: see [Store.Sessions] and
 // [Store.EndSessions]. [Store.WaitEnd] tells a websocket of a logout.
 //
-// docs/sessions.md explains sliding expiry, errors, and when sessions are lost.
+// [The manual] explains sliding expiry, errors, and when sessions are lost.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/sessions.md
 package gorillastore
 
 import (

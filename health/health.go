@@ -4,9 +4,11 @@
 //	verdict := monitor.Verdict(ctx)
 //
 // Call [Watch] on every node, right after its start. dashboard.New and metrics.NewCollector call it too, and show the
-// same verdict. docs/troubleshooting.md lists the conditions.
+// same verdict. [The manual] lists the conditions.
 //
 // The verdict is about the whole cluster, so do not use it as a readiness probe: all replicas would fail it at once.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/troubleshooting.md#conditions
 package health
 
 // The way of an incident:

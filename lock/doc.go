@@ -25,7 +25,7 @@
 //   - A partition heals, and the merge drops the lock.
 //   - Somebody clears the cache of the locks, or deletes its keys.
 //
-// So if two holders would do harm, let your database check [Lock.Token]. docs/guarantees.md says when
+// So if two holders would do harm, let your database check [Lock.Token]. [The manual] says when
 // tokens rise.
 //
 // # With a quorum
@@ -44,6 +44,8 @@
 // # Upgrades
 //
 // While a member is older than protocol 5.2, taking a lock returns errors.ErrUnsupported.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/guarantees.md#two-holders-of-a-lock
 package lock
 
 // A lock is an entry of a cache with NeverEvict. Each write depends on the version that was read before.

@@ -2,8 +2,11 @@
 //
 //	prometheus.MustRegister(metrics.NewCollector(node))
 //
-// docs/metrics.md lists all metrics, and docs/operations.md says what to watch. Beside this file are
+// The manual lists [all metrics], and says [what to watch]. Beside this file are
 // dashboard.json for Grafana and alerts.yaml for Prometheus.
+//
+// [all metrics]: https://github.com/peercache/peercache/blob/main/docs/metrics.md
+// [what to watch]: https://github.com/peercache/peercache/blob/main/docs/operations.md#what-to-watch
 package metrics
 
 import (

@@ -1,7 +1,7 @@
 // Package outbox lets caches follow PostgreSQL, whoever writes to it. Triggers record the changed keys and tags in
 // the writer's transaction, and a [Follower] on each replica removes them from the caches. Run [Config.SQL] as a
 // migration, and call [Follow] at the start. A follower may clear its caches, so their values must come from a loader.
-// docs/outbox.md is the manual.
+// Start with [the manual].
 //
 // # Why no change is lost
 //
@@ -42,5 +42,8 @@
 //     only if no earlier cache has failed, and a witness saves a Clear only if no earlier cache needs one.
 //
 // Which follower polls plays no part in this. The argument does rely on the cluster: when a member returns that has
-// no registration, the merge must keep deleted entries deleted. docs/guarantees.md has the rare cases where it does not.
+// no registration, the merge must keep deleted entries deleted. [Guarantees] has the rare cases where it does not.
+//
+// [the manual]: https://github.com/peercache/peercache/blob/main/docs/outbox.md
+// [Guarantees]: https://github.com/peercache/peercache/blob/main/docs/guarantees.md
 package outbox

@@ -9,7 +9,7 @@
 //
 // A subscriber gets each message at most once, and those of successive calls in order. It gets all that is published
 // after Subscribe has returned, or else an [ErrGap]. A pause or a partition of up to about 30 s only delays
-// messages. They then keep each publisher's order, and the gap is an [ErrDoubt]. docs/messages.md lists the exceptions.
+// messages. They then keep each publisher's order, and the gap is an [ErrDoubt]. [The manual] lists the exceptions.
 //
 // # The way of a message
 //
@@ -27,4 +27,6 @@
 //   - deliver.go gives it to the subscriptions, and buffer.go keeps it until the subscriber reads it.
 //   - backlogs.go limits all buffers together, and brake.go lets publishers wait for a subscriber. feed.go serves the Redis listener.
 //   - count.go counts subscribers, and client.go has a member publish and count for a client.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/messages.md
 package pubsub

@@ -2,7 +2,7 @@
 // TLS or a Unix socket. A client may connect to any node, and sees the same keys there.
 //
 // Database N is the cache "redis-N". A [Pattern] puts the keys with one prefix into a cache of
-// their own, where Go code sees them too. docs/redis.md lists the commands, and all differences
+// their own, where Go code sees them too. [The manual] lists the commands, and all differences
 // from Redis.
 //
 // PUBLISH and SUBSCRIBE use the channels of package pubsub, so Go code and Redis clients hear each other.
@@ -27,4 +27,6 @@
 //
 // closing.go names the reason for each connection that the server ends. monitor.go finds clients that do not read,
 // matches.go patterns without a key, and rewrites.go deleted keys that are written again and again.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/redis.md
 package redisfront

@@ -42,7 +42,8 @@ type Stats struct {
 	// Stalled counts the clients that have not read their messages or replies for some seconds now.
 	Stalled int `json:"stalled"`
 	// Closed counts the connections that the server has closed or refused, by the reasons that
-	// docs/metrics.md lists. Each is in Errors too.
+	// the manual lists. Each is in Errors too.
+	// See https://github.com/peercache/peercache/blob/main/docs/metrics.md#metrics-of-the-redis-listener
 	Closed map[string]uint64 `json:"closed"`
 	// Unmatched has the cache of each pattern. It is true if no key has ever matched the pattern on any node,
 	// although clients of this server write other keys.

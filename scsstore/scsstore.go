@@ -16,7 +16,7 @@
 // With Options.User, a Store lists and ends the sessions of one user: see [Store.Sessions] and
 // [Store.EndSessions]. [Store.WaitEnd] tells a websocket of a logout.
 //
-// docs/sessions.md has a complete service. It also explains idle timeouts, errors, and when sessions
+// [The manual] has a complete service. It also explains idle timeouts, errors, and when sessions
 // are lost.
 //
 // # Working with scs
@@ -27,6 +27,8 @@
 // SessionManager.Iterate visits the sessions of all replicas, and its function may call Destroy. It
 // reads every session into memory first. With SessionManager.HashTokenInStore, scs 2.9 hashes the tokens
 // of Iterate a second time, whatever the store is. Destroy then returns nil, but the session stays.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/sessions.md
 package scsstore
 
 import (

@@ -39,6 +39,8 @@
 // be signed in. They continue if their context is canceled, as when the client has left, but end at
 // its deadline.
 //
-// A token is as good as a password, so this package never logs one. docs/sessions.md says how to list
+// A token is as good as a password, so this package never logs one. [The manual] says how to list
 // and end the sessions of a user.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/sessions.md#a-users-sessions
 package session

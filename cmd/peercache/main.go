@@ -5,7 +5,7 @@
 //	peercache -name n2 -bind 127.0.0.1:7956 -http off -redis unix:/run/peercache.sock -join 127.0.0.1:7946
 //
 // It has all flags of demo-node, and its HTTP interface, web page and commands "status" and "health". Each flag
-// is also an environment variable; -h lists both. docs/reference.md and docs/redis.md are the manual.
+// is also an environment variable; -h lists both. The manual has [a reference] and [a page for Redis clients].
 //
 // The commands get, set, delete, keys, caches, clear and invalidate work on the caches of a running cluster:
 //
@@ -36,6 +36,9 @@
 // It obeys SIGTERM but ignores SIGINT, because a terminal also sends SIGINT to the parent, which still needs the node.
 //
 // Set KillMode=mixed in the parent's systemd unit. The node reports nothing to that unit.
+//
+// [a reference]: https://github.com/peercache/peercache/blob/main/docs/reference.md
+// [a page for Redis clients]: https://github.com/peercache/peercache/blob/main/docs/redis.md
 package main
 
 import "github.com/peercache/peercache/cmd/internal/daemon"

@@ -1,6 +1,8 @@
 // Package lockmetrics gives Prometheus the figures of a lock.Locker.
 //
-// docs/metrics.md lists the metrics.
+// [The manual] lists the metrics.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/metrics.md#metrics-of-locks
 package lockmetrics
 
 import (

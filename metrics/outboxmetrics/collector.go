@@ -1,6 +1,8 @@
 // Package outboxmetrics gives Prometheus the figures of an outbox.Follower.
 //
-// docs/metrics.md lists the metrics.
+// [The manual] lists the metrics.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/metrics.md#metrics-of-the-outbox
 package outboxmetrics
 
 import (

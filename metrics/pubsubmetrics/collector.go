@@ -1,6 +1,8 @@
 // Package pubsubmetrics gives Prometheus the figures of a pubsub.Bus.
 //
-// docs/metrics.md lists the metrics.
+// [The manual] lists the metrics.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/metrics.md#metrics-of-messages
 package pubsubmetrics
 
 import (

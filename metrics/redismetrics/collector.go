@@ -1,7 +1,9 @@
 // Package redismetrics gives Prometheus the figures of a Redis listener. It is apart from package
 // metrics, so that an application without such a listener does not depend on it.
 //
-// docs/metrics.md lists the metrics.
+// [The manual] lists the metrics.
+//
+// [The manual]: https://github.com/peercache/peercache/blob/main/docs/metrics.md#metrics-of-the-redis-listener
 package redismetrics
 
 import (
