@@ -127,8 +127,9 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	}
 }
 
-// 2 confirms a deletion of its older backup 3, drops 3, and is paused before the next term. 3's copy has the
-// term of the copy that 2 drops, so it must have the deletion.
+// Owner 2 confirms a Delete that came with an offer, as a backup of an older version sends it. Node 2 then removes its
+// backup 3 from the table, is paused before the next term begins, and drops its own copy. The copy on node 3 has the
+// same term and takes its place, so it must contain the deletion.
 func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
 	const deletion, read = 1, 2
 	c := newStoreCluster(t)

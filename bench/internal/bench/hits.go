@@ -30,7 +30,7 @@ func hits(ctx context.Context, r *Run) error {
 	return r.compareGets(ctx, local.Names(), local.Base, entries, hitCallers)
 }
 
-// misses measures one caller, who asks a full cache for ever new keys.
+// misses measures cache misses. One goroutine reads from a full cache, and uses a new key for each read.
 func misses(ctx context.Context, r *Run) error {
 	return r.compareGets(ctx, local.MissNames(), local.OtterMiss, 10_000, []int{1})
 }

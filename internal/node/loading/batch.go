@@ -80,8 +80,11 @@ func (ls *Loads) startBatch(ctx context.Context, by *caller, batch []*Load) (awa
 	return awaited
 }
 
-// askAgain asks for awaited keys without waiting. So those whose loads have stored nothing get their turns together.
-// If the last results were marked, no key waits for another reader any more, who could not pass its result on.
+// askAgain asks the owners once more for keys that other readers were loading, and does not wait for those readers.
+// Keys that still have no value then get their load leases at the same time, and can share one batch.
+//
+// marked says that the last results were soft-locked. Another reader could not share such a result, so a key that
+// another reader is still loading is loaded here too, without a lease.
 func (ls *Loads) askAgain(ctx context.Context, by *caller, awaited []*Load, marked bool) {
 	if len(awaited) == 0 {
 		return
