@@ -163,11 +163,11 @@ type Config struct {
 	// Default 15 s, at most an hour, and never less than Failover. Negative: none, so each side of a partition goes on
 	// after about 2 s. Give all nodes the same value.
 	Patience time.Duration
-	// Fence prevents old values while the network is split, or after a process was stopped
+	// Fence sets a quorum, which prevents stale reads in a network partition, or after a process was paused
 	// for long. A node serves only while this many members, itself included, have answered
-	// it within the last FenceFor. Otherwise every call returns ErrUnavailable. For a Get
-	// that is an ErrNotFound too. A loader still runs, and its value is not kept. docs/guarantees.md
-	// has the rare stale reads that remain. Default 0: off. At most MaxFence.
+	// it within the last FenceFor. Otherwise its calls return ErrUnavailable. For a Get
+	// that is an ErrNotFound too. A loader still runs, and its value is not kept. Default 0: off. At most MaxFence.
+	// Rare stale reads remain: https://github.com/peercache/peercache/blob/main/docs/guarantees.md#stale-reads
 	//
 	// Set it to more than half of the largest number of nodes that ever run together, on
 	// all nodes or on none. Nodes with and without a fence do not join each other. The
@@ -186,7 +186,8 @@ type Config struct {
 	// DataDir is a directory of this node alone. If all nodes have one, a graceful stop of all of them loses nothing: each
 	// saves its entries in Leave, and the next Start restores them. Nothing is written while the node serves, so a crash
 	// of all nodes still empties the cache. A file is not used if another node has served since it was made, and has
-	// lost its memory. It is then set aside. docs/restart.md has the rules. A client ignores it. Default: none.
+	// lost its memory. It is then set aside. A client ignores it. Default: none.
+	// The manual has the rules: https://github.com/peercache/peercache/blob/main/docs/restart.md
 	DataDir string
 	// DataWait is how long Start waits for the nodes that stopped with this one, in addition to its 30 s. After that
 	// the node serves without its file, unless DataTrust allows it. Default 1 min.

@@ -18,15 +18,15 @@ const (
 
 // DataWaiting says what a starting node with a data directory waits for. See Config.OnDataWait.
 type DataWaiting struct {
-	// Nodes are the names of the nodes that stopped with this one, and have not come.
+	// Nodes names the nodes that stopped with this one and have not returned.
 	Nodes []string `json:"nodes,omitempty"`
-	// Clock is true if the node waits for its clock to be set, because the file is from the future.
+	// Clock is true if the snapshot is dated in the future, so the node waits for its clock to be set.
 	Clock bool `json:"clock,omitempty"`
-	// Until is when the wait is over, at the latest.
+	// Until is the latest end of the wait.
 	Until time.Time `json:"until,omitzero"`
-	// File is the name of this node's file, for Config.DataOverride. It is empty if the node has no file.
+	// File names this node's snapshot, if it has one, for Config.DataOverride.
 	File string `json:"file,omitempty"`
-	// Trusted is true if the node will use its file after the wait. Otherwise it will set the file aside.
+	// Trusted is true if the node will load its snapshot after the wait, instead of setting it aside.
 	Trusted bool `json:"trusted,omitempty"`
 }
 

@@ -14,20 +14,20 @@ import (
 	"github.com/peercache/peercache/internal/typed"
 )
 
-// ConfigFromEnv returns a Config from the environment variables that the program peercache reads too. Between
-// machines, set these:
+// ConfigFromEnv reads a Config from environment variables. Between machines, set these:
 //
 //	PEERCACHE_BIND=:7946
 //	PEERCACHE_PEER=:7947
 //	PEERCACHE_JOIN=shop-peers
 //	PEERCACHE_SECRET=…
 //
-// Every field with a flag in docs/reference.md has a variable, such as PEERCACHE_NEAR_TTL for NearTTL. A variable that is
-// unset or empty leaves its field zero. PEERCACHE_BACKUPS=0 means no backups. The secrets may also be in the file that
-// PEERCACHE_SECRET_FILE names, which is read only once. Those after the first are the OldSecrets.
+// Each of [the node's flags] has a variable, such as PEERCACHE_NEAR_TTL. An unset or empty variable leaves its field
+// zero. PEERCACHE_SECRET_FILE is read only once. Logger is slog.Default(), which gets a warning if a variable seems
+// misspelt.
 //
-// Logger is slog.Default(). It gets a warning if a variable seems misspelt, or if PEERCACHE_JOIN is missing.
-// You may change the result before you give it to Start, which checks that the fields fit together.
+// An error names the invalid variable. [Start] checks that the fields fit together.
+//
+// [the node's flags]: https://github.com/peercache/peercache/blob/main/docs/reference.md#settings
 func ConfigFromEnv() (Config, error) {
 	c := Config{Logger: slog.Default()}
 	if err := c.readVariables(); err != nil {
@@ -99,17 +99,17 @@ func (c *Config) options() []settings.Option {
 		settings.New("zone", "", "what may fail together with this node, such as its availability zone or its machine; backups go to other zones; of a list with commas, the first that is not empty", settings.FirstOf(&c.Zone)),
 		settings.New("memory", "256MiB", "memory for keys, values and their overhead; 512MiB, 512Mi and 512m are the same, and MB is 1000 kB", settings.Size(&c.Memory)),
 		settings.New("max-value", "", "the longest value, up to 16MiB; the lowest of all nodes counts, and a node with a lower one than all others cannot join (default: 1MiB, and for a client that of the members)", settings.UnlessEmpty(settings.ValueSize(&c.MaxValue, maxValueLimit))),
-		settings.New("near-ttl", "", "how long the node keeps copies of other nodes' entries; 0 for none (default: until they change, and 5s if they often do)", settings.UnlessEmpty(settings.DurationOrNone(&c.NearTTL, MaxNearTTL))),
+		settings.New("near-ttl", "", "how long the node keeps near copies of other nodes' entries; 0 for none (default: until they change, and 5s if they often do)", settings.UnlessEmpty(settings.DurationOrNone(&c.NearTTL, MaxNearTTL))),
 		settings.New("failover", "", "how long writes wait while a member hangs, from 1s to 15s; the largest of all nodes counts (default: 2.5s, and 5s with over 16 members)", settings.UnlessEmpty(settings.Duration(&c.Failover, MinFailover, MaxFailover))),
 		settings.New("patience", "", "how long a node that hears less than half of the members waits before it goes on alone; off for no wait (default: 15s)", settings.UnlessEmpty(settings.DurationOrNone(&c.Patience, MaxPatience))),
 		settings.New("fence", "0", "quorum: how many members, with this one, a node must reach to serve; more than half of all; 0 for no quorum", settings.Number(&c.Fence, 0, MaxFence)),
 		settings.New("min-members", "1", "how many members, with this one, /readyz needs to answer 200", settings.Number(&c.MinMembers, 1, MaxFence)),
 		settings.New("request-timeout", DefaultRequestTimeout.String(), "how long a call may take; the same on all nodes", settings.Duration(&c.RequestTimeout, time.Millisecond, time.Hour)),
-		settings.New("data-dir", "", "folder of this node alone, in which it keeps its entries across an orderly stop of all nodes", settings.FolderName(&c.DataDir)),
+		settings.New("data-dir", "", "directory for this node alone, in which it saves a snapshot when all nodes stop gracefully", settings.FolderName(&c.DataDir)),
 		settings.New("data-wait", "1m", "how long the node waits at its start for the nodes that stopped with it; then it serves without its saved entries, unless -data-trust allows them", settings.Duration(&c.DataWait, time.Millisecond, 24*time.Hour)),
 		settings.New("data-trust", "0", "for how long after a stop the nodes serve with their saved entries although a node that stopped with them is missing; 0 or off for never", settings.Duration(&c.DataTrust, 0, 365*24*time.Hour)),
 		settings.New("data-max-age", "24h", "how old saved entries may be", settings.Duration(&c.DataMaxAge, time.Second, 365*24*time.Hour)),
-		settings.New("data-override", "", "a saved file as the log names it: use it although nodes are missing, which may bring back what these have deleted", settings.Text(&c.DataOverride)),
+		settings.New("data-override", "", "name of a snapshot, from the log: use it although nodes are missing, which may bring back what they have deleted", settings.Text(&c.DataOverride)),
 	}
 }
 

@@ -29,7 +29,7 @@
 //
 // A call that returns nil has done its work. Once a write has returned nil, no node serves an older
 // value, but the cache may forget a value at any time: [ErrNotFound] is always possible. One node may
-// crash without a loss, because each entry has a backup while there is room. docs/guarantees.md says
+// crash without a loss, because each entry has a backup while there is room. [Guarantees] says
 // what other failures do, above all a network partition.
 //
 // # What every service needs
@@ -44,7 +44,7 @@
 // # In front of a database
 //
 // Let a loader fill the cache, and commit inside [Node.Change]. No read that begins after the commit then returns the
-// old row, even if the replica dies at once. docs/guarantees.md has the exceptions. There are two kinds of cache:
+// old row, even if the replica dies at once. [Guarantees] has the exceptions. There are two kinds of cache:
 //
 //   - For cheap queries, use a local cache, from package local. Each replica keeps its own values and runs its own
 //     queries, and a change invalidates the values on all replicas.
@@ -59,12 +59,12 @@
 //	err = node.Change(ctx, commit, users.ForKeys(42), reports.ForKeys("sales"))
 //
 // For contended rows, call [Node.BeginChange] before the transaction, so that it waits for slow replicas without row locks.
-// docs/database.md has the recipes. If other programs write to your PostgreSQL, use package outbox.
+// [Caching a database] has the recipes. If other programs write to your PostgreSQL, use package outbox.
 //
 // # For failures
 //
 // After [ErrUnavailable] or a [PartialError], a write may still take effect. These settings change what a
-// failure costs, and docs/operations.md explains them:
+// failure costs, and [Operations] explains them:
 //
 //   - A replica hangs: with [Options].WaitForFailover, calls wait instead of failing.
 //   - Several replicas crash together: [Config].Backups and [Config].Zone keep their entries.
@@ -78,7 +78,7 @@
 //
 // # For other tasks
 //
-// docs/guide.md has examples.
+// [The guide] has examples.
 //
 //   - Read or store many values at once: [Cache.GetMany], [Cache.SetMany].
 //   - Give one call its own loader: [Cache.GetOrLoad].
@@ -100,4 +100,9 @@
 // They are [Cache.CountRefused], [Cache.CountUndecodable], [Node.Ask], [Node.Handle],
 // [Node.OnLeave], [Node.Delete], [Node.CacheNames], [Node.MaxValue], [Node.Where], [Node.Holders],
 // [Node.Ring], [Node.HotKeys], [Version.Number], and [Observer] with its [Step].
+//
+// [Guarantees]: https://github.com/peercache/peercache/blob/main/docs/guarantees.md
+// [Caching a database]: https://github.com/peercache/peercache/blob/main/docs/database.md
+// [Operations]: https://github.com/peercache/peercache/blob/main/docs/operations.md
+// [The guide]: https://github.com/peercache/peercache/blob/main/docs/guide.md
 package cluster

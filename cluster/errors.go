@@ -30,7 +30,8 @@ var (
 	// Nothing was stored.
 	ErrFull = failure.ErrFull
 	// ErrUnavailable says that the owner of a key, or one of its backups, did not answer
-	// before the deadline. A Set or a Delete that returned it may still take effect. The
+	// before the deadline, or that this node was paused or reaches too few members.
+	// A Set or a Delete that returned it may still take effect. The
 	// error is a context.DeadlineExceeded too if time ran out, and a context.Canceled if the
 	// context was cancelled.
 	ErrUnavailable = miss.ErrUnavailable

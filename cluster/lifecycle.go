@@ -12,8 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node"
 )
 
-// Node is one member of the cluster, or a client of it, inside the application. All its methods
-// may be called from any goroutine.
+// Node is a member or a client of the cluster. It is safe for concurrent use.
 type Node struct {
 	nodeRef
 }
@@ -21,20 +20,18 @@ type Node struct {
 // nodeRef lets node.Of find the node behind a Node. Its name keeps it out of the API.
 type nodeRef = node.Handle
 
-// Start starts a node and returns when it serves. Without Join and Discover that is at once.
-// With Join it first finds the others and takes over its share. If none of them runs, or their
-// name does not exist, it starts alone after JoinWait. It waits 5 s for an address that accepts
-// connections and hangs up, as a proxy does for a node that has not started.
+// Start starts a node, and returns once it has joined the cluster, even if it lacks its quorum. A member takes over its
+// share of the entries as it joins. If no node in Config.Join runs, or their DNS name does not exist, a member starts
+// alone after Config.JoinWait. A client never does.
 //
-// Start returns an error if a member refuses the node and no other lets it in, if one accepts
-// connections but does not answer, or if the DNS server or Discover fails. The error has the result for each
-// entry of Join. A majority of starting nodes first waits a few seconds for a refuser to exit.
-// A client returns when it has the members' table, and never starts alone.
+// Start fails if a member refuses the node and no other admits it, if one accepts connections but does not answer, or
+// if the DNS server or Discover fails. The error lists what each address answered: see [troubleshooting]. Start also
+// gives up after [30 s without progress], or when ctx ends, and first hands back any entries.
 //
-// ctx bounds only the start. Start gives up after 30 s without progress, and its error says what was slow. While
-// entries keep arriving, it may take 10 minutes more. A DataDir adds DataWait to both times.
-// A node that gives up hands back what it has taken over, as Leave does. It does so even after ctx has ended, because it may have the only copies.
-// After an error nothing is left running.
+// After an error, nothing is left running. After success, ctx has no effect.
+//
+// [troubleshooting]: https://github.com/peercache/peercache/blob/main/docs/troubleshooting.md#a-node-does-not-start
+// [30 s without progress]: https://github.com/peercache/peercache/blob/main/docs/reference.md#timing
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	stuckAt := time.Now().Add(cfg.startTime())
 	ctx, cancel := context.WithDeadline(ctx, stuckAt.Add(node.ProgressFor))
@@ -100,71 +97,56 @@ func (n *Node) PeerAddr() string {
 	return node.Of(n).PeerAddr()
 }
 
-// Ready returns nil while the node takes its full part. Otherwise it says why not: the node
-// is joining, leaving or closed, or too few members answer for
-// Config.Fence. It may also have found fewer members than Config.MinMembers, or be alone because the
-// others keep refusing it. Or other nodes cannot reach it at the addresses that it advertises, see
-// Config.Advertise. It takes some seconds to find that out. A client is ready while a member serves it.
+// Ready returns nil if the node should get traffic. Use it for your readiness probe. A client is ready while a member
+// serves it.
 //
-// A lone node is not ready if every seed has characters that no host name has, as in "${PEERS}", or one has only those, as in
-// "{{ peers }}". Nor is it ready if it listens on loopback and a seed is on another host. An unresolved name alone leaves it ready.
+// Otherwise the error gives [the reason], for example that the node is leaving, has no quorum, or cannot be reached by
+// the others. Without Config.Fence, a node stays ready while it waits for silent members, so that an overload does not
+// take all replicas out of the load balancer.
 //
-// A node without the fence stays ready while it waits for silent members, so that a rush does not take all replicas out of
-// the load balancer. With the fence or without Config.Patience, it is not ready for a moment after a pause.
+// [the reason]: https://github.com/peercache/peercache/blob/main/docs/troubleshooting.md#a-node-is-not-ready
 func (n *Node) Ready() error {
 	return node.Of(n).Ready()
 }
 
-// SetSecrets replaces Config.Secret and Config.OldSecrets while the node runs. Two nodes can
-// talk if they have one secret in common. So change the secret in two rounds: first give each
-// node the new secret, with the old one in old. When all nodes have that, give each the new
-// secret alone. The node then closes its connections to peers that know only the old one.
+// SetSecrets replaces Config.Secret and Config.OldSecrets while the node runs. Two nodes can talk if they have one
+// secret in common. So first give every node the new secret and the old one, and then give each only the new one. The
+// node then disconnects peers that know only the old one.
 func (n *Node) SetSecrets(secret string, old ...string) error {
 	return node.Of(n).SetSecrets(secret, old...)
 }
 
-// OnLeave makes Leave call f before the node refuses calls. That is after the handover, or before it on the
-// last node. A server that passes requests on to the node can finish them there, and close its connections.
+// OnLeave makes [Node.Leave] call f before the node refuses calls, so that a server can finish its requests. Call
+// remove to unregister f.
 //
-// All such functions run at the same time. Leave waits for them until their context ends. If all other
-// members have left meanwhile, no call can succeed, and the context has ended already. Close calls none.
-//
-// The returned function takes f back.
+// All such functions run concurrently, after the handoff, or before it on the last node. Leave waits for them until
+// their context ends, which may have happened already. Close does not call them.
 func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
 	return node.Of(n).OnLeave(f)
 }
 
-// Leave hands this node's entries over to the others, says goodbye and closes the node. The
-// node answers calls until the others have everything. After that its methods return
-// ErrClosed, and its entries are freed.
+// Leave shuts the node down gracefully. The node finishes its background session saves and invalidations, and serves
+// until it has handed its entries off to the other members. It then frees its ports, and its caches return [ErrClosed].
 //
-// Leave returns when the node's addresses are free, so that its successor can start, or when
-// ctx ends (after 30 s at most). It waits up to 500 ms more for the entries to be freed.
-// Its error says what was not handed over. Some goroutines may still be ending: Close waits
-// for them. Leave may be called several times and from any goroutine. Only the first call's
-// ctx bounds the work.
+// Pass a new context, because with one that has ended, nothing is handed off. Leave takes at most 30 s, plus the time
+// to save a snapshot. If you call it again, only the first call's ctx limits the work.
 //
-// Give it a context of its own with a timeout. The context that told the application to
-// stop has ended, so with that one nothing is handed over. If the node gives up entries, it logs
-// how many. So does the last node of a cluster, whose Leave returns nil.
+// If Leave returns nil, the other members have the entries, or they are in a snapshot because [all nodes stop] with a
+// Config.DataDir. However, the last nodes of a cluster without DataDir return nil and only log the loss. A node also
+// counts as the last once all others have been silent for Config.Patience.
 //
-// A node is not the last one while other members are silent and Config.Patience lasts. It goes on serving until one is
-// back, and returns an error if its time ends first.
+// An error says what is unfinished, for example because [other members are silent]. Entries without a backup may then
+// be lost, and an unfinished invalidation may leave a stale value. The node shuts down anyway, so log the error and
+// exit. With a DataDir, first call [Node.Close], which waits for a snapshot that is still being saved.
 //
-// With Config.DataDir, the node first serves on for about 2 s, but for a quarter of its time at most. If all
-// members are told to leave meanwhile, each saves its entries instead. Saving may take for as long as ctx allows, also
-// beyond the 30 s. The error says if it failed, or was not over when ctx ended. In that case the save goes on: Close
-// waits for it, and so does a second call of Leave, which returns its result.
-//
-// First of all, Leave sends the saves that session stores have in the background, for half of its time at most.
-// In that time it also finishes failed removals (see Cache.Delete). Its error says if any of this is left.
-// A client has nothing else to hand over. It closes after the functions of OnLeave.
+// [all nodes stop]: https://github.com/peercache/peercache/blob/main/docs/restart.md#stopping
+// [other members are silent]: https://github.com/peercache/peercache/blob/main/docs/guarantees.md#trouble-during-a-deploy
 func (n *Node) Leave(ctx context.Context) error {
 	return node.Of(n).Leave(ctx)
 }
 
-// Close stops the node at once, without handing anything over. It frees the entries, also if the
-// application keeps the Node or a Cache. It is safe to call it several times.
+// Close stops the node at once, without a handoff. It frees the entries, and waits for the node's goroutines. It is
+// safe to call it again, or after Leave.
 func (n *Node) Close() error {
 	return node.Of(n).Close()
 }

@@ -8,46 +8,33 @@ import (
 	"github.com/peercache/peercache/internal/node"
 )
 
-// Keys lists the keys that have a value, over the whole cluster and in no useful order. It gets them
-// page by page, with the promises of KeysPage. The loop may call the cache, also to delete keys. After
-// an error the list is incomplete, and the loop ends.
+// Keys lists the keys that have a value in the whole cluster, in no particular order, with the guarantee and the errors
+// of [Cache.KeysPage]. The loop may call the cache. An error ends the loop, and the list is then incomplete.
 //
-// A listing asks every member, and takes longer the more entries all caches hold. Just after a partition or a pause,
-// it may include deleted keys.
+// Keys asks every member, and takes longer the more entries all caches hold.
 func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return c.cache.Core().Keys(ctx)
 }
 
-// KeysPage returns some keys that have a value, and the cursor of the next page. The first cursor
-// is 0, and the list ends when next is 0 again. A page before that may be short, or even empty. A
-// cursor is below 2^48, works on any node, and never expires.
+// KeysPage returns up to count keys that have a value, and the next page's cursor. A count of 0 means 1,000. Start with
+// cursor 0, and continue until next is 0, even after an empty page. A cursor is below 2^48, works on any node, and
+// never expires.
 //
-// The pages have each key exactly once that has a value from the first call to the last. That holds
-// while members join, leave and crash. A key that is set or removed meanwhile is listed once or not at
-// all. A listing sends no values, runs no loader, and does not count as a use of the entries.
-// It includes a key that its owner has evicted, while a backup or a near copy has the value. So a
-// loop that deletes the listed keys leaves no copy behind.
+// A key that has a value throughout the listing appears exactly once, even while members join, leave and crash. Other
+// keys appear at most once. Backups and near copies count, so deleting the listed keys leaves no copy behind. Just
+// after a partition or a pause, deleted keys may appear.
 //
-// A page has at most count keys: 1,000 if count is 0, and never over 10,000 or 1 MiB. Only keys whose
-// hashes agree in 48 bits can exceed that, because they stay together.
-//
-// If a member does not answer in time, if only silent members have some keys (see Config.Patience), or if
-// this node is below Config.Fence, the error is an ErrUnavailable.
-// If a member is too old to list keys, it is an errors.ErrUnsupported. After an error,
-// next is the cursor that was given, so the call can be repeated.
+// After [ErrUnavailable], repeat the call with the same cursor. [errors.ErrUnsupported] means that a member needs an
+// upgrade.
 func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {
 	return c.cache.Core().KeysPage(ctx, cursor, count)
 }
 
-// KeysWithTag lists the keys whose values have a tag, with the promises and the errors of Keys. Every
-// member is asked. The first call for a cache makes each build an index of its tags, and later calls are quick.
+// KeysWithTag is like [Cache.Keys] for the values that have a tag. The first call makes every member index the cache's
+// tags, and later calls are quick. For values that were stored without tags, see Options.BackfillTags.
 //
-// A loop that deletes the listed keys leaves no copy behind. Unlike InvalidateTags, the loop can spare
-// a key, and Options.KeepDeleted refuses no new key afterwards. For that, a node that is late with its
-// data directory leaves out the entries with this tag that the listing has not found. After Config.Patience, the loop misses a key that only
-// a paused member has, or one behind a partition. InvalidateTags and the session stores reach those too.
-//
-// For values that were stored without tags, see Options.BackfillTags.
+// Deleting the listed keys lets you spare some, and does not make Options.KeepDeleted refuse new keys. But unlike
+// [Cache.InvalidateTags], it misses keys whose holders have been unreachable for longer than Config.Patience.
 func (c *Cache[V]) KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error] {
 	return c.cache.Core().KeysWithTag(ctx, tag)
 }
@@ -59,11 +46,9 @@ type KeyCount struct {
 	MeanTTL  time.Duration // what these have left on average
 }
 
-// CountKeys returns a count for each of the named caches, of which there may be 1,024. It lists no key, so it
-// is cheap however many there are. On a node with over 16,384 entries, a key may count for up to 32 s after it has
-// expired or its tag was invalidated.
-//
-// A slot's last backup counts for a silent owner. If nobody counts a slot, CountKeys returns ErrUnavailable and no counts.
+// CountKeys counts the keys of up to 1,024 caches, cheaply and without listing them. A key may still count for 32 s
+// after it has expired or its tag was invalidated. If no holder of some keys answers, CountKeys returns
+// [ErrUnavailable] and no counts.
 func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
 	counted, err := node.Of(n).Listings.CountKeys(ctx, caches...)
 	if err != nil {

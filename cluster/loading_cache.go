@@ -15,25 +15,21 @@ import (
 
 var errNoLoader = errors.New("cluster: Get and GetMany of a NewLoadingCache need Options.Load or LoadMany: set one, or call GetOrLoad")
 
-// NewLoadingCache opens a shared cache in front of a database. It is like [NewCache],
-// but has the defaults of package local, and its own codec:
+// NewLoadingCache opens a shared cache in front of a database. It is like [NewCache], with these defaults:
 //
 //   - LoadContext: a loader sees none of its caller's context values, such as a transaction.
-//   - Codec: [AllFields]. A []byte or a string is stored as it is. [Add] does not work in such a cache.
-//   - TTL: an hour. With TTLOf or Fresh there is no default, and Fresh alone logs a warning.
-//   - NegativeTTL: a minute, or TTL or Fresh if that is shorter. So name the key of an inserted row in its Change too.
+//   - Codec: [AllFields], with which [Add] does not work.
+//   - TTL: an hour, or none with TTLOf or Fresh.
+//   - NegativeTTL: a minute at most, so inserts need a Change too.
 //   - ChangeTimeout: 5 s, which allows [Node.Change].
 //
-// Without Options.Load and LoadMany, use [Cache.GetOrLoad]. Get and GetMany then fail.
+// A negative duration turns an option off, except LoadTimeout. Without Load and LoadMany, use [Cache.GetOrLoad],
+// because Get and GetMany fail. A loader's sql.ErrNoRows becomes [ErrNotFound], but from LoadMany it is a failure.
 //
-// A negative duration turns its option off, except LoadTimeout, which cannot be off.
-// If Load or the function of a GetOrLoad returns sql.ErrNoRows, the source has no value, and the callers get [ErrNotFound].
-// From LoadMany that error is a failure, because it does not say which key is missing.
+// NewLoadingCache returns an error for a type that AllFields cannot store. Moving a cache here from NewCache takes
+// [two deploys].
 //
-// NewLoadingCache refuses a type of which AllFields could keep only the zero value. If just some values cannot be
-// kept, these are returned but not stored, and CacheStats.NotStored counts them.
-//
-// Moving a running cache here from NewCache takes two deploys, which docs/reference.md describes.
+// [two deploys]: https://github.com/peercache/peercache/blob/main/docs/reference.md#loaders-under-newcache
 func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if n == nil {
 		return nil, errors.New("cluster: NewLoadingCache needs a node")

@@ -16,8 +16,8 @@ type Member struct {
 	Zone   string `json:"zone,omitempty"` // see Config.Zone
 }
 
-// Members lists all members by name, this node included. A member that was lost is listed as
-// dead for a minute, unless it is back. Clients are not listed.
+// Members lists all members by name, including this node but no clients. A failed member is listed as dead for a
+// minute.
 func (n *Node) Members() []Member {
 	var list []Member
 	for _, m := range node.Of(n).Members() {
@@ -26,13 +26,13 @@ func (n *Node) Members() []Member {
 	return list
 }
 
-// Ring returns how many slots each member owns by the table. The keys are the members' names.
+// Ring returns how many slots (shards) each member owns, by its name.
 func (n *Node) Ring() map[string]int {
 	return node.Of(n).Ring()
 }
 
-// Holders returns the names of the members that hold a slot by the table: its owner, and then
-// its backups, which may include an extra one (see Stats.SlotsExtra). Slots are numbered from 0, see Stats.Slots.
+// Holders returns the names of a slot's owner and then its backups, including any extra backup. Slots are numbered from
+// 0.
 func (n *Node) Holders(slot int) []string {
 	return node.Of(n).Holders(slot)
 }
@@ -43,11 +43,11 @@ type EventKind uint8
 const (
 	// MemberJoined: a member serves, or is back.
 	MemberJoined EventKind = iota + 1
-	// MemberLeft: a member has left in order.
+	// MemberLeft: a member has left gracefully.
 	MemberLeft
-	// MemberFailed: a member does not answer any longer.
+	// MemberFailed: a member no longer answers.
 	MemberFailed
-	// HandedOver: new owners and their backups have all slots that this node has lost.
+	// HandedOver: this node's handoff of slots to new owners and their backups is complete.
 	HandedOver
 )
 
@@ -77,9 +77,8 @@ type Event struct {
 	_ struct{} // literals must name their fields, so that fields can be added
 }
 
-// Events returns a channel with all events from now on, and a function that closes it. It is
-// also closed with the node. A listener that is more than 256 events behind misses the
-// oldest.
+// Events returns a channel of all later events, and a function that closes it. Closing the node closes it too. A
+// listener that is over 256 events behind misses the oldest.
 func (n *Node) Events() (<-chan Event, func()) {
 	return node.Events(node.Of(n), eventOf)
 }

@@ -7,12 +7,11 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 )
 
-// Observer is told of the steps of a call, to trace it over all nodes. Package tracing has one for
-// OpenTelemetry. Reads that the node's own memory answers are not observed: Stats counts them.
+// Observer traces the steps of calls across nodes, except reads that the node's own memory answers. Package tracing has
+// one for OpenTelemetry.
 type Observer interface {
-	// Begin is called when a step begins. It returns the context of all that is part of the step,
-	// and a function that is called once when the step ends, or nil. Both must return soon, and
-	// any goroutine may call them. An error of a loader may have a key in its text.
+	// Begin starts a step. It returns the step's context, and nil or a function to call once at the step's end. Both must
+	// be quick and safe for concurrent use. A loader's error may contain a key.
 	Begin(ctx context.Context, s *Step) (context.Context, func(error))
 }
 
@@ -22,8 +21,8 @@ type Step struct {
 	Name  string // what is done: "get", "set" and so on
 	Cache string // of a StepCall and a StepLoad
 	Peer  string // the name of the other node, of a StepRequest and a StepServe
-	// Trace goes with a request to the other node. In a StepRequest Begin may set it, to MaxTrace
-	// bytes at most. The StepServe has it then.
+	// Trace carries up to MaxTrace bytes to the other node. Begin may set it in a StepRequest, and gets it in the
+	// StepServe.
 	Trace string
 }
 

@@ -225,8 +225,9 @@ type Stats struct {
 	Clients int  `json:"clients"`
 	// Restored is how many values this node has got from its file in Config.DataDir, as their owner or backup.
 	Restored int `json:"restored"`
-	// NotRestored is one word for why it serves without that file, such as "damaged". docs/restart.md lists these
-	// causes. It is empty if the file was used, or if there had to be none.
+	// NotRestored is one word for why it serves without that file, such as "damaged".
+	// It is empty if the file was used, or if there had to be none.
+	// The manual lists the causes: https://github.com/peercache/peercache/blob/main/docs/restart.md#when-a-file-is-not-used
 	NotRestored string `json:"not_restored"`
 	// NotRestoredWhy says the same in a sentence, with the names of the nodes that it concerns.
 	NotRestoredWhy string `json:"not_restored_why,omitempty"`
@@ -255,7 +256,8 @@ type Stats struct {
 type LocalStats struct {
 	// Caches is how many are open on this node. Without one, the other fields do not concern its application.
 	Caches int `json:"caches,omitempty"`
-	// Drops counts by reason how often they have dropped values that the application has not named. docs/metrics.md lists the reasons.
+	// Drops counts by reason how often they have dropped values that the application has not named.
+	// The manual lists the reasons: https://github.com/peercache/peercache/blob/main/docs/metrics.md#local-caches
 	Drops          map[string]uint64 `json:"drops,omitempty"`
 	LastDrop       time.Time         `json:"last_drop,omitzero"`
 	LastDropReason string            `json:"last_drop_reason,omitempty"`

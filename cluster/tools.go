@@ -6,35 +6,32 @@ import (
 	"github.com/peercache/peercache/internal/node"
 )
 
-// Handle lets f answer what other members Ask this service, each request in a goroutine of
-// its own. The context ends after DefaultLoadTimeout, or when the node is closed. Close waits
-// for f until that deadline. For an answer longer than MaxValue the other member gets an error.
-// Nobody can ask a client.
+// Handle registers f to answer [Node.Ask] for a service on this member. Each request has its own goroutine, and a
+// context that ends after DefaultLoadTimeout or with Close. Close waits for f until that deadline. An answer over
+// MaxValue becomes an error.
 func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
 	node.Of(n).Asks.Handle(service, f)
 }
 
-// Ask sends a request to a service of another active member, and returns the answer. Like
-// every call it takes RequestTimeout at most. A request may be as long as MaxValue.
+// Ask sends a request of up to MaxValue bytes to a service of another active member, and waits up to
+// Config.RequestTimeout for the answer.
 func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
 	return node.Of(n).Asks.Ask(ctx, member, service, request)
 }
 
-// CacheNames returns the sorted names of the shared caches that hold entries on any member. It asks one member
-// after another. If one does not answer or is of an older version, it returns an error and the names
-// that the others have. It leaves out the cache in which Cache.Change keeps its marks.
+// CacheNames returns the sorted names of the shared caches that have entries on any member. If a member does not answer
+// or is too old, it returns an error and the names from the others.
 func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 	return node.Of(n).Listings.CacheNames(ctx)
 }
 
-// MaxValue returns the longest value that the cluster takes now: the lowest Config.MaxValue of this
-// node and all members.
+// MaxValue returns the current size limit for values: the lowest Config.MaxValue of this node and all members.
 func (n *Node) MaxValue() int {
 	return node.Of(n).Gate.MaxValue()
 }
 
-// Delete removes a key of any cache, which the application need not have opened here. It is for
-// tools. It may return ErrNotFound if the key's owner has no value. Otherwise it is like Cache.Delete.
+// Delete is [Cache.Delete] for tools that have not opened the cache. It may return [ErrNotFound] if the key has no
+// value.
 func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	return node.Of(n).Delete(ctx, cacheName, key)
 }
@@ -65,15 +62,14 @@ func (n *Node) Where(cacheName, key string) Where {
 	return Where{Slot: w.Slot, Owner: w.Owner, Backups: w.Backups, Serving: w.Serving, Held: (*Held)(w.Held)}
 }
 
-// LocalToken returns a token for a new session that this node owns. Behind a sticky load balancer, the session's reads
-// then send no messages, and its writes fewer. That lasts until the key gets another owner, as in a deploy.
+// LocalToken returns a token for a new session whose key this node owns, which saves messages behind
+// [a sticky load balancer]. draw returns a random token and the key of its session. The choice costs up to 10 random
+// bits, so draw at least 138.
 //
-// draw returns a new random token, and the key under which the application would store its session. The key may be the
-// token itself, or its hash. LocalToken calls draw until this node owns the key, about once for each member and at most
-// 1,024 times, and returns the last token. The choice costs a token up to 10 random bits, so give it 138 or more.
+// LocalToken calls draw at most 1,024 times. It takes the first token on a client, and on a node that is joining,
+// leaving or over half full.
 //
-// LocalToken takes the first token on a client, on a node that joins or leaves, and on one whose Config.Memory is over
-// half full, so that a burst of logins causes no evictions. It asks no other member.
+// [a sticky load balancer]: https://github.com/peercache/peercache/blob/main/docs/sessions.md#sticky-sessions
 func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
 	return c.cache.Core().LocalToken(draw)
 }
@@ -85,9 +81,8 @@ type HotKey struct {
 	Reads float64 // a second, at least
 }
 
-// HotKeys returns the keys that this node's application reads most, the hottest first. The node
-// counts reads only from the first call until a minute after the last one. So the first call
-// returns nothing.
+// HotKeys returns the keys that this node's application reads most, the hottest first. Counting starts with the first
+// call, which returns nothing, and stops a minute after the last.
 func (n *Node) HotKeys() []HotKey {
 	var list []HotKey
 	for _, k := range node.Of(n).HotKeys.List() {
@@ -96,15 +91,14 @@ func (n *Node) HotKeys() []HotKey {
 	return list
 }
 
-// CountUndecodable is for code that keeps bytes in a cache and decodes them itself, as a session
-// store does. It adds a value that could not be decoded to CacheStats.Undecodable, and logs some of
-// them. why must not contain a key or a value.
+// CountUndecodable adds to CacheStats.Undecodable, for code that decodes values itself. why may be logged, so it must
+// not contain a key or a value.
 func (c *Cache[V]) CountUndecodable(why error) {
 	c.cache.Core().CountUndecodable(why)
 }
 
-// CountRefused is for code that drops a write itself, because it has read that the key is gone. It
-// counts the write in CacheStats like a Set that has returned why: ErrDeleted or ErrMaybeDeleted.
+// CountRefused counts a write that the caller has dropped itself, as if Set had returned why: ErrDeleted or
+// ErrMaybeDeleted.
 func (c *Cache[V]) CountRefused(why error) {
 	c.cache.Core().CountRefused(why)
 }
