@@ -48,7 +48,7 @@ func TestSimIdleMembersBeatTogether(t *testing.T) {
 				t.Errorf("after a step of %v, %d timers fired on a beat, and %d beside it", step, onBeat.Load(), offBeat.Load())
 			}
 		}
-		if log.Count("was stopped")+log.Count("member lost") > 0 {
+		if log.Count("was paused")+log.Count("member lost") > 0 {
 			t.Errorf("a step of the clock has disturbed the cluster:\n%s", &log)
 		}
 	})

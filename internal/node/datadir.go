@@ -64,14 +64,14 @@ func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
 	timing.WarnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
 	timing.WarnOfUnit(c.Logger, "Config.DataTrust", c.DataTrust)
 	if err := folder.Unlocked(); err != nil {
-		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this folder", "err", err)
+		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this directory", "err", err)
 	}
 	note, _ := folder.Found()
 	if !named {
 		c.Name = cmp.Or(note.Name, c.Name)
 	}
 	if c.DataOverride != "" && !note.Overridden && !folder.NamesAside() {
-		c.Logger.Warn("cluster: DataOverride has no effect: the folder has no such file that could be used", "file", c.DataOverride)
+		c.Logger.Warn("cluster: DataOverride has no effect: the data directory has no usable snapshot of that name", "file", c.DataOverride)
 	}
 	return folder, nil
 }

@@ -87,7 +87,7 @@ func (n *Node) Ready() error {
 		if n.cfg.Fence == 0 && n.members.PatienceNow() > 0 { // or a rush would take all replicas out of the load balancer
 			return nil
 		}
-		return errors.New("cluster: the process was stopped, and is asking the members what it missed")
+		return errors.New("cluster: the process was paused, and is asking the members what it missed")
 	default:
 		return errors.New("cluster: joining")
 	}

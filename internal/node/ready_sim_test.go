@@ -31,14 +31,14 @@ func TestSimReady(t *testing.T) {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			s.Change = func(c *cluster.Config) { c.Fence = 2 }
 			alone := s.Join("n1")
-			says(t, alone, "below the fence: 1 of 2 members answer")
+			says(t, alone, "no quorum: 1 of 2 members answer")
 			nodes := []*harness.SimNode{alone, s.Join("n2")}
 			for _, n := range nodes {
 				says(t, n, "")
 			}
 			s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[1:]), sim.BlackHole)
 			for _, n := range nodes {
-				says(t, n, "below the fence: 1 of 2 members answer")
+				says(t, n, "no quorum: 1 of 2 members answer")
 			}
 			s.Net.Heal()
 			for _, n := range nodes {
@@ -51,7 +51,7 @@ func TestSimReady(t *testing.T) {
 			s.Change = func(c *cluster.Config) { c.Patience = -1 } // a patient node stays ready
 			n := s.Cluster(2)[0]
 			n.Freeze()
-			says(t, n, "the process was stopped, and is asking the members what it missed")
+			says(t, n, "the process was paused, and is asking the members what it missed")
 			n.Thaw()
 			says(t, n, "")
 		})

@@ -27,7 +27,7 @@ func TestHealthFailsBelowTheFence(t *testing.T) {
 	slow.Test(t)
 	n1 := startRun(t, "-fence", "2", "-leave-timeout", "1s", "-http-token-file", writeFile(t, wire.NewSecret()))
 	env := variables("PEERCACHE_HTTP", n1.http, "PEERCACHE_HTTP_TOKEN_FILE", "a file that the check may not read")
-	runs(t, exitFailed, "below the fence", env, "health")
+	runs(t, exitFailed, "no quorum", env, "health")
 	n2 := startRun(t, "-fence", "2", "-leave-timeout", "1s", "-join", n1.gossip)
 	n1.until("healthy", func() bool { return Peercache.run([]string{"health"}, env, io.Discard, io.Discard, nil) == exitOK })
 	for _, p := range []*inProcess{n1, n2} {

@@ -53,7 +53,7 @@ func (p *process) leaveAndSave(halt context.Context, cfg config, leave func(cont
 	if !timedOut || !cfg.hasFolder() {
 		return err
 	}
-	p.log.Info(p.program.says("-leave-timeout is over: waiting until the data folder is written"))
+	p.log.Info(p.program.says("-leave-timeout is over: waiting until the snapshot is written"))
 	return leave(halt) // a later call waits for the work of the first, and has its result
 }
 

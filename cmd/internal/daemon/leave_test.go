@@ -107,7 +107,7 @@ func TestSaveAfterAFailedHandoverIsExplained(t *testing.T) {
 	n2.ends(exitFailed)
 	before, failure, _ := strings.Cut(n2.log.String(), "the leave failed")
 	saved := strings.Contains(before, "entries are saved") // unless n1 has taken them all during the goodbye
-	if !strings.Contains(failure, "raise -leave-timeout") || strings.Contains(failure, "the file is saved, but") != saved {
+	if !strings.Contains(failure, "raise -leave-timeout") || strings.Contains(failure, "the snapshot is saved, but") != saved {
 		t.Errorf("the log is:\n%s", n2.log.String())
 	}
 	n1.signals <- syscall.SIGTERM

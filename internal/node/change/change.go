@@ -132,7 +132,7 @@ func (x *change) prepare(ctx context.Context) (deadline time.Time, err error) {
 		case took < timeout:
 			return now.Add(timeout), x.parts.Gate.Check(ctx) // tx.Commit and the like do not look at the context
 		case round == maxChangeRounds:
-			return time.Time{}, fmt.Errorf("%w: it took %v to mark and remove the targets, and ChangeTimeout is %v", failure.ErrUnavailable, took, timeout)
+			return time.Time{}, fmt.Errorf("%w: it took %v to soft-lock and invalidate the targets, and ChangeTimeout is %v", failure.ErrUnavailable, took, timeout)
 		}
 	}
 }

@@ -49,7 +49,7 @@ const (
 // Everything is the tag of a mark or a target that concerns all values.
 const Everything = 0
 
-var errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or have failed, which is the limit", failure.ErrOverloaded, maxMarks)
+var errTooManyMarks = fmt.Errorf("%w: a key has %d soft locks of running or failed changes, which is the limit", failure.ErrOverloaded, maxMarks)
 
 // Marks is one cache's handle of the cache of marks.
 type Marks struct {
@@ -227,7 +227,7 @@ func (ms *Marks) newMark(ns *registry.Namespace, keys []string, tags []uint64) (
 		if m.widen() {
 			m.entries = []string{ms.cacheEntry}
 		} else if limit := max(ms.roomForKeys(), maxMarkedKeys); count > limit {
-			return nil, fmt.Errorf("%w: a Change has %d keys, and until all members are upgraded there is room to mark %d", failure.ErrFull, count, limit)
+			return nil, fmt.Errorf("%w: a Change has %d keys, and until all members are upgraded there is room for %d soft locks", failure.ErrFull, count, limit)
 		}
 	}
 	if len(tags) > 0 && !m.widened {
@@ -277,7 +277,7 @@ func (m *mark) add(ctx context.Context, lifetime time.Duration) error {
 		return m.add(ctx, lifetime)
 	}
 	if errors.Is(err, failure.ErrFull) {
-		return fmt.Errorf("cluster: the marks of changes have filled the cache %q, which has 1/64 of Memory by default: %w", registry.MarksCache, err)
+		return fmt.Errorf("cluster: the soft locks of changes have filled the cache %q, which has 1/64 of Memory by default: %w", registry.MarksCache, err)
 	}
 	return err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func lock(*os.File) error {
-	return fmt.Errorf("a folder cannot be locked on %s: %w", runtime.GOOS, errors.ErrUnsupported)
+	return fmt.Errorf("a directory cannot be locked on %s: %w", runtime.GOOS, errors.ErrUnsupported)
 }
 
 func isUnsupported(err error) bool { return errors.Is(err, errors.ErrUnsupported) }

@@ -18,7 +18,7 @@ import (
 // maxEarly is how far the clock may have gone back since a file was made.
 const maxEarly = time.Minute
 
-var errInUse = errors.New("another node uses this folder")
+var errInUse = errors.New("another node uses this directory")
 
 // Open makes a folder if there is none, locks it, and reads its note. It changes nothing that an earlier run has left.
 func Open(cfg Config) (*Folder, error) {
@@ -84,7 +84,7 @@ func (f *Folder) checkFiles() error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 		case errors.Is(err, fs.ErrPermission):
-			return fmt.Errorf("%w: if another user has run the node, give the folder's files back to this one", err)
+			return fmt.Errorf("%w: if another user has run the node, give the directory's files back to this one", err)
 		case isOurs:
 			ours[name] = true
 		case err == nil:
@@ -93,7 +93,7 @@ func (f *Folder) checkFiles() error {
 	}
 	for _, name := range others {
 		if !f.isDamaged(name, ours) {
-			return fmt.Errorf("%q was not written by a node, and would be overwritten: move it away, or give the node a folder of its own", name)
+			return fmt.Errorf("%q was not written by a node, and would be overwritten: move it away, or give the node a directory of its own", name)
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ var dropCauses = map[string]string{
 	members.GapMerge: "other members have gone on without this node",
 	members.GapAway:  "members may have written while this node was paused or cut off",
 	members.GapOlder: "a node of an older version has made changes that this node was not told",
-	dropCrash:        "a member that deletes after its commits is gone without a goodbye",
+	dropCrash:        "a member that deletes after its commits is gone without a graceful leave",
 	dropKeyShape:     "the key type of another replica has other fields, so each of its changes ends the whole cache",
 	dropOverflow:     "more keys have changed at once than can be told apart",
 	dropSplit:        "a member may have served on the other side of a partition",
@@ -128,6 +128,6 @@ func (j *Journal) logOlder() {
 		j.status.loggedOlder = older != ""
 	})
 	if isNew {
-		j.cfg.Log.Warn("cluster: local caches send every read to their loaders until the last node of v0.8.0 or older is gone", "node", older)
+		j.cfg.Log.Warn("cluster: local caches send every read to their loaders until the last node of v0.8.0 or older is gone", "member", older)
 	}
 }

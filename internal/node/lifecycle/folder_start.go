@@ -52,7 +52,7 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 		case restart.Renumber:
 			r.dropImage()
 			rs.cfg.Steps.AdvanceRestart(func() { rs.present().Renumber(datadir.Renumbered(rs.cfg.Name)) })
-			rs.cfg.Log.Warn("cluster: another node has a copy of this data folder, so the folder gets a new number: leave it out of images and backups")
+			rs.cfg.Log.Warn("cluster: another node has a copy of this data directory, so this one gets a new ID: leave it out of images and backups")
 		case restart.Load:
 			r.report(restart.Waiting{})
 			image, fault := rs.cfg.Folder.Load(ctx, rs.memory())
@@ -120,15 +120,15 @@ func (r *opener) report(w restart.Waiting) {
 	}
 	args := []any{"for", w.Left.Round(time.Second)}
 	if w.File != "" {
-		then := "sets its file aside"
+		then := "sets its snapshot aside"
 		if w.Trusted {
-			then = "serves with its file"
+			then = "serves with its snapshot"
 		}
 		args = append(args, "file", w.File, "then", then)
 	}
 	r.cfg.Waits(w)
 	if w.Clock {
-		r.cfg.Log.Warn("cluster: waiting for the clock to be set: the saved file is from the future", args...)
+		r.cfg.Log.Warn("cluster: waiting for the clock to be set: the snapshot is from the future", args...)
 		return
 	}
 	r.cfg.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
@@ -137,7 +137,7 @@ func (r *opener) report(w restart.Waiting) {
 // open voids the folder, gives the slots their copies if there are any, and says what has become of the file.
 func (r *opener) open(ctx context.Context, d restart.Decision) error {
 	if len(d.Without) > 0 {
-		r.cfg.Log.Warn("cluster: using the file without nodes that stopped with this one: their files are merged if they come", "nodes", strings.Join(d.Without, ","))
+		r.cfg.Log.Warn("cluster: using the snapshot without nodes that stopped with this one: their snapshots are merged if they come", "nodes", strings.Join(d.Without, ","))
 	}
 	usesAside, unreadable := r.loadAside(ctx)
 	fault := ask(r.Restarts, func(m *restart.Machine) *datadir.Fault { return m.Opening(d, usesAside, unreadable) })
@@ -177,14 +177,14 @@ func (r *opener) loadAside(ctx context.Context) (loaded bool, unreadable *datadi
 		return false, fault
 	}
 	r.image = image
-	r.cfg.Log.Warn("cluster: the file that was set aside is used, so values that were deleted since may be back", "file", name)
+	r.cfg.Log.Warn("cluster: the snapshot that was set aside is used, so values that were deleted since may be back", "file", name)
 	return true, nil
 }
 
 // restore gives the slots their copies.
 func (r *opener) restore(usesAside bool) {
 	values := r.image.Restore()
-	r.cfg.Log.Info("cluster: entries are restored from the data folder", "entries", values)
+	r.cfg.Log.Info("cluster: entries are restored from the data directory", "entries", values)
 	if r.image.TooLarge > 0 {
 		r.cfg.Log.Warn("cluster: saved values are over MaxValue, and are dropped", "entries", r.image.TooLarge)
 	}

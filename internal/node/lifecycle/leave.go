@@ -161,7 +161,7 @@ func (l *Leaver) SayGoodbye(ctx context.Context) {
 	ctx, cancel = context.WithTimeout(ctx, members.GoodbyeFor)
 	defer cancel()
 	if err := l.cfg.Discovery.Leave(ctx); err != nil {
-		l.cfg.Log.Debug("cluster: the goodbye may not have reached everybody", "err", err)
+		l.cfg.Log.Debug("cluster: some members may not know that this node has left", "err", err)
 	}
 }
 

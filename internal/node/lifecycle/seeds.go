@@ -173,7 +173,7 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 // Shortage returns an error if this node, which is no client, has too few members. Call it only after Join.
 func (j *Joiner) Shortage() error {
 	if answering := j.cfg.Authority.Answering(j.cfg.Clock.Uptime()); answering < j.cfg.Fence {
-		return fmt.Errorf("cluster: below the fence: %d of %d members answer", answering, j.cfg.Fence)
+		return fmt.Errorf("cluster: no quorum: %d of %d members answer", answering, j.cfg.Fence)
 	}
 	members := j.cfg.Members.Active()
 	for _, s := range j.cfg.Discovery.Seeds() {

@@ -42,7 +42,7 @@ func (wd *watchdog) watch(ctx context.Context) {
 		wd.m.cfg.Stall()
 		now := wd.m.cfg.Clock.Uptime()
 		if stopped := now - last; stopped > own.Awake {
-			wd.m.cfg.Log.Warn("cluster: the process was stopped: asking the members what it missed", "for", stopped.Round(time.Millisecond))
+			wd.m.cfg.Log.Warn("cluster: the process was paused: asking the members what it missed", "for", stopped.Round(time.Millisecond))
 			wd.resume(last, now)
 		}
 		last = now
@@ -72,7 +72,7 @@ func (wd *watchdog) resume(since, now time.Duration) {
 			return !Query(wd.m, func(r *roster.Roster) bool { return r.Pause.Behind() }) || wd.stoppedAgain(stop)
 		})
 		if ctx.Err() == nil && wd.m.cfg.Authority.CaughtUp(stop) {
-			wd.m.cfg.Log.Warn("cluster: the process goes on: it knows what it missed")
+			wd.m.cfg.Log.Warn("cluster: resumed after a pause: membership is up to date")
 			for id := range wd.m.cfg.Peers.All() { // members that have dropped this node let it in now
 				wd.m.meetings.meetSoon(id)
 			}

@@ -34,7 +34,7 @@ func (r *Roster) Disagreement() error {
 			continue
 		}
 		if !r.Members.self.fencedLike(&o.Settings) {
-			return fmt.Errorf("cluster: Fence is %d, but %d on %s: either all nodes have a fence or none", r.Members.self.Fence, o.Fence, o.Name)
+			return fmt.Errorf("cluster: Fence is %d, but %d on %s: set a quorum on all nodes or on none", r.Members.self.Fence, o.Fence, o.Name)
 		}
 		if lowest == 0 || o.MaxValue < lowest {
 			lowest = o.MaxValue

@@ -154,7 +154,7 @@ func TestSimLogStopped(t *testing.T) {
 		n2.Thaw()
 		time.Sleep(10 * time.Second)
 		got := log.Next()
-		if strings.Count(got, "\n") != 2 || !strings.Contains(got, "the process was stopped") || !strings.Contains(got, "the process goes on") {
+		if strings.Count(got, "\n") != 2 || !strings.Contains(got, "the process was paused") || !strings.Contains(got, "resumed after a pause") {
 			t.Errorf("it logs\n%s", got)
 		}
 	})

@@ -38,7 +38,7 @@ func TestSimLeaveSavesInTimeIfNobodyComes(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		err := tr.nodes[1].Leave(ctx)
-		if err == nil || !strings.Contains(err.Error(), "silent (n1)") || !strings.Contains(err.Error(), "the file is saved") {
+		if err == nil || !strings.Contains(err.Error(), "silent (n1)") || !strings.Contains(err.Error(), "the snapshot is saved") {
 			tr.Errorf("Leave: %v, want an error that names the silent member and the file", err)
 		}
 		if end, _ := ctx.Deadline(); time.Until(end) < 3*time.Second {

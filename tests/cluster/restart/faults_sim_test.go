@@ -197,7 +197,7 @@ func TestSimStartRefusesAFolder(t *testing.T) {
 			change func(*cluster.Config)
 			want   string
 		}{
-			{func(c *cluster.Config) { c.DataDir = a.dir }, "another node uses this folder"},
+			{func(c *cluster.Config) { c.DataDir = a.dir }, "another node uses this directory"},
 			{func(c *cluster.Config) { c.DataDir = filepath.Join(a.dir, "note", "below") }, "cluster: DataDir "},
 			{func(c *cluster.Config) { harness.Env(c).Disk = func(string) error { return fs.ErrPermission } }, "permission denied"},
 			{func(c *cluster.Config) { c.DataOverride = "yes" }, "16 hex digits"},

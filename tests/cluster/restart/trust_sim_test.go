@@ -19,7 +19,7 @@ var lateStories = map[string]story{
 		s.stop(m...)
 		time.Sleep(time.Minute)
 		s.start(m[0])
-		s.logged(m[0], "waiting for the nodes", "nodes=b", `then="serves with its file"`)
+		s.logged(m[0], "waiting for the nodes", "nodes=b", `then="serves with its snapshot"`)
 		s.has(keys, m[0])
 		s.remove(m[0], 20)
 		time.Sleep(10 * time.Second)
