@@ -27,6 +27,13 @@ func TestEachKindOfValueComesBack(t *testing.T) {
 	comesBack(t, n, map[string]int{"a": 1})
 	comesBack(t, n, "text")
 	comesBack(t, n, []byte("bytes"))
+	comesBack(t, n, "")
+	comesBack(t, n, struct{}{})
+	type text string
+	type bytes []byte
+	comesBack(t, n, text("text"))
+	comesBack(t, n, bytes("bytes"))
+	comesBack(t, n, bytes(nil))
 }
 
 func comesBack[V any](t *testing.T, n *cluster.Node, want V) {

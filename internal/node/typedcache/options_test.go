@@ -1,6 +1,7 @@
 package typedcache_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
@@ -28,5 +29,35 @@ func TestOneTypeAndBytes(t *testing.T) {
 	}
 	if b, err := raw.Get(t.Context(), "k"); string(b) != "7" {
 		t.Errorf("got %q, %v", b, err)
+	}
+}
+
+// verbatim is an application's codec for bytes.
+type verbatim struct{}
+
+func (verbatim) Append(dst, v []byte) ([]byte, error) { return append(dst, v...), nil }
+func (verbatim) Decode(b []byte) ([]byte, error)      { return slices.Clone(b), nil }
+
+// The node keeps one decoded form of a value for all handles, also if the value was written for another version of its type.
+func TestBytesIgnoreTheDecodedFormOfAnotherType(t *testing.T) {
+	n := harness.StartNode(t, "n1", nil, nil)
+	users := harness.Open(t, n, "c", cluster.Options[user]{})
+	encoded := harness.Open(t, n, "c", cluster.Options[[]byte]{Codec: verbatim{}})
+	for key, stored := range map[string]string{
+		"fitting":    `{"Name":"Ann","Roles":null}`,
+		"mismatched": `{"Name":"Ann","Groups":["admin"]}`,
+		"incomplete": `{"Name":"Ann"}`,
+	} {
+		if err := encoded.Set(t.Context(), key, []byte(stored)); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			if u, err := users.Get(t.Context(), key); u.Name != "Ann" {
+				t.Errorf("%s: got %v, %v", key, u, err)
+			}
+		}
+		if b, err := encoded.Get(t.Context(), key); string(b) != stored {
+			t.Errorf("%s: got %q, %v, want %q", key, b, err, stored)
+		}
 	}
 }

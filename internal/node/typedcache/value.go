@@ -38,9 +38,7 @@ func (c *Core) decoded(hash uint64, key string, l *loading.Loader, f *calls.Foun
 	if c.values.has(form) {
 		return Value{form: form}, nil
 	}
-	_, isMismatched := form.(mismatched)
-	_, isIncomplete := form.(incomplete)
-	if !isMismatched && !isIncomplete {
+	if !c.isOwnMisfit(form) {
 		v, misfit, err := c.decode(f.Value)
 		if l != nil && errors.Is(err, allfields.ErrNotLearned) { // as after each start; the load teaches the type
 			return none, err
@@ -69,6 +67,17 @@ func (c *Core) decoded(hash uint64, key string, l *loading.Loader, f *calls.Foun
 		return none, errMismatch
 	}
 	return form.(mismatched).value, nil
+}
+
+// isOwnMisfit reports whether a decoded form is a mismatched or an incomplete V. Another handle may have another type.
+func (c *Core) isOwnMisfit(form any) bool {
+	switch misfit := form.(type) {
+	case mismatched:
+		return c.values.has(misfit.value.form)
+	case incomplete:
+		return c.values.has(misfit.value.form)
+	}
+	return false
 }
 
 // countUnusable counts a hit whose value the call cannot return as it is.
