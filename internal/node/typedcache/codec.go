@@ -45,7 +45,8 @@ type fieldsCodec interface{ fieldsCoder() *allfields.Coder }
 func (t *valueType) chooseCodec(given any, untyped Codec[Value]) {
 	fields, isAllFields := given.(fieldsCodec)
 	isBytes := t.typ == reflect.TypeFor[[]byte]() || t.typ == reflect.TypeFor[string]()
-	t.codecName = fmt.Sprintf("%.*s", maxCodecName, fmt.Sprintf("%T", given))
+	name := fmt.Sprintf("%T", given)
+	t.codecName = name[:min(len(name), maxCodecName)]
 	switch {
 	case isBytes && (given == nil || isAllFields): // a replica without AllFields would take its encoding for the value
 		t.isRaw = true

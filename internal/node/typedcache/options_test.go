@@ -1,6 +1,7 @@
 package typedcache_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -59,5 +60,18 @@ func TestBytesIgnoreTheDecodedFormOfAnotherType(t *testing.T) {
 		if b, err := encoded.Get(t.Context(), key); string(b) != stored {
 			t.Errorf("%s: got %q, %v, want %q", key, b, err, stored)
 		}
+	}
+}
+
+type größen[T any] struct{ verbatim }
+
+// Members compare this name, so each release must cut it in the same place.
+func TestCodecNameIsCutAfter128Bytes(t *testing.T) {
+	n := harness.StartNode(t, "n1", nil, nil)
+	codec := größen[größen[größen[größen[größen[int]]]]]{}
+	c := harness.Open(t, n, "c", cluster.Options[[]byte]{Codec: codec})
+	got := node.Behind(c).Core().Namespace().Opened.Load().Codec
+	if want := fmt.Sprintf("%T", codec)[:128]; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
