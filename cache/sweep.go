@@ -10,7 +10,7 @@ const (
 	// sweepTicks is how many ticks a sweep over all slots takes. It reads nearly all records, if they
 	// have a time to live: with 400,000 of them that takes 3 ms of processor time a second.
 	sweepTicks = 32
-	// extraPerTick is how many live entries the extra passes after clears may read in a tick, on average.
+	// extraPerTick is how many live entries and tombstones the extra passes after clears may read in a tick, on average.
 	extraPerTick = 10_000
 )
 
@@ -53,14 +53,15 @@ type extraPasses struct {
 }
 
 // tick makes a pass for the clears that are at least one tick old. By then the other members have usually cleared too,
-// so the entries need no tombstones. A pass also reads all live entries, so the more there are, the longer the rest after it.
+// so entries without tags need no tombstones. A pass also reads all live entries and tombstones, so the more there are,
+// the longer the rest after it.
 func (p *extraPasses) tick(ctx context.Context, s *Store) {
 	p.rest = max(p.rest-1, 0)
 	if p.rest == 0 && p.freed != p.seen {
 		p.freed = p.seen
 		s.FreeEnded(ctx)
 		st := s.Stats()
-		p.rest = (st.Owned.Entries + st.Near.Entries + st.Staged.Entries) / extraPerTick
+		p.rest = (st.Owned.Entries + st.Near.Entries + st.Staged.Entries + st.Tombstones) / extraPerTick
 	}
 	p.seen = s.clears.Load()
 }

@@ -135,6 +135,32 @@ func TestSweepAfterAClear(t *testing.T) {
 	}
 }
 
+// A pass reads tombstones too, and each invalidated entry leaves one. So a nearly empty store may have very many.
+func TestSweepRestsForTombstones(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		for i := range uint64(10 * extraPerTick) {
+			put(t, s, Ref{Hash: mix(i)}, Entry{Version: 1, Tombstone: true})
+		}
+		for _, step := range []struct {
+			generation uint64
+			wantLeft   int
+		}{{1, 0}, {2, 1}} {
+			put(t, s, Ref{Hash: Slots - 1, Cache: 1}, Entry{Version: step.generation, Generation: step.generation - 1})
+			clearEverywhere(s, 1, step.generation)
+			time.Sleep(2 * sweepEvery)
+			synctest.Wait()
+			if got := s.Usage(1).Entries; got != step.wantLeft {
+				t.Errorf("clear %d has left %d entries, want %d", step.generation, got, step.wantLeft)
+			}
+		}
+	})
+}
+
 // A cleared entry needs a tombstone until all members have cleared, which takes a round trip.
 func TestSweepWaitsForTheOtherMembersToClear(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
