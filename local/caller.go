@@ -45,7 +45,7 @@ func (b *bid) whyGone(ctx context.Context) error {
 	return nil
 }
 
-// offer replaces the heir of a flight if this bid is better. It needs Cache.mu.
+// offer replaces the heir of a flight if this bid is better. It needs core.mu.
 func (b *bid) offer(heir *bid) {
 	b.movedOn = make(chan struct{})
 	isBetter := b.deadline.After(heir.deadline)
