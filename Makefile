@@ -42,6 +42,7 @@ test-nightly: ## what takes too long for each change; JOBS picks parts of .ci/ni
 
 # The tag leaves out a part of Gin that takes long to compile. .ci/common.sh says why there is one thread.
 test-frameworks: ## services on Gin, Fiber and other frameworks, under the race detector
+	cd examples/frameworks && $(TEST) -timeout 1h -race -cpu 1 -tags nomsgpack ./... $(ARGS)
 	cd tests/frameworks && $(TEST) -timeout 1h -race -cpu 1 -tags nomsgpack ./... $(ARGS)
 	cd tests/frameworks/others && $(TEST) -timeout 1h -tags nomsgpack .
 
@@ -91,7 +92,7 @@ lint: ## needs gofumpt, staticcheck and govulncheck
 	$(GO) vet ./...
 	$(MISTAKES) vet ./cluster ./internal/node/... ./tests/cluster/... ./internal/protocol ./internal/wire ./dashboard
 	staticcheck ./...
-	for module in bench examples/shop clients/compat tests/frameworks tests/frameworks/others; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
+	for module in bench examples/shop examples/frameworks clients/compat tests/frameworks tests/frameworks/others; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
 	govulncheck ./...
 
 dist: vendure-build ## archives, Debian packages, images and npm packages in dist, for all PLATFORMS or a list like "linux-x64"

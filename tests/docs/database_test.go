@@ -11,11 +11,8 @@ const databasePage = "../../docs/database.md"
 
 func TestDatabasePageHasTheTestedCode(t *testing.T) {
 	var tested string
-	for _, file := range []string{
-		"../frameworks/catalog/main.go", "../frameworks/catalog/recipes_test.go", "../cluster/coherence/delete_soon_sim_test.go",
-		"stamps/stamps.go", "stamps/stamps_test.go", "recipes/aside_test.go",
-	} {
-		tested += readText(t, file)
+	for _, file := range []string{"main.go", "recipes.go"} {
+		tested += readText(t, "../../examples/frameworks/catalog/"+file)
 	}
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, databasePage), -1)
 	if len(blocks) == 0 {

@@ -23,8 +23,7 @@ import (
 
 // The manifest of the operations page sets the variables that the service of the sessions page reads, and no others.
 func TestOperationsManifest(t *testing.T) {
-	_, rest, _ := strings.Cut(readText(t, "../../docs/sessions.md"), "```go\n")
-	program, _, _ := strings.Cut(rest, "```")
+	program := readText(t, sessionsService)
 	manifest := readText(t, serviceManifest)
 	names := func(pattern, text string) (all []string) {
 		for _, found := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
@@ -156,7 +155,7 @@ func readText(t *testing.T, file string) string {
 // allDocuments are the paths of all documents.
 func allDocuments(t *testing.T) (all []string) {
 	t.Helper()
-	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/internals/*.md", "../../bench/*.md", "../../deploy/*.md", "../../examples/*/*.md", "../../testdata/*/*.md"} {
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/internals/*.md", "../../bench/*.md", "../../deploy/*.md", "../../examples/*.md", "../../examples/*/*.md", "../../testdata/*/*.md"} {
 		list, err := filepath.Glob(pattern)
 		if err != nil || len(list) == 0 {
 			t.Fatalf("%s: %d documents, %v", pattern, len(list), err)
@@ -178,13 +177,19 @@ func buildProgram(t *testing.T, document string) string {
 	if !opened || !closed || !strings.Contains(source, "func main()") {
 		t.Fatalf("%s has no program", document)
 	}
-	dir := t.TempDir()
-	file, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, system.Executable("program"))
+	file := filepath.Join(t.TempDir(), "main.go")
 	if err := os.WriteFile(file, []byte("package main\n"+source), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	return buildFile(t, file)
+}
+
+// buildFile builds a program that has one file, and returns the binary's path.
+func buildFile(t *testing.T, file string) string {
+	t.Helper()
+	binary := filepath.Join(t.TempDir(), system.Executable("program"))
 	if out, err := exec.Command("go", "build", "-o", binary, file).CombinedOutput(); err != nil {
-		t.Fatalf("building the program of %s: %v\n%s", document, err, out)
+		t.Fatalf("building %s: %v\n%s", file, err, out)
 	}
 	return binary
 }

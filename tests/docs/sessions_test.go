@@ -13,6 +13,16 @@ import (
 	"github.com/peercache/peercache/tests/tools/system"
 )
 
+const sessionsService = "../../examples/sessions/main.go"
+
+func TestSessionsPageHasTheServicesCode(t *testing.T) {
+	_, rest, _ := strings.Cut(readText(t, "../../docs/sessions.md"), "```go\n")
+	code, _, found := strings.Cut(rest, "```")
+	if !found || !strings.Contains(readText(t, sessionsService), code) {
+		t.Errorf("%s lacks\n%s", sessionsService, code)
+	}
+}
+
 // The service of the sessions page logs a user in and out, and leaves in order.
 func TestSessionsProgram(t *testing.T) {
 	system.NeedsUnix(t, "signals")
@@ -21,7 +31,7 @@ func TestSessionsProgram(t *testing.T) {
 	addr := ports.Addr(ports.Free(t))
 	site := "http://" + addr
 	t.Setenv("HTTP_ADDR", addr)
-	p := startProgram(t, buildProgram(t, "../../docs/sessions.md"))
+	p := startProgram(t, buildFile(t, sessionsService))
 	p.expect(t, "cluster: serving")
 	if problem := httpCall(t, http.MethodGet, site+"/readyz"); problem != "" {
 		t.Fatal(problem)

@@ -2,12 +2,12 @@ package coherence
 
 import (
 	"context"
-	"log"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/examples/deletesoon"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -15,27 +15,13 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// catalog has the recipe of docs/database.md for writers that do not wait.
+// catalog uses the recipe of docs/database.md for writers that do not wait.
 type catalog struct {
 	products *local.Cache[int64, int32]
 	deletes  sync.WaitGroup
 }
 
-// deleteSoon waits at most 10 ms for a Delete, which then continues in the background. Call c.deletes.Wait() before Leave.
-// Do not give Delete a short deadline instead, because each timeout counts as a failed write and raises alerts.
-func (c *catalog) deleteSoon(id int64) {
-	done := make(chan struct{})
-	c.deletes.Go(func() { // a sync.WaitGroup
-		defer close(done)
-		if err := c.products.Delete(context.Background(), id); err != nil {
-			log.Print(err) // the node goes on trying
-		}
-	})
-	select {
-	case <-done:
-	case <-time.After(10 * time.Millisecond):
-	}
-}
+func (c *catalog) deleteSoon(id int64) { deletesoon.DeleteSoon(&c.deletes, c.products, id) }
 
 func TestSimRecipeWaitsForNoSlowReplica(t *testing.T) {
 	deleteBesideASlowReplica(t, 10_000, (*catalog).deleteSoon, func(s *harness.Simulation, c *catalog, m *health.Monitor) {

@@ -43,14 +43,15 @@ func TestTimesOfBeginChangeOutlastAFailover(t *testing.T) {
 			t.Errorf("%s: the deadline is %v, and ChangeTimeout %v", file, deadline, timeout)
 		}
 		synctest.Test(t, func(t *testing.T) {
-			nodes, db := startWithLongFailover(t), new(database)
+			nodes := startWithLongFailover(t)
+			load := func(context.Context, string) (int, error) { return 12, nil }
 			var rows *local.Cache[string, int]
 			var sums *cluster.Cache[int]
 			for _, node := range nodes {
 				var err error
-				rows, err = local.New(node, "rows", local.Options[string, int]{Load: db.queryPrice, ChangeTimeout: timeout})
+				rows, err = local.New(node, "rows", local.Options[string, int]{Load: load, ChangeTimeout: timeout})
 				must(t, err)
-				sums, err = cluster.NewLoadingCache(node, "sums", cluster.Options[int]{Load: db.queryPrice, ChangeTimeout: timeout})
+				sums, err = cluster.NewLoadingCache(node, "sums", cluster.Options[int]{Load: load, ChangeTimeout: timeout})
 				must(t, err)
 				forKeys(func(id string) {
 					_, _ = rows.Get(t.Context(), id)

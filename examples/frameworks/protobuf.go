@@ -1,4 +1,4 @@
-package manual
+package frameworks
 
 import "google.golang.org/protobuf/proto"
 

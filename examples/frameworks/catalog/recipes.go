@@ -10,6 +10,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
+// The service does not call these recipes of docs/database.md. Its tests do.
+
 func (c *catalog) loadID(ctx context.Context, name string) (id int64, err error) {
 	err = c.loaders.QueryRowContext(ctx, "SELECT id FROM products WHERE name = $1", name).Scan(&id)
 	return id, err

@@ -149,7 +149,7 @@ func (c *catalog) setPrice(ctx context.Context, id int64, price string) error {
 		return err
 	}
 	commit := func(context.Context) error { return tx.Commit() }
-	// The category may have changed meanwhile. A target that is already marked costs nothing.
+	// The category may have changed meanwhile. A target that is already soft-locked costs nothing.
 	return change.Commit(ctx, commit, c.lists.ForTags("category:"+category), c.medians.ForKeys(category))
 }
 

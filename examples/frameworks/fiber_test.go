@@ -1,6 +1,6 @@
 //go:build unix
 
-package manual
+package frameworks
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package manual
+package frameworks
 
 import (
 	"github.com/gofiber/fiber/v3"

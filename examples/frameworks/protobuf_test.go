@@ -1,4 +1,4 @@
-package manual
+package frameworks
 
 import (
 	"context"
@@ -86,7 +86,7 @@ func TestLoadingCacheNeedsTheCodecForAnOpaqueMessage(t *testing.T) {
 }
 
 func TestGuideHasTheCodec(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/guide.md")
+	guide, err := os.ReadFile("../../docs/guide.md")
 	must(t, err)
 	source, err := os.ReadFile("protobuf.go")
 	must(t, err)

@@ -1,9 +1,7 @@
-// Package recipes tests the manual's advice while a replica hangs, in virtual time.
-package recipes
+package cacheaside
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"sync"
 	"testing"
@@ -13,33 +11,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 )
-
-type shop struct {
-	db     *database
-	prices *cluster.Cache[int]
-}
-
-func (s *shop) openPrices(node *cluster.Node) (err error) {
-	s.prices, err = cluster.NewCache(node, "prices", cluster.Options[int]{TTL: 5 * time.Minute, WaitForFailover: true})
-	return err
-}
-
-func (s *shop) price(ctx context.Context, id string) (int, error) {
-	price, cacheErr := s.prices.Get(ctx, id)
-	if cacheErr == nil {
-		return price, nil
-	}
-	price, err := s.db.queryPrice(ctx, id)
-	if err == nil && cluster.IsMiss(cacheErr) {
-		_ = s.prices.Set(ctx, id, price) // a failure only costs another query
-	}
-	return price, err
-}
-
-func (s *shop) setPrice(ctx context.Context, id string, price int) error {
-	err := s.db.commitPrice(ctx, id, price) // may take effect despite an error
-	return errors.Join(err, s.prices.Delete(context.WithoutCancel(ctx), id))
-}
 
 type database struct {
 	rows       sync.Map
@@ -117,10 +88,11 @@ func TestSlowReaderOfCacheAside(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			prices, err := cluster.NewCache(clustertest.Start(t, 1)[0], "prices", cluster.Options[int]{KeepDeleted: keepDeleted})
 			must(t, err)
-			s := &shop{db: &database{replyTakes: time.Second}, prices: prices}
+			db := &database{replyTakes: time.Second}
+			s := &shop{db: db, prices: prices}
 			var reader sync.WaitGroup
 			reader.Go(func() { expectPrice(t, []*shop{s}, "7", 12) })
-			time.Sleep(s.db.replyTakes / 2)
+			time.Sleep(db.replyTakes / 2)
 			must(t, s.setPrice(t.Context(), "7", 9))
 			reader.Wait()
 			expectPrice(t, []*shop{s}, "7", want)
