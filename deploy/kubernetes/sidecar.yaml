@@ -22,6 +22,7 @@ spec:
       annotations: # a mesh's proxy would hide crashes
         traffic.sidecar.istio.io/excludeInboundPorts: "7946,7947"
         traffic.sidecar.istio.io/excludeOutboundPorts: "7946,7947"
+        # These two replace the ports that your installation of Linkerd skips, so add those.
         config.linkerd.io/skip-inbound-ports: "7946,7947"
         config.linkerd.io/skip-outbound-ports: "7946,7947"
     spec:
