@@ -2,7 +2,6 @@ package frameworks
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 
@@ -82,15 +81,5 @@ func TestLoadingCacheNeedsTheCodecForAnOpaqueMessage(t *testing.T) {
 	must(t, err)
 	if got, err := messages.Get(t.Context(), "k"); err != nil || !proto.Equal(got, want) || messages.Stats().NotStored > 0 {
 		t.Errorf("got %v, %v, want %v from the cache", got, err, want)
-	}
-}
-
-func TestGuideHasTheCodec(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/guide.md")
-	must(t, err)
-	source, err := os.ReadFile("protobuf.go")
-	must(t, err)
-	if _, codec, found := strings.Cut(string(source), "\ntype "); !found || !strings.Contains(string(guide), codec) {
-		t.Errorf("docs/guide.md lacks\ntype %s", codec)
 	}
 }

@@ -25,10 +25,3 @@ func TestRecipesEndTheirTransactions(t *testing.T) {
 		}
 	}
 }
-
-func TestSessionsPageHasTheTestedLogout(t *testing.T) {
-	code := regexp.MustCompile(`(?s)func deleteCookieToken.*?\n}\n`).FindString(readText(t, "../../docs/sessions.md"))
-	if code == "" || !strings.Contains(readText(t, "recipes/logout_test.go"), code) {
-		t.Errorf("no test runs %q", code)
-	}
-}

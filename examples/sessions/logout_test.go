@@ -1,8 +1,6 @@
-package recipes
+package main
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -14,17 +12,11 @@ import (
 	"github.com/peercache/peercache/scsstore"
 )
 
-func deleteCookieToken(r *http.Request, manager *scs.SessionManager, store *scsstore.Store) error {
-	cookie, err := r.Cookie(manager.Cookie.Name)
+func must(t *testing.T, err error) {
+	t.Helper()
 	if err != nil {
-		return nil // there is no cookie
+		t.Fatal(err)
 	}
-	token := cookie.Value
-	if manager.HashTokenInStore {
-		hash := sha256.Sum256([]byte(token))
-		token = base64.RawURLEncoding.EncodeToString(hash[:])
-	}
-	return store.DeleteCtx(r.Context(), token)
 }
 
 func TestDeleteCookieToken(t *testing.T) {
