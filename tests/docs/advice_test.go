@@ -19,9 +19,13 @@ func TestExamplesWaitForAFailover(t *testing.T) {
 }
 
 func TestRecipesEndTheirTransactions(t *testing.T) {
-	for _, want := range []string{`\.Begin\(\)\n(\t.*\n)*\tdefer tx\.Rollback\(\)`, `pgx.*outermost`} {
-		if !regexp.MustCompile(want).MatchString(readText(t, databasePage)) {
-			t.Errorf("the page lacks %s", want)
+	for file, want := range map[string]string{
+		"../../examples/frameworks/catalog/recipes.go": `\.Begin\(\)\n(\t.*\n)*\tdefer tx\.Rollback\(\)`,
+
+		databasePage: `pgx.*outermost`,
+	} {
+		if !regexp.MustCompile(want).MatchString(readText(t, file)) {
+			t.Errorf("%s lacks %s", file, want)
 		}
 	}
 }

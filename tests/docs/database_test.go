@@ -10,10 +10,7 @@ import (
 const databasePage = "../../docs/database.md"
 
 func TestDatabasePageHasTheTestedCode(t *testing.T) {
-	var tested string
-	for _, file := range []string{"main.go", "recipes.go"} {
-		tested += readText(t, "../../examples/frameworks/catalog/"+file)
-	}
+	tested := readText(t, "../../examples/frameworks/catalog/main.go")
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, databasePage), -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")
