@@ -14,16 +14,17 @@ import (
 // Once the database has committed, no read that begins later returns an older value on any node, even if this process
 // dies at that moment. The manual lists [the exceptions], such as a Set of a target, or a partition without a quorum.
 //
-// The write must take effect within the targets' shortest ChangeTimeout, after which commit's context ends. So run your
-// statements first, in the outermost transaction, and let commit only commit it. The transaction holds its row locks
-// while Change waits for a slow replica or a failover, which [Node.BeginChange] avoids.
+// The write must take effect within the targets' shortest ChangeTimeout of the call of commit, whose context ends then.
+// After a later one, reads may be stale until Change returns, or for the TTL if the write outlives the call. So run
+// your statements first, in the outermost transaction, and let commit only commit it. The transaction holds its row
+// locks while Change waits for a slow replica or a failover, which [Node.BeginChange] avoids.
 //
 // After [ErrCommitNotRun], commit was not called, so roll back. If the error also matches [ErrUnavailable], you can
 // retry the transaction. Other causes include a call without targets, and a cache without Options.ChangeTimeout.
 //
-// Any other result is that of commit, and the cache needs no cleanup. After a crash or a failed commit, the targets
-// stay uncached for about twice ChangeTimeout plus any SourceLag, unless the error proves a rollback (SQLSTATE 40001,
-// 40P01 or class 23).
+// Any other result is that of commit. Handle it as without a cache, which needs no cleanup. After a crash or a failed
+// commit, the targets stay uncached for about twice ChangeTimeout plus any SourceLag, unless the error proves a rollback
+// (SQLSTATE 40001, 40P01 or class 23).
 //
 // [the exceptions]: https://github.com/peercache/peercache/blob/main/docs/guarantees.md#behind-the-database
 func (n *Node) Change(ctx context.Context, commit func(context.Context) error, targets ...Target) error {

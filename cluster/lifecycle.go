@@ -137,7 +137,7 @@ func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
 //
 // An error says what is unfinished, for example because [other members are silent]. Entries without a backup may then
 // be lost, and an unfinished invalidation may leave a stale value. The node shuts down anyway, so log the error and
-// exit. With a DataDir, first call [Node.Close], which waits for a snapshot that is still being saved.
+// exit. With a DataDir, call [Node.Close] before you exit, because it waits for a snapshot that is still being saved.
 //
 // [all nodes stop]: https://github.com/peercache/peercache/blob/main/docs/restart.md#stopping
 // [other members are silent]: https://github.com/peercache/peercache/blob/main/docs/guarantees.md#trouble-during-a-deploy

@@ -20,7 +20,7 @@ type Stats struct {
 	RefusedDeleted uint64 `json:"refused_deleted"`
 	// Errors counts failures by their cause. It always has these keys:
 	//
-	//	unavailable    a member did not answer, or the node is below its fence or closed
+	//	unavailable    a member did not answer, or the node lacks its quorum or is closed
 	//	unconfirmed    some members have not confirmed a deletion yet
 	//	overloaded     too many calls wait in the cluster
 	//	deleted        KeepDeleted refused a write, and the client got an error
