@@ -100,7 +100,7 @@ func testBelowTheFence(t *harness.Bubble) {
 	n := harness.StartNode(t, "n1", nil, func(c *cluster.Config) { c.Fence = 2 })
 	d := New(n, Options{}).(*dashboard)
 	s := await(t, d, "a red page", func(s *state) bool { return s.Headline.Level == "bad" })
-	if h := s.Headline; h.Title != "Not ready: n1" || !strings.Contains(h.Text, "fence") {
+	if h := s.Headline; h.Title != "Not ready: n1" || !strings.Contains(h.Text, "no quorum") {
 		t.Errorf("the headline is %+v", h)
 	}
 	if _, err := d.probe(t.Context(), "k"); err == nil {
