@@ -141,6 +141,7 @@ func (c *core) countHit(r *record) {
 }
 
 // Each step of a sweep looks at one part of the index, so an ended value is released within about two minutes.
+// The step after a clear looks at all parts, so that the figures soon show it.
 const (
 	sweepEvery = 5 * time.Second
 	sweepParts = 24
@@ -149,6 +150,7 @@ const (
 // startSweeping does not keep the cache from being collected.
 func (c *core) startSweeping() {
 	ref, group, held := weak.Make(c), c.parts.Tasks, c.records.held
+	all, lastStep := []journal.Name{journal.Names(c.name).All()}, c.parts.Journal.Tick()
 	group.Go(func(ending context.Context) { // ends with the node, or when the cache has been collected
 		part := 0
 		for range group.Ticks(ending, sweepEvery) {
@@ -157,15 +159,21 @@ func (c *core) startSweeping() {
 				held.add(-held.entries.Load(), -held.weight.Load())
 				return
 			}
-			c.sweep(part)
+			step := c.parts.Journal.Tick() // before the check, so that no clear falls between two steps
+			if c.parts.Journal.EndedSince(lastStep, all) {
+				c.sweep(0, 1)
+			} else {
+				c.sweep(part, sweepParts)
+			}
+			lastStep = step
 			part = (part + 1) % sweepParts
 		}
 	})
 }
 
-// sweep releases the ended values of one part. It holds the lock for only one record at a time.
-func (c *core) sweep(part int) {
-	c.records.index.visitPart(part, sweepParts, func(r *record) {
+// sweep releases the ended values in one of so many parts. It holds the lock for only one record at a time.
+func (c *core) sweep(part, parts int) {
+	c.records.index.visitPart(part, parts, func(r *record) {
 		if !c.isAlive(r) {
 			c.discard(r)
 		}

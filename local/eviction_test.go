@@ -58,6 +58,27 @@ func TestEndedValuesAreReleased(t *testing.T) {
 	})
 }
 
+func TestClearedValuesLeaveTheFigures(t *testing.T) {
+	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
+		c := open(t, n, options{Load: db.load})
+		commit := func(context.Context) error { return nil }
+		for name, clearAll := range map[string]func() error{
+			"Clear":  func() error { return c.Clear(t.Context()) },
+			"ForAll": func() error { return n.Change(t.Context(), commit, c.ForAll()) },
+		} {
+			db.reloaded(t, c, numbers(300)...)
+			if err := clearAll(); err != nil {
+				t.Fatal(err)
+			}
+			db.reloaded(t, c, 1, 2)
+			time.Sleep(6 * time.Second)
+			if entries := c.Stats().Entries; entries != 2 {
+				t.Errorf("6 s after %s, %d entries are counted, want the 2 that were loaded since", name, entries)
+			}
+		}
+	})
+}
+
 func TestDroppedCacheIsCollected(t *testing.T) {
 	onNode(t, func(t *testing.T, n *cluster.Node, db *table) {
 		kept, c := open(t, n, options{Load: db.load}), open(t, n, options{Load: db.load})

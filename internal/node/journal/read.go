@@ -33,7 +33,7 @@ func (j *Journal) isCurrentAt(now time.Duration) bool {
 }
 
 // Tick returns the tick for a value whose query begins after the call. It first ends the changes whose lifetime is over.
-// Only a query has a use for those ends, so they need no timer.
+// Only queries and sweeps have a use for those ends, so they need no timer.
 func (j *Journal) Tick() Tick {
 	if at := time.Duration(j.nextExpiry.Load()); at != 0 && j.cfg.Clock.Uptime() >= at {
 		j.update(func(_ *table, now time.Duration) { j.ledger.expire(now) })
