@@ -28,14 +28,13 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if n == nil {
 		return nil, errors.New("cluster: NewCache needs a node")
 	}
-	if err := o.check(); err != nil {
-		return nil, err
-	}
 	return openCache(n, name, o.forNode())
 }
 
-// openCache takes options that were checked.
 func openCache[V any](n *Node, name string, o typedcache.Options[V]) (*Cache[V], error) {
+	if err := checkSettings(o.Settings, o.Load != nil || o.LoadMany != nil, o.Tags != nil); err != nil {
+		return nil, err
+	}
 	c, err := typedcache.NewCache(node.Of(n).Typed, name, o)
 	if err != nil {
 		return nil, err

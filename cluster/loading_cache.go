@@ -45,12 +45,9 @@ func NewLoadingCache[V any](n *Node, name string, o Options[V]) (*Cache[V], erro
 	if load := o.Load; load != nil {
 		o.Load = func(ctx context.Context, key string) (V, error) { return noRowsAsMiss(load(ctx, key)) }
 	}
-	if err := o.check(); err != nil {
-		return nil, err
-	}
-	checked := o.forNode()
-	checked.StrictContext = true
-	c, err := openCache(n, name, checked)
+	forNode := o.forNode()
+	forNode.StrictContext = true
+	c, err := openCache(n, name, forNode)
 	if err == nil {
 		c.noRowsIsMiss = true
 		c.lacksLoader = o.Load == nil && o.LoadMany == nil

@@ -189,11 +189,6 @@ const maxChangeTimeout = 10 * time.Minute
 // maxRefreshes is how many loaders of a cache can run at all.
 const maxRefreshes = 1024
 
-// check returns what is wrong with the options.
-func (o *Options[V]) check() error {
-	return checkSettings(o.forNode().Settings, o.Load != nil || o.LoadMany != nil, o.Tags != nil)
-}
-
 // checkSettings is not generic, so it is compiled only once.
 func checkSettings(o typedcache.Settings, hasLoader, hasTags bool) error {
 	if err := cmp.Or(
