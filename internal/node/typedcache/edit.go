@@ -23,7 +23,6 @@ type editor interface {
 	edit(t *valueType, e Entry[Value]) (left Entry[Value], write bool, err error)
 }
 
-// edit is Cache.Edit.
 func (c *Core) edit(ctx context.Context, key string, f editor) error {
 	u := update{c: c, key: key, edit: f}
 	_, err := u.run(ctx)
@@ -133,7 +132,6 @@ func (u *update) applyEdit(ctx context.Context, before *state, old Value, w *res
 	return nil
 }
 
-// editIf is Cache.EditIf.
 func (c *Core) editIf(ctx context.Context, key string, read Version, f editor) error {
 	u := update{c: c, key: key, edit: f}
 	r, old, err := u.readAlone(ctx)

@@ -12,7 +12,6 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
-// getOrLoad is Cache.GetOrLoad.
 func (c *Core) getOrLoad(ctx context.Context, key string, load func(context.Context, string) (Value, error)) (Value, error) {
 	if c.o.NeverEvict {
 		return Value{}, ErrNeverEvictLoads

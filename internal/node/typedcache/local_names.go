@@ -32,14 +32,6 @@ func (all *Caches) ReserveLocalName(name string) (*registry.Namespace, error) {
 	return ns, nil
 }
 
-// checkNotLocal refuses the name of a local cache for a shared one.
-func (all *Caches) checkNotLocal(name string) error {
-	if other, _ := all.types.Load(name); other == reflect.TypeFor[localValues]() {
-		return errNameOfBothKinds(name)
-	}
-	return nil
-}
-
 func errNameOfBothKinds(name string) error {
 	return fmt.Errorf("cluster: a local and a shared cache cannot both have the name %q", name)
 }

@@ -71,8 +71,8 @@ func (all *Caches) open(name string, values *valueType, o options) (*Core, error
 	if err := gate.CheckName(len(name)); err != nil {
 		return nil, err
 	}
-	if err := all.checkNotLocal(name); err != nil {
-		return nil, err
+	if other, _ := all.types.Load(name); other == reflect.TypeFor[localValues]() {
+		return nil, errNameOfBothKinds(name)
 	}
 	name = strings.Clone(name)
 	joinKeyTags(&o)

@@ -23,7 +23,6 @@ type updater interface {
 	update(t *valueType, old Value, found bool) (Value, error)
 }
 
-// update is Cache.Update.
 func (c *Core) update(ctx context.Context, key string, f updater, opts []SetOption) (Value, error) {
 	if err := noCondition(opts); err != nil {
 		return Value{}, c.unsent(err)

@@ -20,7 +20,6 @@ import (
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// wait is Cache.Wait.
 func (c *Core) wait(ctx context.Context, key string, read Version) (Item[Value], error) {
 	ns, err := c.enterWait(ctx, key)
 	if err != nil {
@@ -60,7 +59,6 @@ func (c *Core) seeMiss(ctx context.Context, key string, read Version, seen *seen
 	return nil
 }
 
-// watch is Cache.Watch.
 func (c *Core) watch(ctx context.Context, key string) iter.Seq2[Item[Value], error] {
 	key = strings.Clone(key)
 	return func(yield func(Item[Value], error) bool) {
