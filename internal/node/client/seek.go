@@ -227,7 +227,7 @@ func (f *Follower) unserved() error {
 		case s.err != nil:
 			why = append(why, fmt.Sprintf("%s (%s): %v", p.Name, p.Addr, s.err))
 		case s.seated:
-			why = append(why, p.Name+" is below its fence, or its process was stopped")
+			why = append(why, p.Name+" lacks its quorum, or was paused")
 		default:
 			why = append(why, p.Name+" has not joined yet")
 		}
