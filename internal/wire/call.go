@@ -158,7 +158,8 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout, patience time.Durati
 	k.pos = c.added
 	c.expect(min(k.over, k.slowAt), k.began)
 	c.used = true
-	c.out = appendRequest(c.out, k.id, kind, timeout, body)
+	c.out = appendRequestHead(c.out, k.id, kind, timeout, len(body))
+	c.appendBody(body)
 	write = c.appended(ownFrames, size) || write
 	return k, c.askIfDue(ownFrames) || write, nil
 }

@@ -23,6 +23,8 @@ type Flusher struct {
 	run   func() // rounds; made once, so that starting it allocates nothing
 	yield func() // runtime.Gosched, except in a test
 
+	blocks sync.Pool // of *[chunkSize]byte, for the queues of all connections
+
 	skipYields int // only the goroutine of the rounds uses it
 
 	mu      sync.Mutex // guards what follows; no other lock is taken with it
@@ -35,6 +37,7 @@ type Flusher struct {
 func NewFlusher() *Flusher {
 	f := &Flusher{yield: runtime.Gosched}
 	f.run = f.rounds
+	f.blocks.New = func() any { return new([chunkSize]byte) }
 	return f
 }
 

@@ -80,10 +80,9 @@ func appendHead(b []byte, length int, id uint32, typ, kind byte) []byte {
 	return append(b, typ, kind)
 }
 
-func appendRequest(b []byte, id uint32, kind Kind, timeout time.Duration, body []byte) []byte {
-	b = appendHead(b, minLength+timeoutSize+len(body), id, typeRequest, byte(kind))
-	b = binary.BigEndian.AppendUint32(b, microseconds(timeout))
-	return append(b, body...)
+func appendRequestHead(b []byte, id uint32, kind Kind, timeout time.Duration, bodySize int) []byte {
+	b = appendHead(b, minLength+timeoutSize+bodySize, id, typeRequest, byte(kind))
+	return binary.BigEndian.AppendUint32(b, microseconds(timeout))
 }
 
 func appendFrame(b []byte, id uint32, typ, kind byte, body []byte) []byte {

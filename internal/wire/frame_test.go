@@ -159,3 +159,7 @@ func readAll(t *testing.T, in io.Reader) {
 	c.running.Wait()
 	<-k.done
 }
+
+func appendRequest(b []byte, id uint32, kind Kind, timeout time.Duration, body []byte) []byte {
+	return append(appendRequestHead(b, id, kind, timeout, len(body)), body...)
+}

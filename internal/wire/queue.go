@@ -30,8 +30,12 @@ func sortOf(typ byte) frameSort {
 // waiting returns how many bytes of a sort wait or are being written. It may say too many while
 // a batch with both sorts is being written. The caller holds mu.
 func (c *Conn) waiting(sort frameSort) int {
-	restOfBatch := c.queued - len(c.out)
-	return c.inOut[sort] + min(c.inBatch[sort], restOfBatch)
+	return c.inOut[sort] + min(c.inBatch[sort], c.restOfBatch())
+}
+
+// restOfBatch returns how many of the bytes in inBatch are not written yet.
+func (c *Conn) restOfBatch() int {
+	return max(c.queued-c.inOut[ownFrames]-c.inOut[replyFrames], 0)
 }
 
 // room returns an error if a frame cannot be queued. The limit does not apply while nothing of its

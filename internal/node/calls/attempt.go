@@ -133,7 +133,7 @@ func (e *Engine) beginRemoteWrite(ctx context.Context, o *Op, w *protocol.WriteC
 	if err != nil {
 		return err
 	}
-	buf := e.buffers.Take()
+	buf := e.buffers.TakeFor(len(w.Value))
 	defer e.buffers.Give(buf)
 	*buf = codec.AppendWrite((*buf)[:0], o.Namespace.Name, o.Key, w)
 	t.request, err = t.owner.Peer.StartWrite(ctx, o.kind, ring.SlotOf(o.Hash), len(w.Value), *buf, when.Left())

@@ -3,9 +3,9 @@ package codec
 import "sync"
 
 // Buffers is a pool of buffers to encode messages in. The zero value works.
-type Buffers struct{ pool sync.Pool }
+type Buffers struct{ pool, long sync.Pool }
 
-// keptBuffer is the longest buffer that is kept. It has room for a CopyPiece.
+// keptBuffer is the longest buffer for ordinary messages, which would keep longer ones alive. It has room for a CopyPiece.
 const keptBuffer = 256 << 10
 
 // Take returns an empty buffer.
@@ -16,10 +16,23 @@ func (p *Buffers) Take() *[]byte {
 	return new([]byte)
 }
 
+// TakeFor is Take for a message with a value of that size.
+func (p *Buffers) TakeFor(size int) *[]byte {
+	if size <= keptBuffer {
+		return p.Take()
+	}
+	if b, ok := p.long.Get().(*[]byte); ok {
+		return b
+	}
+	return new([]byte)
+}
+
 // Give returns a buffer to the pool.
 func (p *Buffers) Give(b *[]byte) {
+	*b = (*b)[:0]
 	if cap(*b) <= keptBuffer {
-		*b = (*b)[:0]
 		p.pool.Put(b)
+	} else {
+		p.long.Put(b)
 	}
 }

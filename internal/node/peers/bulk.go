@@ -68,7 +68,7 @@ func (p *Peer) sendLarge(m *protocol.Message) bool {
 	if p.connForValue(main, len(value)) == main {
 		return false
 	}
-	buf := p.peers.buffers.Take()
+	buf := p.peers.buffers.TakeFor(len(value))
 	defer p.peers.buffers.Give(buf)
 	*buf = codec.AppendMessage(*buf, m, p.peers.cfg.Caches)
 	return p.bulk.lane.send(p, *buf)

@@ -59,7 +59,7 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 		a.DeletionKnown, a.Exists = false, false
 	}
 	fitToOlderCaller(c, a)
-	buf := s.buffers.Take()
+	buf := s.buffers.TakeFor(len(a.Value))
 	*buf = s.appendAnswer(*buf, a)
 	if full := s.replyWith(s.cfg.Peers.Reply, c, id, *buf); full && a.Status == protocol.Found {
 		s.putOff(c, id)

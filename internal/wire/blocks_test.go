@@ -1,0 +1,37 @@
+package wire
+
+import (
+	"bytes"
+	"context"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Long frames share their blocks with short ones, and with other connections.
+func TestFramesInBlocksArriveWhole(t *testing.T) {
+	networks(t, func(t *testing.T, p *pipes, cfg Config) {
+		cfg.Flusher = NewFlusher()
+		s := serve(t, p, cfg, echo)
+		sizes := []int{0, 100, shortFrame, shortFrame + 1, chunkSize - headSize, chunkSize, chunkSize + 1, 2*chunkSize - headSize, 300_000}
+		var callers sync.WaitGroup
+		defer callers.Wait()
+		for conn := range 2 {
+			c := dial(t, s, cfg, nil)
+			for caller := range 4 {
+				source := rand.NewChaCha8([32]byte{byte(conn), byte(caller)})
+				callers.Go(func() {
+					for _, i := range rand.New(source).Perm(3 * len(sizes)) {
+						body := make([]byte, sizes[i%len(sizes)])
+						_, _ = source.Read(body)
+						reply, _, err := c.Call(context.Background(), 1, body, time.Minute)
+						if err != nil || !bytes.Equal(reply, body) {
+							t.Errorf("%d bytes came back as %d others: %v", len(body), len(reply), err)
+						}
+					}
+				})
+			}
+		}
+	})
+}
