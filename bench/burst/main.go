@@ -20,8 +20,8 @@ import (
 
 const (
 	roundTakesAtMost = 3 * time.Minute
-	// settleFor lets a new cluster outlast the leases of former owners, for which loads would wait.
-	settleFor = 3 * time.Second
+	// settleFor lets a new cluster outlast NearTTL. Until then, each load asks all members to drop their near copies.
+	settleFor = 6 * time.Second
 )
 
 func main() {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 )
 
@@ -43,6 +44,7 @@ func (c *Conn) read() error {
 			}
 		}
 		if len(b) >= headSize && f.size > in.Size() {
+			runtime.Gosched() // in a burst this reader never blocks, and would hold up the connections of small calls
 			if err := c.readLong(in, &long, &f); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 				return fmt.Errorf("%w: the connection ended inside a frame of %d bytes", ErrProtocol, f.size)
 			} else if err != nil {
@@ -85,6 +87,7 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 		}
 		rest = rest[n:]
 		requests.renewPatience(f.id)
+		c.noteMoved(f.size)
 	}
 	if k := c.answered(f.id); k != nil {
 		c.deliver(k, body, nil)
@@ -94,6 +97,7 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 
 // handle passes a frame to its caller or to the handler.
 func (c *Conn) handle(f *frame) {
+	c.noteMoved(f.size)
 	switch f.typ {
 	case typeReply:
 		if k := c.answered(f.id); k != nil {

@@ -21,7 +21,7 @@ import (
 // A reader with a loader gives a silent owner little time, and then queries for itself. That result is not stored.
 // If it did the same with a busy owner, load would cause more load. But a cheap query must not wait for a slow link.
 //
-// So the reader waits on only while values flow from the owner (peers.Peer.FlowsFor), and only as long as a load is worth.
+// So the reader waits on only while values flow (peers.Peer.FlowsFor), and only as long as a load is worth.
 // Its request stays open meanwhile, because a second one would bring the value twice.
 
 const (
@@ -98,7 +98,7 @@ func (p *Patience) keepOpen(r *peers.Request, owner *peers.Peer, deadline time.D
 		if flows <= 0 {
 			return 0
 		}
-		return min(flows, p.leftForRead())
+		return min(flows, p.leftForRead(), gate.LastRetry) // the owner may become overdue
 	})
 }
 
@@ -157,12 +157,13 @@ func (e *Engine) isBusy(o *Op, t *attempt, err error) bool {
 	if err == nil {
 		return false
 	}
-	if !errors.Is(err, errHeldBack) {
-		turnedAway := errors.Is(err, failure.ErrOverloaded) || errors.Is(t.err, errPutOff) || errors.Is(err, errNotAsked)
-		return turnedAway && e.ValuesFlow(o)
-	}
+	turnedAway := errors.Is(err, failure.ErrOverloaded) || errors.Is(t.err, errPutOff) || errors.Is(err, errNotAsked)
+	return (turnedAway || errors.Is(err, errHeldBack)) && e.ValuesFlow(o)
+}
+
+// ValuesFlow reports whether another holder of the key is busy with values, and none is overdue.
+func (e *Engine) ValuesFlow(o *Op) (flow bool) {
 	v := e.cfg.Members.View()
-	sendsToBackup := false
 	for _, at := range v.Ring.Holders(ring.SlotOf(o.Hash)) {
 		p := v.Holders[at].Peer
 		if p == nil {
@@ -171,15 +172,9 @@ func (e *Engine) isBusy(o *Op, t *attempt, err error) bool {
 		if p.Overdue() {
 			return false
 		}
-		sendsToBackup = sendsToBackup || p.HasBacklog()
+		flow = flow || p.FlowsFor() > 0
 	}
-	return sendsToBackup || e.ValuesFlow(o)
-}
-
-// ValuesFlow reports whether the key's owner is another member, from which values flow.
-func (e *Engine) ValuesFlow(o *Op) bool {
-	owner := e.cfg.Members.View().Owner(ring.SlotOf(o.Hash))
-	return owner != nil && owner.Peer != nil && owner.Peer.FlowsFor() > 0
+	return flow
 }
 
 // RenewTurns keeps the turns that some keys of a call get while it still waits for its other keys. Call stop afterwards.

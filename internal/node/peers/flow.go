@@ -7,10 +7,14 @@ import (
 )
 
 // Any byte shows that a member lives. Only much data shows that it is busy with values, and so worth waiting for.
+// In a burst of large values, a member may lack the processor time for any answer, and this node the time to read it.
+// So while this node moves such values, every member counts as busy until it is overdue.
 
 const (
 	// flowLasts is how long a sign of flowing values counts.
 	flowLasts = 250 * time.Millisecond
+	// burstLasts is how long a large value counts as a burst. A saturated process may move none for over flowLasts.
+	burstLasts = time.Second
 	// A connection is congested beyond either of these. The rate of a new one is not known yet.
 	congestedWait  = 150 * time.Millisecond
 	congestedBytes = 4 << 20
@@ -26,13 +30,17 @@ func (s *Peers) onFlow(c *wire.Conn) {
 // NoteFlow notes that the member has sent or read much data, or has said that much waits for this node.
 func (p *Peer) NoteFlow() { p.flowsUntil.Store(int64(p.peers.cfg.Now() + flowLasts)) }
 
-// FlowsFor returns how much longer the last NoteFlow counts. It takes no lock.
-func (p *Peer) FlowsFor() time.Duration {
-	return time.Duration(p.flowsUntil.Load()) - p.peers.cfg.Now()
-}
+// noteBurst is wire.Config.MovesLong.
+func (s *Peers) noteBurst() { s.burstUntil.Store(int64(s.cfg.Now() + burstLasts)) }
 
-// HasBacklog reports whether large values are on their way to the member.
-func (p *Peer) HasBacklog() bool { return p.Backlog(largeValue).Bytes > 0 }
+// FlowsFor returns how much longer the member counts as busy with values. It takes no lock.
+func (p *Peer) FlowsFor() time.Duration {
+	until := p.flowsUntil.Load()
+	if !p.Overdue() {
+		until = max(until, p.peers.burstUntil.Load())
+	}
+	return time.Duration(until) - p.peers.cfg.Now()
+}
 
 // IsCongested reports whether a value of that size would wait long, and make the later ones wait longer.
 func (p *Peer) IsCongested(size int) bool {

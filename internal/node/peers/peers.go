@@ -85,6 +85,8 @@ type Peers struct {
 	// strained says that many nodes seem to lack processors. Then silent connections are kept for longer, and a relay is offered without a dial.
 	strained atomic.Bool
 
+	burstUntil atomic.Int64 // see flow.go
+
 	counts counts
 }
 
@@ -98,7 +100,8 @@ func New(cfg Config) *Peers {
 	s.wire = wire.Config{
 		Protocol: cmp.Or(cfg.Speaks, codec.Protocol), Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
-		Flusher: wire.NewFlusher(), Receipts: true, Strained: s.strained.Load, Flowed: s.onFlow, Beat: cfg.Tasks.Beat,
+		Flusher: wire.NewFlusher(), Receipts: true, Strained: s.strained.Load, Beat: cfg.Tasks.Beat,
+		Flowed: s.onFlow, MovesLong: s.noteBurst,
 	}
 	if cfg.Client {
 		s.wire.Hello = append(s.wire.Hello, helloClient)

@@ -18,6 +18,9 @@ import (
 // ownerTimeout is how long a reader with a loader waits for a silent owner.
 const ownerTimeout = 250 * time.Millisecond
 
+// burstLasts is how long after a large value a replica takes every owner for busy that is not overdue.
+const burstLasts = time.Second
+
 // gallery is three replicas with a shared cache of images, and one of logins.
 type gallery struct {
 	*harness.Simulation
@@ -216,6 +219,7 @@ func TestSimReaderWaitsAsLongAsALoadIsWorth(t *testing.T) {
 }
 
 // No values flow from an owner that is paused, starved or cut off in one direction, so even a costly query begins soon.
+// It waits longer only just after a burst of large values.
 func TestSimReaderDoesNotWaitForASilentOwner(t *testing.T) {
 	slow.NotShort(t)
 	for name, fault := range map[string]func(g *gallery, owner, reader string){
@@ -225,22 +229,67 @@ func TestSimReaderDoesNotWaitForASilentOwner(t *testing.T) {
 		"requests are lost": func(g *gallery, owner, reader string) { g.Net.Cut(reader, owner, sim.BlackHole) },
 		"answers are lost":  func(g *gallery, owner, reader string) { g.Net.Cut(owner, reader, sim.BlackHole) },
 	} {
-		for _, takes := range []time.Duration{time.Millisecond, 100 * time.Millisecond} {
-			t.Run(fmt.Sprint(name, " ", takes), func(t *testing.T) {
+		for _, c := range []struct {
+			size         int
+			takes, waits time.Duration
+		}{
+			{100_000, time.Millisecond, ownerTimeout},
+			{30_000, 100 * time.Millisecond, ownerTimeout},
+			{100_000, 100 * time.Millisecond, burstLasts},
+		} {
+			t.Run(fmt.Sprint(name, " ", c.size, " ", c.takes), func(t *testing.T) {
 				harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-					g := newGallery(s, 100_000, takes)
+					g := newGallery(s, c.size, c.takes)
 					keys := g.keysAwayFrom(g.nodes[1], g.nodes[0], 6)
 					withGet(g, g.images[1], keys[:3])
 					withGet(g, g.images[1], keys[:3]) // values have flowed until now
 					fault(g, g.nodes[0].Host.Name(), g.nodes[1].Host.Name())
 					begun := time.Now()
 					withGet(g, g.images[1], keys[3:])
-					if took := time.Since(begun); took > ownerTimeout+takes+harness.Slack {
+					if took := time.Since(begun); took > c.waits+c.takes+harness.Slack {
 						s.Errorf("the page took %v", took)
 					}
 				})
 			})
 		}
+	}
+}
+
+// In a burst, an owner may lack the processor time to send anything. That shows in the reader's other traffic.
+func TestSimReaderInABurstWaitsUntilTheOwnerIsOverdue(t *testing.T) {
+	slow.NotShort(t)
+	for _, c := range []struct {
+		name         string
+		size         int
+		pause, waits time.Duration
+		loads        int64 // of two reads
+	}{
+		{"a short pause in a burst", 100_000, 300 * time.Millisecond, 300 * time.Millisecond, 1},
+		{"a long pause in a burst", 100_000, 1200 * time.Millisecond, 750 * time.Millisecond, 2},
+		{"a short pause among small values", 30_000, 300 * time.Millisecond, ownerTimeout, 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				g := newGallery(s, c.size, 100*time.Millisecond)
+				owner, reader, other := g.nodes[0], g.nodes[1], g.nodes[2]
+				page := g.keysAwayFrom(reader, owner, 1)
+				withGet(g, g.images[1], g.keysAwayFrom(owner, other, 3))
+				begun, before := time.Now(), g.loads.Load()
+				owner.Freeze()
+				var pause sync.WaitGroup
+				pause.Go(func() {
+					time.Sleep(c.pause)
+					owner.Thaw()
+				})
+				withGet(g, g.images[1], page)
+				took := time.Since(begun)
+				pause.Wait()
+				withGet(g, g.images[1], page)
+				if loads := g.loads.Load() - before; loads != c.loads || took > c.waits+g.takes+harness.Slack {
+					s.Errorf("the first read took %v, and both caused %d loads", took, loads)
+				}
+			})
+		})
 	}
 }
 
