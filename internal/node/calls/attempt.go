@@ -134,7 +134,7 @@ func (e *Engine) beginRemoteWrite(ctx context.Context, o *Op, w *protocol.WriteC
 		return err
 	}
 	buf := e.buffers.TakeFor(len(w.Value))
-	defer e.buffers.Give(buf)
+	defer e.buffers.GiveFor(len(w.Value), buf)
 	*buf = codec.AppendWrite((*buf)[:0], o.Namespace.Name, o.Key, w)
 	t.request, err = t.owner.Peer.StartWrite(ctx, o.kind, ring.SlotOf(o.Hash), len(w.Value), *buf, when.Left())
 	return err

@@ -29,10 +29,18 @@ func (p *Buffers) TakeFor(size int) *[]byte {
 
 // Give returns a buffer to the pool.
 func (p *Buffers) Give(b *[]byte) {
-	*b = (*b)[:0]
 	if cap(*b) <= keptBuffer {
+		*b = (*b)[:0]
 		p.pool.Put(b)
-	} else {
-		p.long.Put(b)
 	}
+}
+
+// GiveFor is Give for a buffer from TakeFor. Only those enter the long pool, which would otherwise get more than is taken.
+func (p *Buffers) GiveFor(size int, b *[]byte) {
+	if size <= keptBuffer {
+		p.Give(b)
+		return
+	}
+	*b = (*b)[:0]
+	p.long.Put(b)
 }

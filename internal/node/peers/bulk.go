@@ -69,7 +69,7 @@ func (p *Peer) sendLarge(m *protocol.Message) bool {
 		return false
 	}
 	buf := p.peers.buffers.TakeFor(len(value))
-	defer p.peers.buffers.Give(buf)
+	defer p.peers.buffers.GiveFor(len(value), buf)
 	*buf = codec.AppendMessage(*buf, m, p.peers.cfg.Caches)
 	return p.bulk.lane.send(p, *buf)
 }

@@ -66,7 +66,7 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 	} else if full {
 		s.cfg.Peers.CountDropped()
 	}
-	s.buffers.Give(buf)
+	s.buffers.GiveFor(len(a.Value), buf)
 }
 
 // fitToOlderCaller replaces a status that an older node cannot read by one that is no miss either.
