@@ -35,3 +35,21 @@ func TestFramesInBlocksArriveWhole(t *testing.T) {
 		}
 	})
 }
+
+// A short frame joins the last block of a long one, so both leave together.
+func TestNothingWaitsAfterBlocksAreWritten(t *testing.T) {
+	set, _ := Config{}.withDefaults()
+	c := &Conn{set: set, sink: &sink{}, peer: opening{maxFrame: 2 * maxQueue}}
+	c.writing = true // this test is the writer
+	for _, size := range []int{100_000, 100} {
+		if err := c.Send(1, make([]byte, size)); err != nil {
+			t.Fatal(err)
+		}
+		c.next()
+	}
+	for c.next() {
+	}
+	if err := c.room(ownFrames, maxQueue+1); err != nil {
+		t.Errorf("an idle connection refuses a frame: %v", err)
+	}
+}
