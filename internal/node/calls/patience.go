@@ -157,8 +157,17 @@ func (e *Engine) isBusy(o *Op, t *attempt, err error) bool {
 	if err == nil {
 		return false
 	}
+	if errors.Is(err, errHeldBack) {
+		return e.ValuesFlow(o)
+	}
 	turnedAway := errors.Is(err, failure.ErrOverloaded) || errors.Is(t.err, errPutOff) || errors.Is(err, errNotAsked)
-	return (turnedAway || errors.Is(err, errHeldBack)) && e.ValuesFlow(o)
+	return turnedAway && (e.ownerSends(o) || e.ValuesFlow(o))
+}
+
+// ownerSends reports whether values flow from the key's owner. It needs no backup to send those that are stored.
+func (e *Engine) ownerSends(o *Op) bool {
+	owner := e.cfg.Members.View().Owner(ring.SlotOf(o.Hash))
+	return owner != nil && owner.Peer != nil && owner.Peer.FlowsFor() > 0
 }
 
 // ValuesFlow reports whether another holder of the key is busy with values, and none is overdue.

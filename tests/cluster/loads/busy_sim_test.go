@@ -293,6 +293,27 @@ func TestSimReaderInABurstWaitsUntilTheOwnerIsOverdue(t *testing.T) {
 	}
 }
 
+// The owner has the values and sends them as fast as it can. It needs no backup for that.
+func TestSimReaderWaitsForABusyOwnerWhoseBackupIsOverdue(t *testing.T) {
+	slow.NotShort(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		g := newGallery(s, 1_000_000, 100*time.Millisecond)
+		owner, reader, backup := g.nodes[0], g.nodes[1], g.nodes[2]
+		page := g.keysAwayFrom(reader, owner, 30)
+		withGet(g, g.images[0], page)
+		withGet(g, g.images[1], []string{"another"})
+		g.narrow(400, owner)
+		backup.Freeze()
+		defer backup.Thaw()
+		time.Sleep(time.Second)
+		before := g.loads.Load()
+		withGet(g, g.images[1], page)
+		if loads := g.loads.Load() - before; loads > 0 {
+			s.Errorf("stored values took %d loads", loads)
+		}
+	})
+}
+
 // The readers of one replica share a request that waits for another replica's load. One has no time for the slow value.
 func TestSimHurriedReaderLeavesAPatientOne(t *testing.T) {
 	slow.NotShort(t)
