@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/tests/tools/browser"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -40,8 +41,29 @@ func TestDoesTheCacheHelp(t *testing.T) {
 		"good 75.0% of reads are hits": {"users": {Counts: counts{missed: 25}}, "names": {Local: true, Counts: counts{found: 75}}},
 	} {
 		r := recent{caches: caches}
-		if v := r.benefit(); v.Level+" "+v.Title != want {
+		if v := r.benefit(""); v.Level+" "+v.Title != want {
 			t.Errorf("it says %+v, want %s", v, want)
+		}
+	}
+}
+
+// The node that does not report may be the one that reads, and may miss every time.
+func TestBenefitWithoutTheCountsOfANode(t *testing.T) {
+	for _, hits := range []uint64{0, leastReads} {
+		for _, why := range []string{"", noAnswer} {
+			now := time.Now()
+			self, other := &member{name: "n1"}, &member{name: "n2"}
+			self.Health = &history{Caches: rows{"users": {Counts: counts{found: hits}}}}
+			self.Health.Last[found] = now.UnixMilli()
+			here := []*member{self}
+			if why == "" {
+				here = append(here, other) // it is of an older release
+			}
+			s := &state{Nodes: []nodeState{{Name: "n1"}, {Name: "n2", Why: why}}}
+			s.judge(health.Verdict{}, now, map[string]*member{"n1": self, "n2": other}, here)
+			if v := s.Benefit; v.Level != "off" || v.Title == "No reads yet" || !strings.Contains(v.Text, "n2 does not report") {
+				t.Errorf("with %d hits and a node that %q, it says %+v", hits, why, v)
+			}
 		}
 	}
 }

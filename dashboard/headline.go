@@ -54,8 +54,22 @@ func (s *state) untroubled(r *recent, here []*member) verdict {
 // leastReads is how many reads a hit ratio needs before it says anything about the cache.
 const leastReads = 100
 
+// unreported returns the name of a node whose counts are missing, or "".
+func (s *state) unreported(here []*member) string {
+	for _, n := range s.Nodes {
+		isOld := slices.ContainsFunc(here, func(m *member) bool { return m.name == n.Name && m.Health == nil })
+		if n.Why != "" || isOld {
+			return n.Name
+		}
+	}
+	return ""
+}
+
 // benefit says whether the caches help.
-func (r *recent) benefit() verdict {
+func (r *recent) benefit(unreported string) verdict {
+	if unreported != "" {
+		return verdict{Level: "off", Title: "The hit ratio is not known", Text: unreported + " does not report its reads."}
+	}
 	hits, reads := r.total(found), r.total(found)+r.total(missed)
 	if reads == 0 {
 		return verdict{Level: "off", Title: "No reads yet", Text: "The nodes have counted none in the last 15 minutes."}
@@ -86,12 +100,11 @@ func (s *state) capacity(r *recent, here []*member) verdict {
 		text := words.Plural(n, "eviction") + " made room. The nodes have counted few or no misses of evicted keys."
 		return verdict{Level: "off", Title: "Memory is full", Text: text}
 	}
+	if name := s.unreported(here); name != "" {
+		return verdict{Level: "off", Title: "Evictions are not known", Text: name + " does not report its evictions."}
+	}
 	var fullest float64
 	for _, n := range s.Nodes {
-		isOld := slices.ContainsFunc(here, func(m *member) bool { return m.name == n.Name && m.Health == nil })
-		if n.Why != "" || isOld {
-			return verdict{Level: "off", Title: "Evictions are not known", Text: n.Name + " does not report its evictions."}
-		}
 		if n.isFull() {
 			return verdict{Level: "off", Title: "Memory is nearly full", Text: n.Name + " may soon have to evict entries."}
 		}

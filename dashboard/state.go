@@ -105,7 +105,7 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0 && !hasLoss // a cache that was lost whole has no row
 	s.Verify = r.verification()
 	s.Sizing = sizingAdvice(s.Table)
-	s.Benefit = r.benefit()
+	s.Benefit = r.benefit(s.unreported(here))
 	s.Capacity = s.capacity(r, here)
 	s.Safety = s.safety(here)
 	if s.Safety.Level == "good" {
