@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 )
 
@@ -44,7 +43,6 @@ func (c *Conn) read() error {
 			}
 		}
 		if len(b) >= headSize && f.size > in.Size() {
-			runtime.Gosched() // in a burst this reader never blocks, and would hold up the connections of small calls
 			if err := c.readLong(in, &long, &f); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 				return fmt.Errorf("%w: the connection ended inside a frame of %d bytes", ErrProtocol, f.size)
 			} else if err != nil {
