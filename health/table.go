@@ -281,7 +281,7 @@ var table = []rule{
 		name: loadsFail, level: Amber, noun: "load", about: aCache, lasts: 30 * time.Second,
 		title: "{count} failed",
 		means: "At least 10 % of the loads fail.",
-		next:  "Check the loader's database.",
+		next:  "Check the loader's database, and whether callers' deadlines are too short for its queries.",
 	},
 	{
 		name: loadsStandIn, level: Amber, about: aCache, after: 2 * time.Minute,
