@@ -85,7 +85,7 @@ func (s *state) printNodes(b *strings.Builder) {
 		}
 	}
 	if s.hasUnlistedEntries() {
-		b.WriteString("The entries include peercache's own, such as the record of the Redis patterns.\n")
+		b.WriteString("The entries include peercache's own, which belong to no cache of the application.\n")
 	}
 }
 

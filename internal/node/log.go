@@ -113,8 +113,10 @@ func (n *Node) hasServed() bool {
 // logGivenUp logs how many entries a leaving node still has, as their owner or their backup.
 func (n *Node) logGivenUp() {
 	count := n.store.Stats().Owned.Entries
-	if marks := n.caches.Get(registry.MarksCache); marks != nil { // they protect only values, which are counted themselves
-		count -= n.store.Usage(marks.Number).Entries
+	for _, ns := range n.caches.All() {
+		if registry.IsOwn(ns.Name) { // these have no values of the application
+			count -= n.store.Usage(ns.Number).Entries
+		}
 	}
 	if count > 0 && n.hasServed() && !n.caches.HasOnlyLocal() {
 		n.log.Warn("cluster: entries were not handed over, and are lost unless another node has a copy", "name", n.cfg.Name, "entries", count)

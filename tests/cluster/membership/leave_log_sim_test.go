@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	caches "github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -81,6 +82,27 @@ func TestSimLeaveDoesNotWarnOfEndedEntries(t *testing.T) {
 					t.Errorf("the log has:\n%s", &log)
 				}
 			})
+		})
+	}
+}
+
+// The entries that the dashboard's sampler writes are no loss to the application.
+func TestSimLeaveDoesNotCountProbes(t *testing.T) {
+	for _, values := range []int{0, 30} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			var log harness.NodeLog
+			s.Change = harness.LogTo(&log)
+			n := s.Cluster(1)[0]
+			s.Fill(values)
+			ctx := context.Background()
+			probes := harness.Open(s.T, n.Node, caches.ProbeCache, cluster.Options[int]{})
+			if err := errors.Join(probes.Set(ctx, "probe", 1), n.Leave(ctx)); err != nil {
+				t.Error(err)
+			}
+			all, right := log.Count("not handed over"), log.Count("not handed over", "entries=30")
+			if all != right || all != min(values, 1) {
+				t.Errorf("with %d values the log has:\n%s", values, &log)
+			}
 		})
 	}
 }
