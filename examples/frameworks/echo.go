@@ -35,6 +35,9 @@ func echoRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *ech
 			return echo.ErrUnauthorized
 		}
 		profile, err := profiles.Get(c.Request().Context(), c.Param("id"))
+		if cluster.IsMiss(err) {
+			return echo.ErrNotFound
+		}
 		if err != nil {
 			return err
 		}

@@ -25,6 +25,9 @@ func fiberRoutes(storage *fiberstore.Storage, profiles *cluster.Cache[string]) *
 			return fiber.ErrUnauthorized
 		}
 		profile, err := profiles.Get(c, c.Params("id"))
+		if cluster.IsMiss(err) {
+			return fiber.ErrNotFound
+		}
 		if err != nil {
 			return err
 		}

@@ -44,7 +44,12 @@ func ginRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *gin.
 	r.GET("/profiles/:id", func(c *gin.Context) {
 		if sessions.Default(c).Get("user") != c.Param("id") {
 			c.Status(http.StatusUnauthorized)
-		} else if profile, err := profiles.Get(c, c.Param("id")); check(c, err) {
+			return
+		}
+		profile, err := profiles.Get(c, c.Param("id"))
+		if cluster.IsMiss(err) {
+			c.Status(http.StatusNotFound)
+		} else if check(c, err) {
 			c.String(http.StatusOK, "%s", profile)
 		}
 	})

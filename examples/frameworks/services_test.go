@@ -4,9 +4,11 @@ package frameworks
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -20,6 +22,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -253,5 +256,27 @@ func TestServicesThroughDeployAndHang(t *testing.T) {
 	goOn(replicas...)
 	for _, v := range groups {
 		harness.Eventually(t, "a profile is refreshed", func() bool { return t.Failed() || v.refreshed.Load() })
+	}
+}
+
+func TestMissingProfileIsNotFound(t *testing.T) {
+	for _, name := range []string{"gin", "echo", "fiber"} {
+		t.Run(name, func(t *testing.T) {
+			node := clustertest.Start(t, 1)[0]
+			profiles, err := openProfiles(node, func(context.Context, string) (string, error) { return "", sql.ErrNoRows })
+			must(t, err)
+			service, err := services[name](node, profiles)
+			must(t, err)
+			ln, err := net.Listen("tcp", "127.0.0.1:0")
+			must(t, err)
+			defer ln.Close()
+			go service.Serve(ln) // ends with the listener
+			s := &site{t: t, client: &http.Client{Timeout: harness.Slowest}}
+			defer s.client.CloseIdleConnections()
+			s.add(&replica{addresses: map[string]string{name: "http://" + ln.Addr().String()}})
+			b := &browser{site: s, service: name, user: "bob"}
+			b.call(b.pick(nil), "POST", "/login", http.StatusOK)
+			b.call(b.pick(nil), "GET", "/profiles/bob", http.StatusNotFound)
+		})
 	}
 }
