@@ -166,7 +166,9 @@ func (s *Storage) DeleteWithContext(ctx context.Context, key string) error {
 }
 
 // ResetWithContext removes the sessions of all users from all replicas.
-func (s *Storage) ResetWithContext(ctx context.Context) error { return s.sessions.Cache.Core().Clear(ctx) }
+func (s *Storage) ResetWithContext(ctx context.Context) error {
+	return s.sessions.Cache.Core().Clear(ctx)
+}
 
 // Get is GetWithContext without a context.
 func (s *Storage) Get(key string) ([]byte, error) { return s.GetWithContext(context.Background(), key) }

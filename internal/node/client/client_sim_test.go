@@ -275,7 +275,7 @@ func TestSimClientAndTheFence(t *testing.T) {
 				t.Errorf("on the smaller side: %v", err)
 			}
 		}
-		if err := client.Ready(); err == nil || !strings.Contains(err.Error(), "n1 is below its fence") {
+		if err := client.Ready(); err == nil || !strings.Contains(err.Error(), "n1 lacks its quorum") {
 			t.Errorf("Ready: %v", err)
 		}
 		s.Net.Heal()
