@@ -189,7 +189,8 @@ func readDuringStalls(db *source, k kind) {
 	db.callers.Wait()
 }
 
-// Two changes during a long query cost a query each, and not one on each replica.
+// Two changes during a long query cost a query each, and not one on each replica. The replica with the first query has
+// no further reader, so that none gets three leases. That would exceed maxPerKey, as in TestSimSlowKeyChangesOften.
 func TestSimTwoChangesDuringAQuery(t *testing.T) {
 	eachKind(t, 1, func(db *source, k kind) {
 		if k == localKind {
@@ -198,18 +199,22 @@ func TestSimTwoChangesDuringAQuery(t *testing.T) {
 		nodes := db.Cluster(5)
 		db.Settled()
 		db.stall(5 * time.Second)
-		var c cache
+		var caches []cache
 		for _, n := range nodes {
-			own := db.open(n.Node, k, 1, 1)
-			db.repeat(10, after(3*time.Second), func(int) { db.read(own, slowKey, 8*time.Second, time.Now()) })
-			c = own
+			caches = append(caches, db.open(n.Node, k, 1, 1))
+		}
+		read := func(c cache) { db.read(c, slowKey, 8*time.Second, time.Now()) }
+		db.callers.Go(func() { read(caches[0]) })
+		harness.Eventually(db.T, "the first query", func() bool { return db.countSlowQueries() == 1 })
+		for _, c := range caches[1:] {
+			db.repeat(10, after(3*time.Second), func(int) { read(c) })
 		}
 		for range 2 {
 			time.Sleep(time.Second)
-			db.change(slowKey, c.Delete)
+			db.change(slowKey, caches[4].Delete)
 		}
 		db.callers.Wait()
-		if queries := db.countSlowQueries(); queries > 3 {
+		if queries := db.countSlowQueries(); queries != 3 {
 			db.Errorf("%d queries", queries)
 		}
 	})
