@@ -52,4 +52,12 @@ func TestNothingWaitsAfterBlocksAreWritten(t *testing.T) {
 	if err := c.room(ownFrames, maxQueue+1); err != nil {
 		t.Errorf("an idle connection refuses a frame: %v", err)
 	}
+	c.writing = true
+	if err := c.Reply(7, make([]byte, 1<<20)); err != nil {
+		t.Fatal(err)
+	}
+	c.next()
+	if err := c.room(ownFrames, maxQueue+1); err != nil {
+		t.Errorf("a later reply takes the room of a frame: %v", err)
+	}
 }

@@ -30,8 +30,7 @@ func sortOf(typ byte) frameSort {
 // waiting returns how many bytes of a sort wait or are being written. It may say too many while
 // a batch with both sorts is being written. The caller holds mu.
 func (c *Conn) waiting(sort frameSort) int {
-	recent := min(c.inOut[sort], c.queued) // some may have left with the last block of the batch
-	return recent + min(c.inBatch[sort], c.restOfBatch())
+	return c.inOut[sort] + min(c.inBatch[sort], c.restOfBatch())
 }
 
 // restOfBatch returns how many of the bytes in inBatch are not written yet.
