@@ -112,12 +112,13 @@ func (n *Node) hasServed() bool {
 
 // logGivenUp logs how many entries a leaving node still has, as their owner or their backup.
 func (n *Node) logGivenUp() {
-	count := n.store.Stats().Owned.Entries
+	stats, own := n.store.Stats(), 0
 	for _, ns := range n.caches.All() {
 		if registry.IsOwn(ns.Name) { // these have no values of the application
-			count -= n.store.Usage(ns.Number).Entries
+			own += n.store.Usage(ns.Number).Entries
 		}
 	}
+	count := stats.Owned.Entries - max(own-stats.Near.Entries, 0) // own may include near copies
 	if count > 0 && n.hasServed() && !n.caches.HasOnlyLocal() {
 		n.log.Warn("cluster: entries were not handed over, and are lost unless another node has a copy", "name", n.cfg.Name, "entries", count)
 	}

@@ -106,3 +106,34 @@ func TestSimLeaveDoesNotCountProbes(t *testing.T) {
 		})
 	}
 }
+
+// Near copies of other nodes' probes are not subtracted from the entries that are lost.
+func TestSimLeaveCountsEntriesBesideCopiedProbes(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		var log harness.NodeLog
+		s.Change = func(c *cluster.Config) {
+			harness.LogTo(&log)(c)
+			c.Backups = -1
+		}
+		nodes := s.Cluster(2)
+		leaving, other := nodes[0], nodes[1]
+		s.Settled()
+		ctx := context.Background()
+		users := harness.Open(s.T, leaving.Node, "users", cluster.Options[int]{})
+		err := users.Set(ctx, s.OwnedBy(leaving, "users", 1)[0], 1)
+		probes := harness.Open(s.T, leaving.Node, caches.ProbeCache, cluster.Options[int]{})
+		for _, key := range s.OwnedBy(other, caches.ProbeCache, 4) {
+			err = errors.Join(err, probes.Set(ctx, key, 1))
+			for range 3 {
+				_, _ = probes.Get(ctx, key)
+			}
+		}
+		other.Freeze()
+		defer other.Thaw()
+		short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		defer cancel()
+		if err != nil || leaving.Leave(short) == nil || log.Count("not handed over, and are lost", "entries=1") != 1 {
+			t.Errorf("%v, and the log has:\n%s", err, &log)
+		}
+	})
+}
