@@ -1,4 +1,4 @@
-// Package outbox lets caches follow PostgreSQL, whoever writes to it. Triggers record the changed keys and tags in
+// Package outbox invalidates caches when any program writes to PostgreSQL. Triggers record the changed keys and tags in
 // the writer's transaction, and a [Follower] on each replica removes them from the caches. Run [Config.SQL] as a
 // migration, and call [Follow] at the start. A follower may clear its caches, so their values must come from a loader.
 // Start with [the manual].
