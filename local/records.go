@@ -1,7 +1,6 @@
 package local
 
 import (
-	"container/list"
 	"reflect"
 	"sync/atomic"
 	"time"
@@ -18,7 +17,7 @@ type record struct {
 	key         anyKey
 	took        time.Duration // by its query
 	weight      int64
-	queued      *list.Element  // nil: it is not stored
+	prev, next  *record        // in its queue; nil: it is not stored
 	pausedUntil atomic.Int64   // see isPaused
 	due         time.Duration  // when a hit refreshes it; 0: never
 	names       []journal.Name // by which a change ends it; nil: no change could name it
@@ -50,7 +49,7 @@ const (
 // Unlike an LRU list, this lets a hit read the index without a lock. core.mu guards all else.
 type records struct {
 	index       index
-	small, main list.List // of records, the oldest first
+	small, main record // the heads of two rings, in which the oldest record is next
 	smallWeight int64
 	ghosts      ghosts // at most as many as there are records
 	size        int64
@@ -84,6 +83,8 @@ func (h *holding) add(entries, weight int64) {
 
 func (all *records) init(size int, held *holding, now func() time.Duration, isAlive func(*record) bool) {
 	all.index.init()
+	all.small.prev, all.small.next = &all.small, &all.small
+	all.main.prev, all.main.next = &all.main, &all.main
 	all.ghosts, _ = simplelru.NewLRU[uint64, struct{}](1, nil) // fails only for a size below 1
 	all.size, all.held, all.now, all.isAlive = int64(size), held, now, isAlive
 }
@@ -173,18 +174,15 @@ func (all *records) makeRoom(weight int64) {
 
 // nextToEvict returns the oldest record of one queue. The small queue may exceed its share at the cost of ended records.
 func (all *records) nextToEvict() *record {
-	if oldest := all.main.Front(); oldest != nil {
-		r := oldest.Value.(*record)
-		if all.smallWeight <= all.size/4 || !all.isAlive(r) {
-			return r
-		}
+	if r := all.main.next; r != &all.main && (all.smallWeight <= all.size/4 || !all.isAlive(r)) {
+		return r
 	}
-	return all.small.Front().Value.(*record)
+	return all.small.next
 }
 
 // remove does nothing if the record is nil, or has been removed or replaced.
 func (all *records) remove(r *record) {
-	if r != nil && r.queued != nil {
+	if r != nil && r.next != nil {
 		all.index.remove(r)
 		all.release(r)
 		all.ghosts.Resize(all.index.count)
@@ -201,20 +199,19 @@ func (all *records) release(r *record) {
 }
 
 func (all *records) enqueue(r *record) {
+	head := &all.main
 	if r.isNew {
 		all.smallWeight += r.weight
-		r.queued = all.small.PushBack(r)
-	} else {
-		r.queued = all.main.PushBack(r)
+		head = &all.small
 	}
+	r.prev, r.next = head.prev, head
+	r.prev.next, head.prev = r, r
 }
 
 func (all *records) dequeue(r *record) {
 	if r.isNew {
 		all.smallWeight -= r.weight
-		all.small.Remove(r.queued)
-	} else {
-		all.main.Remove(r.queued)
 	}
-	r.queued = nil
+	r.prev.next, r.next.prev = r.next, r.prev
+	r.prev, r.next = nil, nil
 }
