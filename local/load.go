@@ -241,7 +241,7 @@ func (c *core) joinOrStart(ctx context.Context, reads []*read, view journal.View
 		return err
 	}
 	nesting := callback.NestingOf(ctx)
-	own := c.newQuery(view.Tick != 0)
+	own := c.newQuery(len(reads), view.Tick != 0)
 	own.bid = reads[0].bid
 	if load == nil {
 		if err := own.takePlace(ctx, nesting.Depth, c.o.LoadTimeout); err != nil {
@@ -299,8 +299,8 @@ func (c *core) isLoading(nesting callback.Nesting, key anyKey) bool {
 		if !ok || q.core != c {
 			return false
 		}
-		for _, f := range q.flights {
-			if f.key == key {
+		for i := range q.flights {
+			if f := &q.flights[i]; f.key == key {
 				return !f.hasEnded()
 			}
 		}

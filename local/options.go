@@ -78,7 +78,7 @@ type function func(context.Context, anyKey) (*record, error)
 // settings are Options without their types. A function is nil if that of the options is.
 type settings struct {
 	Load        function
-	LoadMany    func(context.Context, []*flight) ([]*record, error) // a record for each flight
+	LoadMany    func(context.Context, []flight) ([]*record, error) // a record for each flight
 	LoadContext func(context.Context) context.Context
 	KeyTags     func(anyKey) []string
 	Tags        func(*record) []string
@@ -103,10 +103,10 @@ func settingsOf[K comparable, V any](o Options[K, V]) settings {
 		}
 	}
 	if o.LoadMany != nil {
-		s.LoadMany = func(ctx context.Context, flights []*flight) ([]*record, error) {
+		s.LoadMany = func(ctx context.Context, flights []flight) ([]*record, error) {
 			keys := make([]K, len(flights))
-			for i, f := range flights {
-				keys[i] = f.key.boxed.(K)
+			for i := range flights {
+				keys[i] = flights[i].key.boxed.(K)
 			}
 			values, err := o.LoadMany(ctx, keys)
 			if err != nil && !cluster.IsMiss(err) {
@@ -116,9 +116,9 @@ func settingsOf[K comparable, V any](o Options[K, V]) settings {
 				return nil, errors.New("local: LoadMany has returned values and ErrNotFound: leave the missing keys out, and return nil")
 			}
 			results := make([]*record, len(flights))
-			for i, f := range flights {
-				v, found := values[f.key.boxed.(K)]
-				results[i] = newEntry[K](f.key, v, found)
+			for i := range flights {
+				v, found := values[flights[i].key.boxed.(K)]
+				results[i] = newEntry[K](flights[i].key, v, found)
 			}
 			return results, nil
 		}

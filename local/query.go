@@ -19,10 +19,10 @@ import (
 // gives up, because others may wait.
 type query struct {
 	core      *core
-	flights   []*flight
-	mayStore  bool // the caller has read the journal
-	isProbe   bool // it is for Options.Verify, so no read joins it, and it stores nothing
-	isHurried bool // it is that of a hit whose caller probably has too little time
+	flights   []flight // never outgrows its capacity, because others point into it
+	mayStore  bool     // the caller has read the journal
+	isProbe   bool     // it is for Options.Verify, so no read joins it, and it stores nothing
+	isHurried bool     // it is that of a hit whose caller probably has too little time
 
 	// core.mu guards these. All but the last are set by begin, before the loader runs.
 	number     uint64 // counts from 1
@@ -41,14 +41,15 @@ type query struct {
 	cancel  context.CancelFunc // ends the loader's context
 }
 
-func (c *core) newQuery(mayStore bool) *query {
-	return &query{core: c, mayStore: mayStore, done: make(chan struct{})}
+func (c *core) newQuery(maxKeys int, mayStore bool) *query {
+	return &query{core: c, flights: make([]flight, 0, maxKeys), mayStore: mayStore, done: make(chan struct{})}
 }
 
 // addFlight adds a key. The caller holds core.mu.
 func (q *query) addFlight(key anyKey) *flight {
-	f := &flight{key: key, query: q}
-	q.flights = append(q.flights, f)
+	q.flights = q.flights[:len(q.flights)+1]
+	f := &q.flights[len(q.flights)-1]
+	f.key, f.query = key, q
 	ofKey := q.core.flights[key]
 	if ofKey.isFull() {
 		f.turn = make(chan struct{}, 1)
@@ -73,7 +74,7 @@ func (q *query) callFunction(ctx, caller context.Context, load function) error {
 	const options = "a function of local.Options"
 	var names []journal.Name
 	err := q.core.parts.Callbacks.CallHere(options, func() error {
-		names = q.core.namesOf(q.flights[0])
+		names = q.core.namesOf(&q.flights[0])
 		return nil
 	})
 	if err != nil {
@@ -87,7 +88,7 @@ func (q *query) callFunction(ctx, caller context.Context, load function) error {
 }
 
 func (q *query) loadOne(ctx context.Context) error {
-	f := q.flights[0]
+	f := &q.flights[0]
 	names := q.core.namesOf(f)
 	r, err := q.core.o.Load(q.withLag(ctx, names), f.key)
 	return q.takeResult(names, r, err)
@@ -99,19 +100,19 @@ func (q *query) takeResult(names []journal.Name, r *record, err error) error {
 		return err
 	}
 	q.complete(r, names)
-	q.succeed(q.flights[0], r)
+	q.succeed(&q.flights[0], r)
 	return nil
 }
 
 func (q *query) loadMany(ctx context.Context) error {
 	names := make([][]journal.Name, len(q.flights))
-	for i, f := range q.flights {
-		names[i] = q.core.namesOf(f)
+	for i := range q.flights {
+		names[i] = q.core.namesOf(&q.flights[i])
 	}
 	results, err := q.core.o.LoadMany(q.withLag(ctx, names...), q.flights)
 	for i, r := range results {
 		q.complete(r, names[i])
-		q.succeed(q.flights[i], r)
+		q.succeed(&q.flights[i], r)
 	}
 	return err
 }
@@ -252,7 +253,8 @@ func (q *query) endFlights(err error) bool {
 		took = c.parts.Clock.Uptime() - q.began
 	}
 	c.counts.LoadTime.Add(int64(took) * int64(len(q.flights)))
-	for _, f := range q.flights {
+	for i := range q.flights {
+		f := &q.flights[i]
 		if f.hasEnded() {
 			continue
 		}

@@ -47,7 +47,7 @@ func (c *core) claim(r *record, now time.Duration) bool {
 }
 
 func (c *core) runRefresh(from origin, batch []*record) {
-	q := c.newQuery(true)
+	q := c.newQuery(len(batch), true)
 	view := c.parts.Journal.Sync(c.parts.Tasks.Context())
 	for i, f := range q.startAgain(from, view, batch...) {
 		c.finishRefresh(batch[i], f)

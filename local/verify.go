@@ -30,7 +30,7 @@ func (c *core) isToVerify(r *record, now time.Duration) bool {
 func (c *core) verifyInBackground(ctx context.Context, chosen *record) {
 	from := c.originOf(ctx, callback.Nesting{}, c.parts.Callbacks.CallHere)
 	c.parts.Tasks.Go(func(ending context.Context) { // ends after a query and ChangeTimeout
-		q := c.newQuery(false)
+		q := c.newQuery(1, false)
 		q.isProbe = true
 		flights := q.startAgain(from, c.parts.Journal.Sync(ending), chosen)
 		c.verify(ending, chosen, flights[0])
