@@ -50,8 +50,11 @@ func (k keyFlights) isFull() bool { return k.count >= callback.MaxOfKey }
 type flight struct {
 	key   anyKey
 	query *query
-	names atomic.Pointer[[]journal.Name] // of the key; set before the loader runs
-	turn  chan struct{}                  // gets a signal when it may begin; nil: it need not wait
+	turn  chan struct{} // gets a signal when it may begin; nil: it need not wait
+
+	isNamed  atomic.Bool     // names is set. That happens before the loader runs.
+	names    []journal.Name  // of the key
+	fewNames [2]journal.Name // holds names unless there are tags
 
 	replaces *record // in a refresh; any result ends it, also one that is not stored
 	heir     bid     // the best one of the calls of GetOrLoad that have joined; guarded like the result
@@ -176,8 +179,7 @@ func (c *core) isUnusable(r *read, view journal.View) bool {
 	if f == nil || f.query.number == 0 || f.query.number > r.earlier || c.isOutdated(f) {
 		return false
 	}
-	names := f.names.Load()
-	return view.Tick == 0 || names != nil && c.parts.Journal.Confirm(f.query.since, *names) == 0
+	return view.Tick == 0 || f.isNamed.Load() && c.parts.Journal.Confirm(f.query.since, f.names) == 0
 }
 
 // loadRound lets each read that is not over wait for one query, and reports whether all are over then.
@@ -310,11 +312,13 @@ func (c *core) isLoading(nesting callback.Nesting, key anyKey) bool {
 
 // isOutdated reports whether a change has ended that keeps new callers from taking the result of a flight.
 func (c *core) isOutdated(f *flight) bool {
-	names := f.names.Load()
-	if names != nil && f.replaces != nil { // the result probably has the old value's tags too
-		names = &f.replaces.names
+	if !f.isNamed.Load() {
+		return false
 	}
-	return names != nil && c.parts.Journal.EndedSince(f.query.since, *names)
+	if f.replaces != nil { // the result probably has the old value's tags too
+		return c.parts.Journal.EndedSince(f.query.since, f.replaces.names)
+	}
+	return c.parts.Journal.EndedSince(f.query.since, f.names)
 }
 
 // await waits for the flight of a read, and ends the read if it may take the result.

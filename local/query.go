@@ -72,65 +72,61 @@ func (q *query) callLoader(ctx context.Context) error {
 // callFunction runs the query of a GetOrLoad. A panic of load passes, and one of the options' functions becomes an error.
 func (q *query) callFunction(ctx, caller context.Context, load function) error {
 	const options = "a function of local.Options"
-	var names []journal.Name
+	f := &q.flights[0]
 	err := q.core.parts.Callbacks.CallHere(options, func() error {
-		names = q.core.namesOf(&q.flights[0])
+		q.core.setNames(f)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	r, err := load(q.withLag(ctx, names), q.flights[0].key)
+	r, err := load(q.withLag(ctx), f.key)
 	if gone := q.bid.whyGone(caller); gone != nil {
 		return gone
 	}
-	return q.core.parts.Callbacks.CallHere(options, func() error { return q.takeResult(names, r, err) })
+	return q.core.parts.Callbacks.CallHere(options, func() error { return q.takeResult(r, err) })
 }
 
 func (q *query) loadOne(ctx context.Context) error {
 	f := &q.flights[0]
-	names := q.core.namesOf(f)
-	r, err := q.core.o.Load(q.withLag(ctx, names), f.key)
-	return q.takeResult(names, r, err)
+	q.core.setNames(f)
+	r, err := q.core.o.Load(q.withLag(ctx), f.key)
+	return q.takeResult(r, err)
 }
 
 // takeResult ends the only flight with a value or a missing row. It returns any other error.
-func (q *query) takeResult(names []journal.Name, r *record, err error) error {
+func (q *query) takeResult(r *record, err error) error {
 	if err != nil && !cluster.IsMiss(err) && !errors.Is(err, sql.ErrNoRows) {
 		return err
 	}
-	q.complete(r, names)
 	q.succeed(&q.flights[0], r)
 	return nil
 }
 
 func (q *query) loadMany(ctx context.Context) error {
-	names := make([][]journal.Name, len(q.flights))
 	for i := range q.flights {
-		names[i] = q.core.namesOf(&q.flights[i])
+		q.core.setNames(&q.flights[i])
 	}
-	results, err := q.core.o.LoadMany(q.withLag(ctx, names...), q.flights)
+	results, err := q.core.o.LoadMany(q.withLag(ctx), q.flights)
 	for i, r := range results {
-		q.complete(r, names[i])
 		q.succeed(&q.flights[i], r)
 	}
 	return err
 }
 
-// namesOf returns the names that each result of a flight's key has, or nil if no change could name the key.
-func (c *core) namesOf(f *flight) []journal.Name {
+// setNames gives a flight the names that each result of its key has. They stay nil if no change could name the key.
+func (c *core) setNames(f *flight) {
 	text, err := c.keys.text(f.key.boxed)
 	if err != nil {
 		c.countNotStored(err)
-		return nil
+		return
 	}
 	own := journal.Names(c.name)
-	names := []journal.Name{own.All(), own.Key(text)}
+	f.names = append(f.fewNames[:0], own.All(), own.Key(text))
 	if c.o.KeyTags != nil {
-		names = c.appendTags(names, c.o.KeyTags(f.key))
+		f.names = c.appendTags(f.names, c.o.KeyTags(f.key))
 	}
-	f.names.Store(&names)
-	return names
+	f.isNamed.Store(true)
 }
 
 // appendTags returns nil if no change could name one of the tags.
@@ -150,8 +146,8 @@ func (c *core) countNotStored(cause error) {
 	c.parts.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", c.name, "err", cause)
 }
 
-// withLag tells the loader to read the primary if a standby may lack a change of what it returns for keys with these names.
-func (q *query) withLag(ctx context.Context, keys ...[]journal.Name) context.Context {
+// withLag tells the loader to read the primary if a standby may lack a change of what it returns.
+func (q *query) withLag(ctx context.Context) context.Context {
 	c := q.core
 	if c.o.SourceLag == 0 {
 		return ctx
@@ -160,11 +156,11 @@ func (q *query) withLag(ctx context.Context, keys ...[]journal.Name) context.Con
 	if c.o.Tags != nil { // the tags of the results are not known yet
 		all = append(all, journal.Names(c.name).AnyTag())
 	}
-	for _, names := range keys {
-		if names == nil {
+	for i := range q.flights {
+		if q.flights[i].names == nil {
 			return requestctx.WithChangedLately(ctx)
 		}
-		all = append(all, names...)
+		all = append(all, q.flights[i].names...)
 	}
 	if c.parts.Journal.ChangedWithin(c.o.SourceLag, all) {
 		return requestctx.WithChangedLately(ctx)
@@ -175,7 +171,10 @@ func (q *query) withLag(ctx context.Context, keys ...[]journal.Name) context.Con
 // complete fills in a record that has only its key and value. names are those of its key.
 func (q *query) complete(r *record, names []journal.Name) {
 	c := q.core
-	r.names, r.took = names, c.parts.Clock.Uptime()-q.began
+	r.took = c.parts.Clock.Uptime() - q.began
+	if names != nil {
+		r.names = append(r.fewNames[:0], names...)
+	}
 	r.expires = q.expiryOf(r)
 	if c.o.Fresh > 0 && (!r.missing || c.o.NegativeTTL > c.o.Fresh) {
 		r.due = c.parts.Clock.Uptime() + spread(c.o.Fresh)
@@ -214,6 +213,7 @@ func spread(d time.Duration) time.Duration { return d - rand.N(d/10+1) }
 // succeed ends a flight with a result, and stores that if no change names it.
 func (q *query) succeed(f *flight, r *record) {
 	c := q.core
+	q.complete(r, f.names)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if f.hasEnded() { // it was abandoned

@@ -17,13 +17,14 @@ type record struct {
 	key         anyKey
 	took        time.Duration // by its query
 	weight      int64
-	prev, next  *record        // in its queue; nil: it is not stored
-	pausedUntil atomic.Int64   // see isPaused
-	due         time.Duration  // when a hit refreshes it; 0: never
-	names       []journal.Name // by which a change ends it; nil: no change could name it
-	expires     time.Duration  // on the node's clock; 0: it is only for the callers of its query
-	confirmed   atomic.Uint64  // the journal's tick at which it was last known to be current; 0: never
-	isUsed      atomic.Bool    // since it was queued
+	prev, next  *record         // in its queue; nil: it is not stored
+	pausedUntil atomic.Int64    // see isPaused
+	due         time.Duration   // when a hit refreshes it; 0: never
+	fewNames    [2]journal.Name // holds names unless there are tags, so that confirming them reads no other object
+	names       []journal.Name  // by which a change ends it; nil: no change could name it
+	expires     time.Duration   // on the node's clock; 0: it is only for the callers of its query
+	confirmed   atomic.Uint64   // the journal's tick at which it was last known to be current; 0: never
+	isUsed      atomic.Bool     // since it was queued
 	isVerifying atomic.Bool
 	isNew       bool // it is in the small queue
 	missing     bool
