@@ -23,7 +23,7 @@ func TestWorkflowsRunEveryJob(t *testing.T) {
 }
 
 func TestHelpListsEveryTarget(t *testing.T) {
-	for _, rule := range regexp.MustCompile(`(?m)^[^\s#.][^=\n]*:.*`).FindAllString(readText(t, "../../Makefile"), -1) {
+	for _, rule := range regexp.MustCompile(`(?m)^[^\s#.][^=\n]*:([^=\n].*)?$`).FindAllString(readText(t, "../../Makefile"), -1) {
 		if !strings.Contains(rule, " ## ") {
 			t.Errorf("make help lacks %q", rule)
 		}
