@@ -118,7 +118,7 @@ func (n *Node) logGivenUp() {
 			own += n.store.Usage(ns.Number).Entries
 		}
 	}
-	count := stats.Owned.Entries - max(own-stats.Near.Entries, 0) // own may include near copies
+	count := stats.Owned.Entries - max(own-stats.Near.Entries, 0) // own may include near copies; in doubt, this is too high
 	if count > 0 && n.hasServed() && !n.caches.HasOnlyLocal() {
 		n.log.Warn("cluster: entries were not handed over, and are lost unless another node has a copy", "name", n.cfg.Name, "entries", count)
 	}

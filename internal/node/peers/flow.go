@@ -8,7 +8,7 @@ import (
 
 // Any byte shows that a member lives. Only much data shows that it is busy with values, and so worth waiting for.
 // In a burst of large values, a member may lack the processor time for any answer, and this node the time to read it.
-// So while this node moves such values, every member counts as busy until it is overdue.
+// So while this node's calls or replies carry such values, every member counts as busy until it is overdue.
 
 const (
 	// flowLasts is how long a sign of flowing values counts.
