@@ -78,7 +78,7 @@ endif
 chaos: ## real processes are killed, paused, restarted and partitioned for MINUTES (0: every trial once)
 	$(GO) run ./tests/chaos -go "$(GO)" -minutes $(MINUTES) $(ARGS)
 
-# 20 million states of a case take up to 7 GB of memory. All cases take a quarter of an hour.
+# 20 million states of a case take up to 7 GB of memory. All cases can take hours.
 SEARCH_MAX ?= 20000000
 SEARCH_TIMEOUT ?= 12h
 search: ## the model checker, to the end or for SEARCH_MAX states of each case (0: no limit)
