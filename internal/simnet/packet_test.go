@@ -124,24 +124,33 @@ func TestMemberlist(t *testing.T) {
 			}
 			lists, procs = append(lists, m), append(procs, p)
 		}
-		time.Sleep(5 * time.Second)
-		for i, m := range lists {
-			if k := m.NumMembers(); k != 5 {
-				t.Errorf("m%d knows %d members, want 5", i, k)
-			}
-		}
+		awaitMembers(t, lists)
 		procs[4].Kill()
 		_ = lists[4].Shutdown()
-		time.Sleep(30 * time.Second)
-		for i, m := range lists[:4] {
-			if k := m.NumMembers(); k != 4 {
-				t.Errorf("m%d knows %d members after one was killed, want 4", i, k)
-			}
+		awaitMembers(t, lists[:4])
+		for _, m := range lists[:4] {
 			if err := m.Shutdown(); err != nil {
 				t.Error(err)
 			}
 		}
+		time.Sleep(time.Minute) // Shutdown does not wait for a running probe, which ends at its timeout
 	})
+}
+
+// awaitMembers waits until each list has as many members as there are lists. Gossip may miss a member. That one
+// catches up when it exchanges its whole state with a random other, which happens twice a minute.
+func awaitMembers(t *testing.T, lists []*memberlist.Memberlist) {
+	t.Helper()
+	deadline := time.Now().Add(10 * time.Minute)
+	for i, m := range lists {
+		for m.NumMembers() != len(lists) {
+			if time.Now().After(deadline) {
+				t.Errorf("m%d knows %d members, want %d", i, m.NumMembers(), len(lists))
+				return
+			}
+			time.Sleep(time.Second)
+		}
+	}
 }
 
 type discard struct{}
