@@ -86,16 +86,10 @@ type Operations struct {
 
 func operationsIn(records []CallRecord, in Span) []porcupine.Operation {
 	o := Operations{In: in, found: make(map[string]bool), tags: make(map[string]TagSet)}
+	o.findValues(records)
 	before := false
-	for i := len(records) - 1; i >= 0; i-- { // a SetIf comes before what it depends on
-		d := &records[i]
-		if d.Kind == CallGet && d.Value != "" && o.Within(d) {
-			o.found[d.Value] = true
-		}
-		if d.After != nil && !d.Refused() && (o.Within(d) || d.Value != "" && o.found[d.Value]) {
-			o.found[d.After.Value] = true
-		}
-		if d.Kind == CallSet {
+	for i := range records {
+		if d := &records[i]; d.Kind == CallSet {
 			o.tags[d.Value] = d.Tags
 			before = before || d.Call < in.From
 		}
@@ -111,6 +105,32 @@ func operationsIn(records []CallRecord, in Span) []porcupine.Operation {
 	}
 	o.endReads()
 	return o.list
+}
+
+// findValues notes the values that a read in the period has found, or that a conditional write in it depends on.
+// If a SetIf has written such a value, then the value that it depends on was there too.
+func (o *Operations) findValues(records []CallRecord) {
+	replaced := make(map[string]string) // by the value of a SetIf
+	var seen []string
+	for i := range records {
+		d := &records[i]
+		isConditional := d.After != nil && !d.Refused()
+		if isConditional {
+			replaced[d.Value] = d.After.Value
+		}
+		if isConditional && o.Within(d) {
+			seen = append(seen, d.After.Value)
+		}
+		if d.Kind == CallGet && o.Within(d) {
+			seen = append(seen, d.Value)
+		}
+	}
+	for _, value := range seen {
+		for value != "" && !o.found[value] {
+			o.found[value] = true
+			value = replaced[value]
+		}
+	}
 }
 
 func (o *Operations) Within(d *CallRecord) bool {

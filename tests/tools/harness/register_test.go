@@ -32,6 +32,26 @@ func TestRegisterAndFailedDeletes(t *testing.T) {
 	}
 }
 
+// A SetIf of unknown outcome has taken effect if a read found its value, and so has the write that it depends on.
+// That read may have begun before both of them.
+func TestRegisterAndSlowReadOfPendingSetIf(t *testing.T) {
+	for name, setIfAt := range map[string]time.Duration{"later": 6, "in the same instant": 4} {
+		readOfSetIf := CallRecord{Value: "2", Call: 4, Ret: setIfAt}
+		log := NewCallLog()
+		log.Add("c/k", CallRecord{Kind: CallSet, Value: "1", Call: 1, Ret: 2})
+		log.Add("c/k", CallRecord{Client: 1, Value: "3", Call: 3, Ret: 10})
+		log.Add("c/k", CallRecord{Client: 2, Kind: CallSet, Value: "3", After: &readOfSetIf, Call: setIfAt, Ret: 7, Pending: true})
+		log.Add("c/k", CallRecord{Client: 3, Kind: CallSet, Value: "2", After: &CallRecord{Value: "1", Call: 3, Ret: 3}, Call: 4, Ret: 8, Pending: true})
+		if stale := log.Stale(t, Always); len(stale) != 0 {
+			t.Errorf("%s: the register refuses a history without a stale read", name)
+		}
+		log.Add("c/k", CallRecord{Client: 1, Value: "2", Call: 11, Ret: 12})
+		if stale := log.Stale(t, Always); len(stale) != 1 {
+			t.Errorf("%s: the register accepts a stale read", name)
+		}
+	}
+}
+
 // While a write is in flight, a read may find the old or the new state. But once one has found the new, none finds the old.
 func TestReadThatGoesBackIsFound(t *testing.T) {
 	for _, c := range []struct {
