@@ -23,3 +23,7 @@ func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
 func TestSimNeedsRulesOfFullNodes(t *testing.T) {
 	found.By(t, "full/ended-extras-count", TestSimEndOfExtraBackupsEvictsNoSession, `[1-9]\d* sessions were evicted`)
 }
+
+func TestSimNeedsTimeForWrites(t *testing.T) {
+	found.By(t, "node/short-write-timeout", TestSimDefaultTimeOfWrites, "a delete in scs has returned .* want success false after 8s")
+}
