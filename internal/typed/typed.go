@@ -4,25 +4,23 @@ package typed
 import (
 	"strings"
 	"unicode"
-	"unicode/utf16"
+
+	encodings "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Decode returns the text of a file as UTF-8, without a byte order mark. Windows PowerShell writes
-// UTF-16 with such a mark.
+// NewDecoder returns a decoder to UTF-8 that follows a byte order mark, and removes it. Windows PowerShell writes
+// UTF-16 with such a mark. Any other bytes stay as they are.
+func NewDecoder() transform.Transformer { return encodings.BOMOverride(transform.Nop) }
+
+// Decode returns the text of a file as UTF-8. A file that ends in half a character stays as it is, so that the
+// replacement character does not become a part of a secret.
 func Decode(text string) string {
-	low := 0 // which of two bytes is the lower one
-	switch {
-	case len(text)%2 == 0 && strings.HasPrefix(text, "\xff\xfe"):
-	case len(text)%2 == 0 && strings.HasPrefix(text, "\xfe\xff"):
-		low = 1
-	default:
-		return strings.TrimPrefix(text, "\uFEFF")
+	decoded, _, err := transform.String(NewDecoder(), text)
+	if err != nil || len(text)%2 == 1 && strings.HasSuffix(decoded, "\uFFFD") {
+		return text
 	}
-	var units []uint16
-	for i := 2; i < len(text); i += 2 {
-		units = append(units, uint16(text[i+low])|uint16(text[i+1-low])<<8)
-	}
-	return string(utf16.Decode(units))
+	return decoded
 }
 
 // Blank reports whether a character cannot be seen: white space, a byte order mark, a zero-width

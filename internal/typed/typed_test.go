@@ -2,6 +2,7 @@ package typed
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -11,8 +12,14 @@ func TestDecode(t *testing.T) {
 			t.Errorf("%q: %q", text, got)
 		}
 	}
-	if odd := "\xff\xfea"; Decode(odd) != odd {
-		t.Errorf("half a character: %q", Decode(odd))
+	long := strings.Repeat("\x80a", 1000)
+	for _, text := range []string{"", "a", "\xff", "\xff\xfea", "\xfe\xff\x00a\n", "caf\xe9", "a\uFFFD", "ab\uFFFD", "a\uFEFF", long} {
+		if got := Decode(text); got != text {
+			t.Errorf("%q has changed to %q", text, got)
+		}
+	}
+	if got := Decode("\uFEFF" + long); got != long {
+		t.Errorf("bytes after a byte order mark have changed to %q", got)
 	}
 }
 

@@ -1,13 +1,16 @@
 package daemon
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"strings"
+
+	"golang.org/x/text/transform"
+
+	"github.com/peercache/peercache/internal/typed"
 )
 
 // drainLimit is how much of a too long body is still read. Many clients send the whole body
@@ -44,13 +47,14 @@ func (r *request) body(limit int) ([]byte, error) {
 	return nil, tooLarge(fmt.Sprintf("the body is over the limit of %d bytes", limit))
 }
 
-// jsonBody is body without a byte order mark, which RFC 8259 lets a parser ignore.
+// jsonBody is body as UTF-8, without a byte order mark.
 func (r *request) jsonBody(limit int) ([]byte, error) {
 	b, err := r.body(limit)
-	if bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff")) {
-		return nil, badRequest("the body is UTF-16, not UTF-8")
+	if err != nil {
+		return nil, err
 	}
-	return bytes.TrimPrefix(b, []byte("\uFEFF")), err
+	b, _, err = transform.Bytes(typed.NewDecoder(), b)
+	return b, err
 }
 
 // shape counts the commas and the objects of JSON, without decoding it.

@@ -97,7 +97,7 @@ func TestJSONFromWindows(t *testing.T) {
 	n.want(204, "PUT", "/v1/sessions", "\uFEFF"+`{"token":"t"}`)
 	n.want(200, "GET", "/v1/sessions/t", "")
 	n.want(200, "POST", "/v1/caches/c", "\uFEFF[\"a\"]\r\n")
-	n.wantProblem(400, "bad_request", "not UTF-8", "POST", "/v1/caches/c", "\xff\xfe[\x00]\x00")
+	n.want(200, "POST", "/v1/caches/c", "\xff\xfe[\x00]\x00")
 	n.want(204, "PUT", "/v1/caches/c/k", "\uFEFFv")
 	if got := n.want(200, "GET", "/v1/caches/c/k", "").body; got != "\uFEFFv" {
 		t.Errorf("a value has changed to %q", got)

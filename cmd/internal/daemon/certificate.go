@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"unicode"
 
 	"github.com/peercache/peercache/internal/settings"
 )
@@ -25,9 +26,14 @@ type certificate struct {
 	skipped int                 // blocks of the file that are damaged, until that is logged
 }
 
-// withoutEncoding leaves the ASCII of a PEM file. A chain is often made of several files, each of which may
-// have a byte order mark, be UTF-16, or lack its last line end.
-var withoutEncoding = strings.NewReplacer("\uFEFF", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")
+// keepASCII drops all that PEM cannot have. A decoder would not do, because a chain is often made of several files,
+// each in its own encoding.
+func keepASCII(r rune) rune {
+	if r == 0 || r > unicode.MaxASCII {
+		return -1
+	}
+	return r
+}
 
 const beginCertificate = "-----BEGIN CERTIFICATE-----"
 
@@ -37,7 +43,7 @@ func (c *certificate) load() (changed bool, err error) {
 	var texts [2]string
 	for i, f := range [][2]string{{certFlag, c.certFile}, {keyFlag, c.keyFile}} {
 		b, failed := settings.ReadSmall(f[1])
-		texts[i] = withoutEncoding.Replace(string(b))
+		texts[i] = strings.Map(keepASCII, string(b))
 		if failed != nil {
 			err = fmt.Errorf("-%s: %w", f[0], failed)
 		}

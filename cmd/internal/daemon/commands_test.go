@@ -94,11 +94,11 @@ func TestCommandsKeysAndDelete(t *testing.T) {
 func TestDeleteReadsFilesFromWindows(t *testing.T) {
 	slow.Test(t)
 	s, _ := newShell(t)
-	s.run(exitOK, "", "", "set", "c", "a", "1")
-	s.run(exitFailed, "UTF-16", "\xff\xfea\x00\r\x00\n\x00", "delete", "c")
-	s.run(exitFailed, "UTF-16", "\xfe\xff\x00a\x00\r\x00\n", "delete", "c")
-	s.run(exitOK, "", "\uFEFFa\r\n", "delete", "c")
-	s.run(exitNotFound, "no value", "", "get", "c", "a")
+	for _, file := range []string{"\xff\xfea\x00\r\x00\n\x00", "\xfe\xff\x00a\x00\r\x00\n", "\uFEFFa\r\n", "\uFEFF\r\n\uFEFFa\r\n"} {
+		s.run(exitOK, "", "", "set", "c", "a", "1")
+		s.run(exitOK, "", file, "delete", "c")
+		s.run(exitNotFound, "no value", "", "get", "c", "a")
+	}
 	for _, key := range []string{"\uFEFFa", "\xff\xfea"} { // a key that begins like such a file
 		s.run(exitOK, "", "", "set", "c", key, "1")
 		s.run(exitOK, "", s.run(exitOK, "", "", "keys", "c"), "delete", "c")
