@@ -5,7 +5,7 @@ import "encoding/binary"
 // memberlist sends news to a member's address until half a minute after its failure. A node of another
 // cluster with the same keys and label would take the members in that news for its own. So a node with
 // a History names the addressee of each packet. The name follows the parts of a compound message,
-// where memberlist and older versions of this package do not look.
+// where memberlist does not look.
 
 const (
 	crcHead      = 5 // bytes: msgCRC and the checksum
@@ -17,9 +17,7 @@ const (
 // addressed returns a packet of memberlist that names its addressee. It drops the checksum, which
 // adds nothing to the encryption.
 func addressed(packet []byte, id string) []byte {
-	if len(packet) > crcHead && packet[0] == msgCRC {
-		packet = packet[crcHead:]
-	}
+	packet = withoutChecksum(packet)
 	b := make([]byte, 0, len(packet)+addressedOverhead)
 	if len(packet) == 0 || packet[0] != msgCompound {
 		b = binary.BigEndian.AppendUint16(append(b, msgCompound, 1), uint16(len(packet)))

@@ -91,11 +91,16 @@ func highestIncarnation() uint64 {
 	return min(uint64(max(time.Now().Unix(), 0))+1<<20, 1<<32-1)
 }
 
+func withoutChecksum(packet []byte) []byte {
+	if len(packet) > crcHead && packet[0] == msgCRC {
+		return packet[crcHead:]
+	}
+	return packet
+}
+
 // checkPacket checks the messages of a packet.
 func checkPacket(b []byte) error {
-	if len(b) > crcHead && b[0] == msgCRC {
-		b = b[crcHead:] // memberlist compares the checksum
-	}
+	b = withoutChecksum(b) // memberlist compares it
 	if len(b) < 2 || b[0] != msgCompound {
 		return check(b, inPackets...)
 	}

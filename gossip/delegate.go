@@ -3,8 +3,6 @@ package gossip
 import (
 	"bytes"
 	"fmt"
-	"reflect"
-	"sync/atomic"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -56,24 +54,6 @@ func (d *delegate) happened(kind Kind, n *memberlist.Node) {
 	if n.Name != d.cfg.ID {
 		d.members.happened(kind, Member{ID: n.Name, Addr: n.Address(), Meta: bytes.Clone(n.Meta)}) // n is memberlist's
 	}
-}
-
-// hasLeft reports whether a member said goodbye. memberlist v0.7.0 knows that but does not
-// say it: Node.State is not kept up to date (state.go:1297 sets the field of the struct around
-// it). So this reads memberlist's own field. Only a callback of memberlist may call it, because
-// memberlist holds its lock then. If the field is not found, the answer is no.
-func hasLeft(l *memberlist.Memberlist, name string) bool {
-	defer func() { _ = recover() }()
-	node := reflect.ValueOf(l).Elem().FieldByName("nodeMap").MapIndex(reflect.ValueOf(name))
-	return node.Elem().FieldByName("State").Int() == int64(memberlist.StateLeft)
-}
-
-// lastPing returns the number of the last ping that memberlist has sent, from memberlist's own
-// field. If that is not found, the number is 0.
-func lastPing(l *memberlist.Memberlist) uint32 {
-	defer func() { _ = recover() }()
-	number := reflect.ValueOf(l).Elem().FieldByName("sequenceNum")
-	return atomic.LoadUint32((*uint32)(number.Addr().UnsafePointer()))
 }
 
 // NotifyAlive refuses a member that cannot exist.

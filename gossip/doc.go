@@ -1,4 +1,5 @@
-// Package gossip knows which nodes are in the cluster, and applications do not need it. They use package cluster.
+// Package gossip is a part of the node: it knows which nodes are in the cluster. Applications use package cluster instead.
+// Starting, members, events, metadata, Broadcast and leaving are stable. Seeds and surveys may change in any release.
 //
 // It wraps memberlist in a small interface: nodes find each other, and notice when a member joins, leaves or fails. They can
 // say a few bytes about themselves (Config.Meta), and exchange state from time to time
@@ -20,7 +21,7 @@
 //   - seeds.go keeps the outcome for each name, in plain words.
 //   - history.go and addressee.go keep out another cluster's node that has a lost member's address.
 //   - survey.go asks nodes for their members, without becoming one.
-//   - delegate.go has the methods that memberlist calls.
+//   - delegate.go has the methods that memberlist calls, and goodbye.go tells a leave from a failure.
 //   - events.go keeps the members, also those that failed, and tells OnEvent of changes. If
 //     OnEvent is slow, it gets only the newest event of each member.
 //   - broadcast.go sends broadcasts, passes small ones on, and gives them to OnMessage.

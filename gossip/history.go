@@ -76,7 +76,7 @@ func hashID(id string) uint64 {
 // it may be the cluster's first node after a restart. ours reports whether an address is the cluster's.
 func (h *History) includes(node introduction, ours func(addr string) bool) bool {
 	runs := h.list()
-	return len(runs) == 0 || // a survey that has met only older versions
+	return len(runs) == 0 || // a survey that has met only nodes without a History
 		slices.ContainsFunc(node.Runs, func(run uint64) bool { return slices.Contains(runs, run) }) ||
 		node.Lone && !slices.ContainsFunc(node.Seeds, func(addr string) bool { return !ours(addr) })
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A node without a History is what an older version is. It reads the packets that name it, and is
+// A node without a History reads the packets that name it, and is
 // accepted at a lost member's address.
 func TestHistoryBesideNodesWithout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -30,8 +30,9 @@ type transport struct {
 	memberlist.Transport // the network
 	warn                 func(error)
 	id                   atomic.Pointer[identity]
-	asks                 sync.Map    // address -> error, see ask
-	reached              atomic.Bool // see Gossip.Reached
+	asks                 sync.Map          // address -> error, see ask
+	reached              atomic.Bool       // see Gossip.Reached
+	pings                [64]atomic.Uint32 // the numbers of the last pings, see endProbes
 
 	*life    // each stream is a use, also while it is dialed
 	packets  chan *memberlist.Packet
@@ -75,6 +76,7 @@ func (t *transport) setIdentity(id identity) {
 
 // WriteTo sends a packet once under each key.
 func (t *transport) WriteTo(b []byte, addr string) (at time.Time, err error) {
+	t.notePing(b)
 	if t.ctx.Err() != nil {
 		return time.Time{}, net.ErrClosed
 	}
@@ -200,18 +202,31 @@ func (t *transport) newStream(c net.Conn) *stream {
 	return &stream{Conn: c, t: t, id: id, release: context.AfterFunc(id.ctx, func() { _ = c.Close() })}
 }
 
+// notePing keeps the number of a ping that memberlist sends. A ping is the first message of its packet.
+func (t *transport) notePing(packet []byte) {
+	packet = withoutChecksum(packet)
+	if len(packet) > 1 && packet[0] == msgCompound {
+		packet = packet[min(2+2*int(packet[1]), len(packet)):]
+	}
+	if len(packet) == 0 || packet[0] != msgPing {
+		return
+	}
+	if ping, _, err := readMessage(packet[1:]); err == nil {
+		t.pings[ping.SeqNo%uint32(len(t.pings))].Store(ping.SeqNo)
+	}
+}
+
 // endProbes gives memberlist answers to its last pings, once the transport is down. For each
 // ping it runs a goroutine that ends with the answer or after half a second. memberlist ignores
 // answers that it already had.
-func (t *transport) endProbes(lastPing func() uint32) {
+func (t *transport) endProbes() {
 	answer := func(ping uint32) {
 		ack := append([]byte{msgAck}, "\x82\xa7Payload\xc0\xa5SeqNo\xce"...)
 		t.packets <- &memberlist.Packet{Buf: binary.BigEndian.AppendUint32(ack, ping), From: new(net.UDPAddr)}
 	}
 	answer(0) // memberlist takes it when it is done with the packet before, which may begin a ping
-	last := lastPing()
-	for i := range uint32(64) {
-		answer(last - i)
+	for i := range t.pings {
+		answer(t.pings[i].Load())
 	}
 }
 
