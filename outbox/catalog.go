@@ -18,22 +18,9 @@ const startedSQL = `CASE WHEN to_regproc('aurora_version') IS NULL THEN '' ELSE 
 
 // uptimeSQL changes when the server crashes, because a crash empties an unlogged table.
 // Until an inspection has filled the table again, no two results are equal.
-func (p *postgres) uptimeSQL() string {
-	if !p.hasUptime {
-		return `''::text`
-	}
-	return `coalesce((SELECT id FROM {schema}.uptime), gen_random_uuid())::text`
-}
+const uptimeSQL = `coalesce((SELECT id FROM {schema}.uptime), gen_random_uuid())::text`
 
-// fillUptime also finds out whether the table exists. The migrations up to v0.8.0 have not created it.
-func (p *postgres) fillUptime(ctx context.Context) error {
-	table := p.config.quotedSchema() + ".uptime"
-	err := p.readQuickly(ctx, "looking for the table uptime", &p.hasUptime, `SELECT to_json(to_regclass($1::text) IS NOT NULL)`, table)
-	if err != nil || !p.hasUptime {
-		return err
-	}
-	return p.write(ctx, "filling the table uptime", `INSERT INTO {schema}.uptime (one) VALUES (true) ON CONFLICT DO NOTHING`)
-}
+const fillUptimeSQL = `INSERT INTO {schema}.uptime (one) VALUES (true) ON CONFLICT DO NOTHING`
 
 // catalogSQL reads a ruleState for each rule. A statement fires only the triggers of the table that it names, so
 // partitions need them too. Each change of a row in the catalog gives it a new xmin, even if a later change undoes the first.
@@ -41,7 +28,7 @@ const catalogSQL = `
 	SELECT json_agg(json_build_object(
 		'timeline', ` + timelineSQL + `,
 		'started', ` + startedSQL + `,
-		'uptime', {uptime},
+		'uptime', ` + uptimeSQL + `,
 		'known', (SELECT version::json FROM {schema}.rules noted WHERE rule = rules.key),
 		'root', root::oid::text,
 		'fits', ` + fitsSQL + `,
@@ -128,14 +115,14 @@ type tableState struct {
 // inspection is what a follower has found in the catalog.
 type inspection struct {
 	timeline string
-	uptime   string // empty if crashes go unnoticed
-	missing  error  // ordinary writes are not recorded
-	unsound  error  // some writes may not be recorded
+	uptime   string
+	missing  error // the triggers of Config.SQL are not there
+	unsound  error // some writes may not be recorded
 	warnings []Warning
 }
 
 func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, error) {
-	if err := p.fillUptime(ctx); err != nil {
+	if err := p.write(ctx, "filling the table uptime", fillUptimeSQL); err != nil {
 		return inspection{}, err
 	}
 	if err := p.chooseScan(ctx, isNeeded); err != nil {
@@ -150,8 +137,7 @@ func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, erro
 		})
 	}
 	var states []ruleState
-	query := strings.ReplaceAll(catalogSQL, "{uptime}", p.uptimeSQL())
-	if err := p.read(ctx, "checking the triggers", &states, query, jsonText(rules)); err != nil {
+	if err := p.read(ctx, "checking the triggers", &states, catalogSQL, jsonText(rules)); err != nil {
 		return inspection{}, err
 	}
 	var found inspection
@@ -192,6 +178,9 @@ func (s ruleState) checkTriggers(rule Rule) error {
 	if s.Tables[s.Root].Modes == "" {
 		return lacks(rule.quotedTable())
 	}
+	if s.IsOld {
+		return fmt.Errorf("outbox: the triggers of the table %s are from v0.8.0 or earlier: run Config.SQL", rule.quotedTable())
+	}
 	for _, id := range slices.Sorted(maps.Keys(s.Tables)) {
 		table := s.Tables[id]
 		enabled := strings.Count(table.Modes, "A") + strings.Count(table.Modes, "O")
@@ -219,9 +208,6 @@ func (i *inspection) judge(rule Rule, s ruleState) {
 		}
 	}
 	root := s.Tables[s.Root].Name
-	if s.IsOld || s.Uptime == "" {
-		warn(root, oldMigration)
-	}
 	switch {
 	case s.NamesKeys && (slices.Contains(s.Fits, "loose") || slices.Contains(s.Fits, "unfit")):
 		fail(root, "a row has no single text in the rule's column, as with citext: run Config.SQL")

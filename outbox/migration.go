@@ -139,7 +139,7 @@ BEGIN
 END {quote};`
 
 // exactText makes a column's text. Other collations may take two keys for one. Followers look for it
-// in a function's source, also in that of v0.7.0, to tell whether the function names keys.
+// in a function's source to tell whether the function names keys.
 const exactText = `::text COLLATE "C"`
 
 // fitsSQL says for each of some columns whether its text can be a key.

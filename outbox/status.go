@@ -13,16 +13,14 @@ type Warning struct {
 	Table string
 	// Problem is "no_triggers" for a partition whose direct writes are not recorded.
 	// It is "no_keys" if each write clears the cache, because a rule's column is gone or has no single text.
-	// It is "old_migration" if the triggers are from v0.8.0 or earlier. Then run Config.SQL again.
 	Problem string
 }
 
-const noTriggers, noKeys, oldMigration = "no_triggers", "no_keys", "old_migration"
+const noTriggers, noKeys = "no_triggers", "no_keys"
 
 var problemTexts = map[string]string{
-	noTriggers:   "The partition %s has no triggers, so writes that name it are not recorded.",
-	noKeys:       "The triggers of %s cannot name keys, so each write clears the cache.",
-	oldMigration: "The triggers of %s change lastval(), and a crash of the server may go unnoticed, until you run Config.SQL of this release.",
+	noTriggers: "The partition %s has no triggers, so writes that name it are not recorded.",
+	noKeys:     "The triggers of %s cannot name keys, so each write clears the cache.",
 }
 
 // Warnings returns up to 16 that the follower has found in its last check of the tables. It does not ask the database.

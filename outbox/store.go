@@ -71,12 +71,11 @@ type postgres struct {
 	running        chan struct{} // has an element for each statement that the driver has not finished
 
 	// These belong to the goroutine that runs the rounds.
-	hasUptime bool
-	scan      scan
-	nextXID   string // the server's next transaction when the scan was chosen
-	lastRead  settled
-	lastScan  time.Duration // the server's time for the last read of the registrations
-	costlyAt  time.Time     // when a read last was slow, or failed
+	scan     scan
+	nextXID  string // the server's next transaction when the scan was chosen
+	lastRead settled
+	lastScan time.Duration // the server's time for the last read of the registrations
+	costlyAt time.Time     // when a read last was slow, or failed
 }
 
 func (p *postgres) register(ctx context.Context, lifetime time.Duration) error {
@@ -102,7 +101,7 @@ func (p *postgres) registrations(ctx context.Context) ([]registration, error) {
 		SELECT json_build_object('list', json_agg(f ORDER BY id), 'begun', statement_timestamp(), 'now', clock_timestamp()) FROM (
 			SELECT id, follower, node, caches, expires <= now() AS expired, confirmed IS NOT NULL AS confirmed,
 				confirmed > now() - make_interval(secs => $2) AS healthy, `+timelineSQL+` || `+startedSQL+` AS timeline,
-				`+p.uptimeSQL()+` AS uptime
+				`+uptimeSQL+` AS uptime
 			FROM {schema}.followers WHERE caches @> ANY (SELECT jsonb_array_elements($1::text::jsonb))) f`,
 		jsonText(p.caches), takeoverAfter.Seconds())
 	p.lastScan = answer.Now.Sub(answer.Begun)

@@ -30,7 +30,7 @@ func (collector) Describe(out chan<- *prometheus.Desc) {
 func (c collector) Collect(out chan<- prometheus.Metric) { collect(c.stats(), c.warnings(), out) }
 
 func collect(s outbox.Stats, warnings []outbox.Warning, out chan<- prometheus.Metric) {
-	warning := prometheus.NewDesc("peercache_outbox_warning", "1 for a table that the outbox cannot fully follow. The problem is no_triggers, no_keys or old_migration.", []string{"table", "problem"}, nil)
+	warning := prometheus.NewDesc("peercache_outbox_warning", "1 for a table that the outbox cannot fully follow. The problem is no_triggers or no_keys.", []string{"table", "problem"}, nil)
 	for _, w := range warnings {
 		out <- prometheus.MustNewConstMetric(warning, prometheus.GaugeValue, 1, w.Table, w.Problem)
 	}
