@@ -1,6 +1,7 @@
 package keyop
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"reflect"
@@ -9,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
-	"github.com/peercache/peercache/redisfront/internal/transcript"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/transcript"
 )
 
 const testNow = 1_800_000_000_000
@@ -38,20 +39,29 @@ func apply(t *testing.T, r *Record, args [][]byte) resp.Reply {
 	return reply
 }
 
+// format returns a reply as a transcript has it.
+func format(t *testing.T, reply resp.Reply) string {
+	var sent bytes.Buffer
+	w := resp.Writer{To: &sent, RESP3: true}
+	w.Write(&reply)
+	_ = w.Flush() // a buffer does not fail
+	return transcript.Format(t, bufio.NewReader(&sent))
+}
+
 func do(t *testing.T, r *Record, command string) string {
 	t.Helper()
-	return transcript.Format(apply(t, r, transcript.Words(command)))
+	return format(t, apply(t, r, transcript.Words(command)))
 }
 
 func TestRepliesAreThoseOfRedis(t *testing.T) {
 	for _, name := range []string{"strings", "expiry", "collections", "sorted_sets", "floats"} {
 		transcript.Check(t, "testdata/"+name+".txt", transcript.Words, func() transcript.Server {
 			records := map[string]Record{}
-			return func(args [][]byte) resp.Reply {
+			return func(args [][]byte) string {
 				key := string(args[min(1, len(args)-1)])
 				r := records[key]
 				defer func() { records[key] = r }()
-				return apply(t, &r, args)
+				return format(t, apply(t, &r, args))
 			}
 		})
 	}
@@ -113,7 +123,7 @@ func TestCommandsWithManyMembers(t *testing.T) {
 	for _, name := range []string{"SADD", "SREM"} {
 		args[0] = []byte(name)
 		if got := apply(t, r, args); got.Int != count {
-			t.Errorf("%s: %s", name, transcript.Format(got))
+			t.Errorf("%s: %s", name, format(t, got))
 		}
 	}
 }

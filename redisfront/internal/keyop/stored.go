@@ -21,7 +21,7 @@ import (
 // then its bytes. They are in the order of their insertion. A score is the 8 bytes of a float64, big-endian,
 // and a sorted set is in the order of its scores, and then of its members. No collection is empty.
 //
-// A node refuses a kind that it does not know, as v0.2.0 does with 'z'.
+// A node refuses a kind that it does not know.
 const (
 	magic     = "\xffpcr\x00\xc1" // No UTF-8 text has the first or the last byte.
 	version   = 1

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"strings"
 	"testing"
-
-	"github.com/peercache/peercache/redisfront/internal/transcript"
 )
 
 // Running clusters hold these bytes. Never change them.
@@ -34,7 +32,7 @@ func TestUnreadableValueIsAnErrorAndCanBeReplaced(t *testing.T) {
 		"\x01z\x01a\x7f\xf8\x00\x00\x00\x00\x00\x01": "ZRANGE k 0 -1",
 	} {
 		r := &Record{Exists: true, Stored: []byte(magic + rest)}
-		if got := do(t, r, command); got != transcript.Format(errUnreadable) {
+		if got := do(t, r, command); got != format(t, errUnreadable) {
 			t.Errorf("%s on %q: %s", command, rest, got)
 		}
 		if got := do(t, r, "SET k v"); got != "+OK" {

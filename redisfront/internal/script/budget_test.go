@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/redisfront/internal/keyop"
-	"github.com/peercache/peercache/redisfront/internal/transcript"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -130,7 +129,7 @@ func TestDeepOrHugeScriptsAreErrors(t *testing.T) {
 		"local function f(...) return 1, f(unpack({}, 1, 7000)) end f()": "overflow",
 		"return tostring(setmetatable({}, {__tostring = tostring}))":     "stack overflow",
 	} {
-		got := transcript.Format(serveUntimed(t, e, nil, evalCommand(source, "0")))
+		got := format(t, serveUntimed(t, e, nil, evalCommand(source, "0")))
 		if !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, want) {
 			t.Errorf("%.70s: got %.200s, want %q", source, got, want)
 		}

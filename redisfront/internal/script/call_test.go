@@ -1,6 +1,8 @@
 package script
 
 import (
+	"bufio"
+	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -10,7 +12,7 @@ import (
 
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
-	"github.com/peercache/peercache/redisfront/internal/transcript"
+	"github.com/peercache/peercache/tests/tools/transcript"
 )
 
 const testNow = 1_800_000_000_123
@@ -34,8 +36,17 @@ func serveUntimed(t *testing.T, e *Engine, r *keyop.Record, args [][]byte) (repl
 	return reply
 }
 
+// format returns a reply as a transcript has it.
+func format(t *testing.T, reply resp.Reply) string {
+	var sent bytes.Buffer
+	w := resp.Writer{To: &sent, RESP3: true}
+	w.Write(&reply)
+	_ = w.Flush() // a buffer does not fail
+	return transcript.Format(t, bufio.NewReader(&sent))
+}
+
 func eval(t *testing.T, e *Engine, r *keyop.Record, source, rest string) string {
-	return transcript.Format(serve(t, e, r, evalCommand(source, rest)))
+	return format(t, serve(t, e, r, evalCommand(source, rest)))
 }
 
 // wantStopped runs source after a write. It must end with an error, and change nothing.
@@ -55,7 +66,7 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 		command := func(source string) [][]byte { return evalCommand(source, "1 k 12 abc") }
 		transcript.Check(t, "testdata/"+name+".txt", command, func() transcript.Server {
 			r := &keyop.Record{}
-			return func(args [][]byte) resp.Reply { return serveUntimed(t, e, r, args) }
+			return func(args [][]byte) string { return format(t, serveUntimed(t, e, r, args)) }
 		})
 	}
 }
@@ -63,7 +74,7 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 func TestEvalChecksItsArguments(t *testing.T) {
 	transcript.Check(t, "testdata/eval.txt", transcript.Words, func() transcript.Server {
 		e, r := New(), &keyop.Record{}
-		return func(args [][]byte) resp.Reply { return serve(t, e, r, args) }
+		return func(args [][]byte) string { return format(t, serve(t, e, r, args)) }
 	})
 }
 

@@ -7,11 +7,11 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
-
-	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
 // StartRedis runs redis-server on a Unix socket until the test ends, and speaks RESP3 with it.
@@ -33,7 +33,7 @@ func StartRedis(t *testing.T) Server {
 	}
 	t.Cleanup(func() { conn.Close() })
 	in := bufio.NewReader(conn)
-	server := func(args [][]byte) resp.Reply {
+	server := func(args [][]byte) string {
 		request := fmt.Appendf(nil, "*%d\r\n", len(args))
 		for _, arg := range args {
 			request = fmt.Appendf(request, "$%d\r\n%s\r\n", len(arg), arg)
@@ -41,48 +41,50 @@ func StartRedis(t *testing.T) Server {
 		if _, err := conn.Write(request); err != nil {
 			t.Fatal(err)
 		}
-		return readReply(t, in)
+		return Format(t, in)
 	}
 	server(Words("HELLO 3"))
 	return server
 }
 
-func readReply(t *testing.T, in *bufio.Reader) resp.Reply {
+var scriptSHA = regexp.MustCompile(` script: [0-9a-f]{40}`)
+
+// Format reads a reply in RESP3, and returns it as one line. It sorts the members of a set, and leaves out a script's SHA.
+func Format(t *testing.T, in *bufio.Reader) string {
 	line, err := in.ReadString('\n')
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := line[1 : len(line)-2]
-	n, _ := strconv.ParseInt(text, 10, 64)
-	var list resp.Reply
+	n, _ := strconv.Atoi(text)
+	readItems := func(count int) (items []string) {
+		for range count {
+			items = append(items, Format(t, in))
+		}
+		return items
+	}
 	switch line[0] {
 	case '_':
-		return resp.Reply{}
-	case '+':
-		return resp.Status(text)
+		return "nil"
+	case '+', ',':
+		return line[:1] + text
 	case '-':
-		return resp.Error(text)
+		return "-" + scriptSHA.ReplaceAllString(text, "")
 	case ':':
-		return resp.Int(n)
-	case ',':
-		return resp.Reply{Type: resp.TypeDouble, Bytes: []byte(text)}
+		return text
 	case '$':
 		data := make([]byte, n+2)
 		if _, err := io.ReadFull(in, data); err != nil {
 			t.Fatal(err)
 		}
-		return resp.Bulk(data[:n])
+		return strconv.Quote(string(data[:n]))
 	case '*':
-		list.Type = resp.TypeArray
+		return fmt.Sprint(readItems(n))
 	case '~':
-		list.Type = resp.TypeSet
+		return fmt.Sprint("set", slices.Sorted(slices.Values(readItems(n))))
 	case '%':
-		list.Type, n = resp.TypeMap, 2*n
-	default:
-		t.Fatalf("unexpected reply %q", line)
+		return fmt.Sprint("map", readItems(2*n))
 	}
-	for range n {
-		list.Items = append(list.Items, readReply(t, in))
-	}
-	return list
+	t.Fatalf("unexpected reply %q", line)
+	return ""
 }

@@ -7,23 +7,16 @@ package transcript
 
 import (
 	"flag"
-	"fmt"
 	"os"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
 var record = flag.Bool("record", false, "write the replies of redis-server into the transcripts")
 
-var scriptSHA = regexp.MustCompile(` script: [0-9a-f]{40}`)
-
-// Server answers a command.
-type Server func(args [][]byte) resp.Reply
+// Server answers a command with a line of Format.
+type Server func(args [][]byte) string
 
 // Check plays a transcript. command makes a command of a line's input. empty returns a server without keys.
 func Check(t *testing.T, file string, command func(input string) [][]byte, empty func() Server) {
@@ -44,7 +37,7 @@ func Check(t *testing.T, file string, command func(input string) [][]byte, empty
 			server = empty()
 		} else if line[0] != '#' {
 			input, want, _ := strings.Cut(strings.Replace(line, " ~> ", " => ", 1), " => ")
-			if got := Format(server(command(input))); got != want {
+			if got := server(command(input)); got != want {
 				t.Errorf("%s:%d: %s\n got %s\nwant %s", file, i+1, input, got, want)
 			}
 		}
@@ -57,7 +50,7 @@ func recordReplies(redis Server, lines []string, command func(string) [][]byte) 
 			redis(Words("FLUSHALL"))
 		} else if line[0] != '#' && !strings.Contains(line, " ~> ") {
 			input, _, _ := strings.Cut(line, " => ")
-			lines[i] = input + " => " + Format(redis(command(input)))
+			lines[i] = input + " => " + redis(command(input))
 		}
 	}
 }
@@ -72,34 +65,4 @@ func Words(input string) [][]byte {
 		words = append(words, []byte(word))
 	}
 	return words
-}
-
-// Format returns a reply as one line. It sorts the members of a set, and leaves out a script's SHA.
-func Format(r resp.Reply) string {
-	items := make([]string, len(r.Items))
-	for i, item := range r.Items {
-		items[i] = Format(item)
-	}
-	switch r.Type {
-	case resp.TypeNull:
-		return "nil"
-	case resp.TypeStatus:
-		return "+" + string(r.Bytes)
-	case resp.TypeError:
-		return "-" + scriptSHA.ReplaceAllString(string(r.Bytes), "")
-	case resp.TypeInt:
-		return strconv.FormatInt(r.Int, 10)
-	case resp.TypeDouble:
-		return "," + string(r.Bytes)
-	case resp.TypePairs:
-		return Format(r.Nested())
-	case resp.TypeArray:
-		return fmt.Sprint(items)
-	case resp.TypeMap:
-		return fmt.Sprint("map", items)
-	case resp.TypeSet:
-		slices.Sort(items)
-		return fmt.Sprint("set", items)
-	}
-	return strconv.Quote(string(r.Bytes))
 }
