@@ -3,6 +3,7 @@ package journal
 import (
 	"encoding/hex"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -14,28 +15,35 @@ func TestFormatStays(t *testing.T) {
 	if got := []Name{n.All(), n.Key("7"), n.Tag("7"), n.AnyTag()}; !slices.Equal(got, []Name{0xc119d30658d32e4e, 0xebafab4958dc0cb4, 0x694bf0d017c2dce9, 0xdebdc3f68fdfb129}) {
 		t.Errorf("the names are %#x", got)
 	}
-	e := entry{
-		head: 1, generation: 2, counter: 3,
-		running: []change{{id: 4, lifetime: 10 * time.Second, caches: []Name{5}, names: []Name{6, 7}}},
-		ended:   []change{{id: 8, names: []Name{9}}},
-	}
-	const want = "0000000000000001" + "0000000000000002" + "0000000000000003" + "0000000000000001" +
+	running := []change{{id: 4, lifetime: 10 * time.Second, caches: []Name{5}, names: []Name{6, 7}}}
+	const stored = "0000000000000001" + "0000000000000002" + "0000000000000003" + "0000000000000001" +
 		"0000000000000004" + "0000271000010002" + "0000000000000005" + "0000000000000006" + "0000000000000007" +
 		"0000000000000008" + "0000000000000001" + "0000000000000009"
-	if got := hex.EncodeToString(e.encode()); got != want {
-		t.Errorf("the entry is\n%s, want\n%s", got, want)
+	value, _ := hex.DecodeString(stored)
+	e, err := decodeEntry(value)
+	if err != nil || !reflect.DeepEqual(e.running, running) {
+		t.Fatalf("got %+v, %v", e, err)
+	}
+	const from, to = 3 * wordBytes, 9 * wordBytes // the count and the running change
+	got := e.encode()
+	if len(got) != to+2*wordBytes || !slices.Equal(got[from:to], value[from:to]) || !slices.Equal(got[to+wordBytes:], make([]byte, wordBytes)) {
+		t.Errorf("the entry is %x, want the running change of %s and an empty ended one", got, stored)
 	}
 }
 
 func FuzzDecodeEntry(f *testing.F) {
-	e := newEntry()
+	var e entry
 	e.begin(change{id: 1, lifetime: time.Second, caches: []Name{2}, names: []Name{3}}, maxWords)
 	f.Add(e.encode())
 	f.Add(e.encode()[:56])
 	f.Add([]byte("not a journal"))
 	f.Fuzz(func(t *testing.T, value []byte) {
-		if e, err := decodeEntry(value); err == nil && !slices.Equal(e.encode(), value) {
-			t.Errorf("%x becomes %x", value, e.encode())
+		e, err := decodeEntry(value)
+		if err != nil {
+			return
+		}
+		if again, err := decodeEntry(e.encode()); err != nil || !reflect.DeepEqual(again, e) {
+			t.Errorf("%+v becomes %+v, %v", e, again, err)
 		}
 	})
 }
@@ -43,7 +51,7 @@ func FuzzDecodeEntry(f *testing.F) {
 // However changes widen and are joined, the entry fits its room, and names all that is running.
 func TestEntryStaysSmallAndComplete(t *testing.T) {
 	for _, room := range []int{128, maxWords} {
-		r, e := rand.New(rand.NewPCG(1, 2)), newEntry()
+		r, e := rand.New(rand.NewPCG(1, 2)), entry{}
 		var running []change
 		for id := range uint64(1500) {
 			cache := Name(1 + r.IntN(1+int(id)/10))
