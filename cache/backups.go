@@ -8,7 +8,7 @@ import "cmp"
 //   - The written entries of a spare slot outlast all loaded values, and give way to all other written entries. They
 //     count in no reserve.
 
-// SetBackup says whether a slot is the backup of another store's. See Config.BackupsFirst.
+// SetBackup says whether a slot is the backup of another store's.
 func (s *Store) SetBackup(slot int, backup bool) {
 	sh, sl := s.lockSlot(slot)
 	defer sh.unlock()
@@ -109,7 +109,7 @@ func (s *shard) evictLoadedBackups(bytes int64, keep *record) error {
 		switch {
 		case isSpare && !from.isReloadable(r):
 			from.requeue(r, spares)
-		case !isSpare && (!from.isReloadable(r) || !s.store.backupsFirst()):
+		case !isSpare && !from.isReloadable(r):
 			from.requeue(r, recent)
 		case chances > 0 && r.touched():
 			chances--

@@ -117,9 +117,8 @@ func TestBackupsOfLoadedValuesGoFirst(t *testing.T) {
 		prepare func(*crowded)
 		first   bool
 	}{
-		"plain":           {func(*crowded) {}, true},
-		"an older member": {func(c *crowded) { c.backupsFirst = func() bool { return false } }, false},
-		"protected":       {func(c *crowded) { c.AllowDisplacing(loadedCache, false) }, false},
+		"plain":     {func(*crowded) {}, true},
+		"protected": {func(c *crowded) { c.AllowDisplacing(loadedCache, false) }, false},
 		"taken over": {func(c *crowded) {
 			for slot := range Slots {
 				c.SetBackup(slot, false)

@@ -11,31 +11,31 @@ func TestDecoded(t *testing.T) {
 	put(t, s, r, sized(Owned, 5, 5000))
 	put(t, s, r, sized(Near, 5, 5000))
 	decoded := func(kind Kind) any { h, _ := get(s, kind, r); return h.Decoded }
-	s.SetDecoded(r, 4, "of another version")
+	keepDecoded(s, r, 4, "of another version")
 	if decoded(Owned) != nil || charged(s) != 10_000 {
 		t.Errorf("%v, %+v", decoded(Owned), s.Stats())
 	}
 	const value = 5000 - Overhead - 8
 	for _, v := range []any{"first", "second"} {
-		s.SetDecoded(r, 5, v)
+		keepDecoded(s, r, 5, v)
 		if decoded(Owned) != v || decoded(Near) != v || charged(s) != 10_000+2*value {
 			t.Errorf("%v, %v, %+v", decoded(Owned), decoded(Near), s.Stats())
 		}
 	}
-	s.SetDecoded(r, 5, nil)
+	keepDecoded(s, r, 5, nil)
 	if decoded(Owned) != nil || charged(s) != 10_000 {
 		t.Errorf("%v, %+v", decoded(Owned), s.Stats())
 	}
-	s.SetDecoded(r, 5, "again")
+	keepDecoded(s, r, 5, "again")
 	put(t, s, r, sized(Owned, 6, 3000)) // removes the decoded value of the old entry
 	if decoded(Owned) != nil || decoded(Near) != "again" || charged(s) != 8000+value {
 		t.Errorf("%v, %v, %+v", decoded(Owned), decoded(Near), s.Stats())
 	}
 	put(t, s, r, Entry{Version: 7, Tombstone: true, Expires: 2000})
-	s.SetDecoded(r, 7, "of a tombstone")
-	s.SetDecoded(sizedRef(2), 7, "of nothing")
+	keepDecoded(s, r, 7, "of a tombstone")
+	keepDecoded(s, sizedRef(2), 7, "of nothing")
 	clock.at = 2000
-	s.SetDecoded(r, 7, "of an ended tombstone")
+	keepDecoded(s, r, 7, "of an ended tombstone")
 	if st := s.Stats(); st.Owned.Bytes > tombstoneBytes {
 		t.Errorf("%+v", st)
 	}
@@ -46,12 +46,12 @@ func TestDecodedNeedsRoom(t *testing.T) {
 	for i := range 8 {
 		put(t, s, sizedRef(i), sized(Owned, 1, 5000))
 	}
-	s.SetDecoded(sizedRef(0), 1, "would cause the first eviction")
+	keepDecoded(s, sizedRef(0), 1, "would cause the first eviction")
 	if st := s.Stats(); st.DecodedBytes != 0 || st.Owned.Evictions != 0 {
 		t.Errorf("%+v", st)
 	}
 	s.noteEviction(Owned)
-	s.SetDecoded(sizedRef(0), 1, "decoded") // the oldest entry, which must not evict itself
+	keepDecoded(s, sizedRef(0), 1, "decoded") // the oldest entry, which must not evict itself
 	if h, ok := get(s, Owned, sizedRef(0)); !ok || h.Decoded != "decoded" {
 		t.Errorf("%+v, %v", h, ok)
 	}
@@ -60,7 +60,7 @@ func TestDecodedNeedsRoom(t *testing.T) {
 	}
 	s.DropSlot(2, AllKinds)
 	put(t, s, sizedRef(20), sized(Near, 1, 4000))
-	s.SetDecoded(sizedRef(20), 1, "replaces the form that is beyond the share, and no entry")
+	keepDecoded(s, sizedRef(20), 1, "replaces the form that is beyond the share, and no entry")
 	if h, ok := get(s, Near, sizedRef(20)); !ok || s.Stats().DecodedBytes != int64(len(h.Value)) || s.Stats().Owned.Evictions != 1 {
 		t.Errorf("%+v, %v, %+v", h, ok, s.Stats())
 	}

@@ -127,13 +127,6 @@ func (s *Store) Deletions(ref Ref, tags []uint64, lost uint64) (d Deletions) {
 	return d
 }
 
-// Deleted returns the version of the latest deletion of a key that may still count, whether it is
-// known or possible. See Deletions.
-func (s *Store) Deleted(ref Ref, tags []uint64) uint64 {
-	d := s.Deletions(ref, tags, 0)
-	return max(d.Known, d.Possible)
-}
-
 // ForgottenDeletions returns the watermarks of a slot's deletions. One may be for AnyCache.
 func (s *Store) ForgottenDeletions(slot int) []Watermark {
 	sh, sl := s.lockSlot(slot)
@@ -145,15 +138,6 @@ func (s *Store) ForgottenDeletions(slot int) []Watermark {
 	return list
 }
 
-// ForgottenDeletion returns the highest version of a deletion of the slot that was forgotten
-// before its end, in any cache.
-func (s *Store) ForgottenDeletion(slot int) (version uint64) {
-	for _, w := range s.ForgottenDeletions(slot) {
-		version = max(version, w.Version)
-	}
-	return version
-}
-
 // RaiseWatermarks says that deletions of a slot may have been forgotten, up to these versions.
 func (s *Store) RaiseWatermarks(slot int, list []Watermark) {
 	sh, sl := s.lockSlot(slot)
@@ -161,10 +145,4 @@ func (s *Store) RaiseWatermarks(slot int, list []Watermark) {
 	for _, w := range list {
 		sl.forgetDeletions(w.Cache, w.Version)
 	}
-}
-
-// ForgetDeletions says that deletions of a slot up to a version may have been forgotten, in any
-// cache.
-func (s *Store) ForgetDeletions(slot int, version uint64) {
-	s.RaiseWatermarks(slot, []Watermark{{AnyCache, version}})
 }

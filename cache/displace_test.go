@@ -33,7 +33,7 @@ type crowded struct {
 func newCrowded(t *testing.T, loaded int) *crowded {
 	s, err := New(Config{
 		Budget: crowdedEntries * crowdedCost, MaxValue: 32 << 10, Clock: func() time.Duration { return 1 },
-		ByLoader: func(version uint64) bool { return version%2 == 1 }, BackupsFirst: func() bool { return true },
+		ByLoader: func(version uint64) bool { return version%2 == 1 },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,5 @@
-// Package cache is the memory of one node, and applications do not need it. They use package cluster.
+// Package cache is a part of the node: its store of entries. Applications use package cluster or local instead,
+// because this API may change in any release.
 //
 // It holds entries with a time to live, within a budget of bytes, and knows nothing of the network.
 //

@@ -94,12 +94,6 @@ func (s *shard) evictKind(bytes int64, kind Kind, keep *record, nearRoom int64) 
 		}
 		k := &from.kinds[kind]
 		r := from.nextUnprotected(kind, keep, k.skippedOrNext)
-		if r != nil && s.store.keepsNear(r) {
-			r = from.nextUnprotected(kind, r, k.skippedOrNext)
-			if r == keep {
-				r = nil
-			}
-		}
 		if r == nil {
 			from.skipRound(kind, &spent)
 			continue

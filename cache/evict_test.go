@@ -179,7 +179,7 @@ func TestBudgetHoldsUnderTenfoldWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 		if i%16 == 0 {
-			s.SetDecoded(r, e.Version, "decoded")
+			keepDecoded(s, r, e.Version, "decoded")
 		}
 		if i%64 == 0 {
 			if st := s.Stats(); st.Bytes > budget || st.Bytes != st.Owned.Bytes+st.Near.Bytes+st.Staged.Bytes {

@@ -128,7 +128,7 @@ func TestClearedIsNotDeleted(t *testing.T) {
 			t.Fatalf("%s: the clear has left %+v, %v; want a tombstone", name, e, ok)
 		}
 		c.then(s, ref)
-		if got := s.Deleted(ref, nil); got != c.want {
+		if got := lastDeletion(s, ref, nil); got != c.want {
 			t.Errorf("%s: the deletion is %d, want %d", name, got, c.want)
 		}
 	}
@@ -139,8 +139,8 @@ func TestClearedIsNotDeleted(t *testing.T) {
 		put(t, s, inSlot(3, 1+i), Entry{Version: uint64(1 + i)})
 	}
 	s.RaiseGeneration(0, 1)
-	if s.AppendSlot(nil, 3, OwnedOnly); s.Deleted(inSlot(3, 0), nil) != 20 || s.ForgottenDeletion(3) != 0 {
-		t.Errorf("the deletion is %d, and %d was forgotten; want 20 and none", s.Deleted(inSlot(3, 0), nil), s.ForgottenDeletion(3))
+	if s.AppendSlot(nil, 3, OwnedOnly); lastDeletion(s, inSlot(3, 0), nil) != 20 || lastForgotten(s, 3) != 0 {
+		t.Errorf("the deletion is %d, and %d was forgotten; want 20 and none", lastDeletion(s, inSlot(3, 0), nil), lastForgotten(s, 3))
 	}
 }
 

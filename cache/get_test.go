@@ -107,7 +107,7 @@ func TestHitTakesNoLock(t *testing.T) {
 	s, _ := open(t, Config{})
 	put(t, s, ref, Entry{Version: 1, Expires: 2000})
 	put(t, s, ref, Entry{Kind: Near, Version: 1, LeaseEnd: 2000})
-	s.SetDecoded(ref, 1, "decoded")
+	keepDecoded(s, ref, 1, "decoded")
 	sh := s.lock(ref.Hash)
 	done := make(chan bool)
 	go func() { // ends when the shard is unlocked at the latest
@@ -192,7 +192,7 @@ func TestGetIsNeverOlder(t *testing.T) {
 					}
 					removed(1<<kind, key)
 				case n == 61:
-					s.SetDecoded(r, b.least.Load(), "decoded")
+					keepDecoded(s, r, b.least.Load(), "decoded")
 				case n >= 62: // Get finds a staged entry only after Promote
 					e.Kind, e.Value = Staged, []byte(Owned.String())
 					if _, err := s.Put(r, e); err != nil {

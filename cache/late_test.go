@@ -45,7 +45,7 @@ func TestExpiryDoesNotRepeatAnOldDeletion(t *testing.T) {
 	clock.at = 2 * clearedFor
 	put(t, s, ref, Entry{Version: 10, Expires: clock.at + 1, Value: []byte("brief")})
 	clock.at += 2
-	if got := s.Deleted(ref, nil); got > 9 {
+	if got := lastDeletion(s, ref, nil); got > 9 {
 		t.Errorf("the key counts as deleted at version %d", got)
 	}
 }

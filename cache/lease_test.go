@@ -28,7 +28,7 @@ func TestRenewLease(t *testing.T) {
 		}
 	}
 	put(lent, Stored)
-	s.SetDecoded(ref, 5, "decoded")
+	keepDecoded(s, ref, 5, "decoded")
 	bytes := s.Stats().Near.Bytes
 	now += 20
 	if _, ok := get(s, Near, ref); ok {
@@ -56,12 +56,12 @@ func TestRenewLease(t *testing.T) {
 	again.LeaseEnd, again.Expires = now+10, now+100
 	put(again, Stored)
 	decoded(nil)
-	s.SetDecoded(ref, 5, "decoded")
+	keepDecoded(s, ref, 5, "decoded")
 	other := again
 	other.Version, other.Value = 6, []byte("other")
 	put(other, Stored)
 	decoded(nil)
-	s.SetDecoded(ref, 6, "decoded")
+	keepDecoded(s, ref, 6, "decoded")
 	clearEverywhere(s, 0, 1)
 	put(other, Older) // cleared
 	other.Generation = 1

@@ -5,16 +5,8 @@ import (
 	"time"
 )
 
-// EvictedLately reports whether the store has evicted the owned entry with this hash, and has not got it back. The store
-// remembers about as many evictions as it has entries, so twice the budget would probably have kept such an entry.
-func (s *Store) EvictedLately(hash uint64) bool {
-	sh := s.lock(hash)
-	defer sh.unlock()
-	_, found := sh.kinds[Owned].ghosts.find(hash)
-	return found
-}
-
-// LostToEviction is EvictedLately, but false if the entry would have expired or been cleared by now.
+// LostToEviction reports whether the store has evicted an owned entry that would still live, and has not got it back. The
+// store remembers about as many evictions as it has entries, so twice the budget would probably have kept such an entry.
 func (s *Store) LostToEviction(ref Ref) bool {
 	sh := s.lock(ref.Hash)
 	defer sh.unlock()

@@ -45,10 +45,13 @@ type modelEntry struct {
 func (m *modelEntry) cost() int64 {
 	c := int64(Overhead + len(m.ref.Key) + len(m.e.Value))
 	if m.decoded != nil {
-		c += int64(len(m.e.Value))
+		c += m.formCost()
 	}
 	return c
 }
+
+// formCost is what keepDecoded takes for the entry.
+func (m *modelEntry) formCost() int64 { return int64(max(len(m.e.Value), formOverhead)) }
 
 func (m *model) bytes(kinds Kinds) (sum int64) {
 	for _, x := range m.entries {
@@ -230,7 +233,7 @@ func (m *model) forms() []*modelEntry {
 func (m *model) formBytes(kinds Kinds) (sum int64) {
 	for _, x := range m.entries {
 		if x.decoded != nil && kinds.has(x.e.Kind) {
-			sum += int64(len(x.e.Value))
+			sum += x.formCost()
 		}
 	}
 	return sum
@@ -252,7 +255,7 @@ func (m *model) makeRoom(bytes int64, forKind Kind, keep *modelEntry) {
 		}
 		var kept int64
 		if forms := m.forms(); len(forms) > 0 && m.evicting.has(kind) {
-			kept = max(m.share/decodedShare, int64(len(forms[len(forms)-1].e.Value)))
+			kept = max(m.share/decodedShare, forms[len(forms)-1].formCost())
 		}
 		m.dropForms(bytes, kept)
 		m.evictKind(bytes, kind, keep)
@@ -400,7 +403,7 @@ func (m *model) setDecoded(ref Ref, version uint64, v any) {
 			continue
 		}
 		x.decoded = nil
-		more := int64(len(x.e.Value))
+		more := x.formCost()
 		if m.bytes(AllKinds)+more > m.share && x.cost()+more <= m.share/2 {
 			m.roomForForm(x, more)
 		}

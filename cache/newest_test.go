@@ -26,7 +26,7 @@ func TestNewestVersion(t *testing.T) {
 	expect("a deletion", 20)
 	put(3, Entry{Version: 99, Kind: Near})
 	expect("a near copy", 20)
-	s.RaiseFloor(4, 30)
+	s.RaiseFloors(4, Floors{Rest: 30})
 	expect("a floor", 30)
 	s.ResetFloor(4)
 	put(4, Entry{Version: 5})

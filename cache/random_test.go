@@ -163,7 +163,7 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 			}
 			m.dropColdForms(s)
 			if ok && rnd.IntN(3) == 0 {
-				s.SetDecoded(ref, hit.Version, step)
+				keepDecoded(s, ref, hit.Version, step)
 				m.setDecoded(ref, hit.Version, step)
 			}
 		case n < 75:
@@ -238,7 +238,7 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 			}
 		case n < 87:
 			what = fmt.Sprint("raise floor ", slot)
-			s.RaiseFloor(slot, version)
+			s.RaiseFloors(slot, Floors{Rest: version})
 			m.floors[slot] = max(m.floors[slot], version)
 		case n < 88:
 			m.keepDeletions = !m.keepDeletions

@@ -141,9 +141,6 @@ func (s *shard) reserveOf(cacheNumber uint32) int {
 // rank returns the kind for which a new record makes room. That is Owned for a staged copy that is
 // pinned, or fits into its cache's reserve. It is Near for all records of a spare slot.
 func (s *shard) rank(r *record) Kind {
-	if s.store.keepsNear(r) {
-		return Owned
-	}
 	if s.slot(r.hash).spare {
 		return Near
 	}
@@ -151,14 +148,6 @@ func (s *shard) rank(r *record) Kind {
 		return Owned
 	}
 	return r.kind()
-}
-
-// KeepNearCopy makes the store keep the near copy with that hash even if it is full. It is for one small entry that
-// the node reads all the time. A later call replaces the hash, and 0 stands for none.
-func (s *Store) KeepNearCopy(hash uint64) { s.keptNear.Store(hash) }
-
-func (s *Store) keepsNear(r *record) bool {
-	return r.kind() == Near && r.hash != 0 && r.hash == s.keptNear.Load()
 }
 
 // stagedInReserves returns how many bytes of staged copies the reserves protect, at most.

@@ -165,7 +165,7 @@ func TestSessionsOverTheirReserveLeaveGhosts(t *testing.T) {
 	for i := len(refs) - 1; i >= 0 && gone < 20; i-- {
 		if _, ok := c.Peek(refs[i], Owned); !ok {
 			gone++
-			if c.EvictedLately(refs[i].Hash) {
+			if c.LostToEviction(refs[i]) {
 				known++
 			}
 		}

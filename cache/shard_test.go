@@ -54,7 +54,7 @@ func TestKeysOfOneHash(t *testing.T) {
 	all()
 	for i := range n {
 		put(t, s, collide(i), Entry{Version: uint64(i + 50), Value: []byte{byte(i)}})
-		s.SetDecoded(collide(i), uint64(i+50), i)
+		keepDecoded(s, collide(i), uint64(i+50), i)
 	}
 	for i := range n {
 		r := collide(i)
@@ -106,7 +106,7 @@ func TestKeysOfOneHashEvictEachOther(t *testing.T) {
 		if !has(s, collide(20+i), Owned) {
 			t.Fatalf("key %d was not stored", 20+i)
 		}
-		s.SetDecoded(collide(20+i), 50, i)
+		keepDecoded(s, collide(20+i), 50, i)
 		r := collide(20 + i)
 		if h, ok := get(s, Owned, r); !ok || h.Decoded != i {
 			t.Fatalf("key %d: %v, %+v", 20+i, ok, h)

@@ -72,7 +72,7 @@ func TestDropSlot(t *testing.T) {
 			put(t, s, inSlot(slot, i), Entry{Version: 1, Kind: Staged})
 		}
 	}
-	s.RaiseFloor(5, 40)
+	s.RaiseFloors(5, Floors{Rest: 40})
 	s.DropSlot(5, OwnedOnly)
 	s.DropSlot(Slots-1, AllKinds)
 	s.DropSlot(6, AllKinds)
@@ -181,7 +181,7 @@ func TestPromote(t *testing.T) {
 func TestFloor(t *testing.T) {
 	s, _ := open(t, Config{})
 	for _, v := range []uint64{5, 3, 9, 9} {
-		s.RaiseFloor(Slots-1, v)
+		s.RaiseFloors(Slots-1, Floors{Rest: v})
 	}
 	if s.Floor(Slots-1) != 9 || s.Floor(Slots-2) != 0 {
 		t.Errorf("%d, %d", s.Floor(Slots-1), s.Floor(Slots-2))

@@ -205,7 +205,7 @@ func TestConcurrently(t *testing.T) {
 						if string(h.Value) != text(i, h.Version) || h.Decoded != nil && h.Decoded != h.Version {
 							t.Errorf("key %d: %q, %v at %d", i, h.Value, h.Decoded, h.Version)
 						}
-						s.SetDecoded(r, h.Version, h.Version)
+						keepDecoded(s, r, h.Version, h.Version)
 					}
 				case 6:
 					if e, ok := s.Peek(r, kind); ok && !e.Tombstone && string(e.Value) != text(i, e.Version) {
@@ -220,7 +220,7 @@ func TestConcurrently(t *testing.T) {
 				case 10:
 					items = s.AppendSlot(items[:0], slot, AllKinds)
 					s.Digest(slot, AllKinds)
-					s.RaiseFloor(slot, n)
+					s.RaiseFloors(slot, Floors{Rest: n})
 				case 11:
 					// The generations are the versions, which rise with the rounds.
 					s.RaiseGeneration(r.Cache, n*4)

@@ -1,10 +1,5 @@
 package cache
 
-import (
-	"cmp"
-	"slices"
-)
-
 // Stores tell each other their tags. There may be a million, so the changes are numbered, and the
 // tags are divided into shards with a digest each. Only what is new or differs has to travel.
 
@@ -72,26 +67,4 @@ func (s *Store) AppendTagWatermarks(dst []CacheTag, since uint64) []CacheTag {
 		}
 	}
 	return dst
-}
-
-// Tags returns the newest invalidated tags, at most MaxTags and without their caches. If the store has
-// more, or has forgotten some, the list begins with AllTags and a version that covers them.
-func (s *Store) Tags() []Tag {
-	s.tags.mu.Lock()
-	list, all := make([]Tag, 0, s.tags.total), uint64(0)
-	for p := range s.tags.each {
-		list = append(list, Tag{p.tag.Load(), p.version.Load()})
-	}
-	for number := range s.tags.watermarks {
-		all = max(all, s.tagWatermark(number))
-	}
-	s.tags.mu.Unlock()
-	if surplus := len(list) - MaxTags; surplus > 0 {
-		slices.SortFunc(list, func(a, b Tag) int { return cmp.Compare(a.Version, b.Version) })
-		all, list = max(all, list[surplus-1].Version), list[surplus:]
-	}
-	if all > 0 {
-		list = slices.Insert(list, 0, Tag{AllTags, all})
-	}
-	return list
 }

@@ -33,7 +33,7 @@ const (
 	// remembers one for every 1,024 bytes of its budget. Beyond that the oldest are forgotten. That
 	// ends every tagged entry of that cache up to the newest forgotten version.
 	MaxTags = 1 << 14
-	// AllTags stands for every tag in InvalidateTag and Tags.
+	// AllTags stands for every tag in InvalidateTagIn.
 	AllTags = ^uint64(0)
 
 	// bytesPerTag of the budget give a cache room for one tag. Three quarters of them always stay.
@@ -214,16 +214,3 @@ func (s *Store) NewestTagVersion(cacheNumber uint32) uint64 {
 
 // TagsTopic returns the topic that Config.Changed gets when any tag of a cache is invalidated. The cache may be AnyCache.
 func TagsTopic(cacheNumber uint32) uint64 { return ^CacheTopic(cacheNumber) }
-
-// InvalidateTag is InvalidateTagIn for AnyCache.
-func (s *Store) InvalidateTag(tag, version uint64) bool {
-	return s.InvalidateTagIn(AnyCache, tag, version)
-}
-
-// Invalidated is InvalidatedIn for AnyCache.
-func (s *Store) Invalidated(tags []uint64, version uint64) bool {
-	return s.InvalidatedIn(AnyCache, tags, version)
-}
-
-// TagVersion is TagVersionIn for AnyCache.
-func (s *Store) TagVersion(tag uint64) uint64 { return s.TagVersionIn(AnyCache, tag) }

@@ -37,7 +37,7 @@ func TestInvalidateTag(t *testing.T) {
 		{AllTags, 11, true, [3]bool{true, false, false}},
 		{7, 11, false, [3]bool{true, false, false}},
 	} {
-		if news := s.InvalidateTag(step.tag, step.version); news != step.news {
+		if news := s.InvalidateTagIn(AnyCache, step.tag, step.version); news != step.news {
 			t.Errorf("%+v: news is %t", step, news)
 		}
 		if got := found(); got != step.want {
@@ -57,18 +57,18 @@ func TestTooManyTags(t *testing.T) {
 	s, _ := open(t, Config{Budget: 8 << 20})
 	const tags = 2 * MaxTags
 	for i := range uint64(tags) {
-		s.InvalidateTag(i+1, 1000+i)
+		s.InvalidateTagIn(AnyCache, i+1, 1000+i)
 	}
-	list := s.Tags()
-	if len(list) > MaxTags+1 || list[0].Hash != AllTags {
-		t.Fatalf("%d tags, the first is %+v", len(list), list[0])
+	list := s.AppendTagWatermarks(nil, 0)
+	if len(list) != 1 || list[0].Version >= 1000+tags-MaxTags {
+		t.Fatalf("the watermarks are %+v, want one below the newest %d tags", list, MaxTags)
 	}
 	for i := range uint64(tags) {
-		if v := s.TagVersion(i + 1); v < 1000+i {
+		if v := s.TagVersionIn(AnyCache, i+1); v < 1000+i {
 			t.Fatalf("tag %d counts up to %d, want %d at least", i+1, v, 1000+i)
 		}
 	}
-	if v := s.TagVersion(tags + 1); v == 0 || v > list[0].Version {
+	if v := s.TagVersionIn(AnyCache, tags+1); v == 0 || v > list[0].Version {
 		t.Errorf("a tag that was never invalidated counts up to %d, want 1 to %d", v, list[0].Version)
 	}
 }
@@ -77,11 +77,11 @@ func TestTooManyTags(t *testing.T) {
 func TestAllTagsWithoutRoom(t *testing.T) {
 	s, _ := open(t, Config{})
 	for i := range uint64(MaxTags) {
-		s.InvalidateTag(i+1, 1001+i)
+		s.InvalidateTagIn(AnyCache, i+1, 1001+i)
 	}
-	s.InvalidateTag(AllTags, 5)
+	s.InvalidateTagIn(AnyCache, AllTags, 5)
 	for i := range uint64(MaxTags) {
-		if v := s.TagVersion(i + 1); v < 1001+i {
+		if v := s.TagVersionIn(AnyCache, i+1); v < 1001+i {
 			t.Fatalf("tag %d counts up to %d, want %d", i+1, v, 1001+i)
 		}
 	}
@@ -120,30 +120,30 @@ func TestDeleted(t *testing.T) {
 	}
 	put(t, s, key(1), deletion(7))
 	put(t, s, key(1), Entry{Version: 9})
-	if got := [2]uint64{s.Deleted(key(1), nil), s.Deleted(key(2), nil)}; got != [2]uint64{7, 0} {
+	if got := [2]uint64{lastDeletion(s, key(1), nil), lastDeletion(s, key(2), nil)}; got != [2]uint64{7, 0} {
 		t.Errorf("deletions are %v, want 7 and none", got)
 	}
 	s.Drop(key(1), AllKinds) // as when a newer value does not fit
-	if got := s.Deleted(key(1), nil); got != 7 {
+	if got := lastDeletion(s, key(1), nil); got != 7 {
 		t.Errorf("without its value, the key's deletion is %d, want 7", got)
 	}
 	put(t, s, key(1), Entry{Version: 9})
-	s.InvalidateTag(5, 8)
-	if got := s.Deleted(key(1), []uint64{5}); got != 8 {
+	s.InvalidateTagIn(AnyCache, 5, 8)
+	if got := lastDeletion(s, key(1), []uint64{5}); got != 8 {
 		t.Errorf("with a tag that was invalidated later: %d, want 8", got)
 	}
 	for i := range s.maxTombstones {
 		put(t, s, key(10+i), deletion(uint64(20+i)))
 	}
-	if got := [3]uint64{s.Deleted(key(1), nil), s.Deleted(key(2), nil), s.ForgottenDeletion(0)}; got != [3]uint64{0, 7, 7} {
+	if got := [3]uint64{lastDeletion(s, key(1), nil), lastDeletion(s, key(2), nil), lastForgotten(s, 0)}; got != [3]uint64{0, 7, 7} {
 		t.Errorf("deletions are %v, want none for the key with a value, and 7 for the one without", got)
 	}
 	put(t, s, key(2), Entry{Tombstone: true, Negative: true, Version: 90, Expires: c.at + time.Hour})
-	if got := s.Deleted(key(2), nil); got != 7 {
+	if got := lastDeletion(s, key(2), nil); got != 7 {
 		t.Errorf("the deletion is %d when a loader has found nothing, want 7 as before", got)
 	}
-	s.ForgetDeletions(0, 99) // another member has forgotten that one
-	if got := [2]uint64{s.Deleted(key(1), nil), s.Deleted(key(10), nil)}; got != [2]uint64{0, 99} {
+	s.RaiseWatermarks(0, []Watermark{{AnyCache, 99}}) // another member has forgotten that one
+	if got := [2]uint64{lastDeletion(s, key(1), nil), lastDeletion(s, key(10), nil)}; got != [2]uint64{0, 99} {
 		t.Errorf("deletions are %v, want none for the key with a value, and 99 for the one with an older tombstone", got)
 	}
 }

@@ -43,9 +43,8 @@ var (
 	// is not refused for that.
 	ErrDeleted = failure.ErrDeleted
 	// ErrMaybeDeleted is an ErrDeleted without proof. The key's owner cannot rule out a recent
-	// deletion: the cache was cleared, the owner has lost or forgotten deletions, or it runs an older
-	// version. The key may well be new. Nothing was stored. To store a key that is new for certain,
-	// use Update.
+	// deletion: the cache was cleared, or the owner has lost or forgotten deletions. The key may well be
+	// new. Nothing was stored. To store a key that is new for certain, use Update.
 	ErrMaybeDeleted error = failure.ErrMaybeDeleted
 	// ErrCommitNotRun says that Change has not called its function. Your transaction is still open and holds its
 	// locks, so roll it back. The error also matches its cause, such as ErrUnavailable.

@@ -24,8 +24,7 @@ func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
 // keys appear at most once. Backups and near copies count, so deleting the listed keys leaves no copy behind. Just
 // after a partition or a pause, deleted keys may appear.
 //
-// After [ErrUnavailable], repeat the call with the same cursor. [errors.ErrUnsupported] means that a member needs an
-// upgrade.
+// After [ErrUnavailable], repeat the call with the same cursor.
 func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {
 	return c.cache.Core().KeysPage(ctx, cursor, count)
 }

@@ -26,17 +26,6 @@ func (n *Node) Members() []Member {
 	return list
 }
 
-// Ring returns how many slots (shards) each member owns, by its name.
-func (n *Node) Ring() map[string]int {
-	return node.Of(n).Ring()
-}
-
-// Holders returns the names of a slot's owner and then its backups, including any extra backup. Slots are numbered from
-// 0.
-func (n *Node) Holders(slot int) []string {
-	return node.Of(n).Holders(slot)
-}
-
 // EventKind says what an Event is.
 type EventKind uint8
 

@@ -19,8 +19,8 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 	return node.Of(n).Asks.Ask(ctx, member, service, request)
 }
 
-// CacheNames returns the sorted names of the shared caches that have entries on any member. If a member does not answer
-// or is too old, it returns an error and the names from the others.
+// CacheNames returns the sorted names of the shared caches that have entries on any member. If a member does not answer,
+// it returns an error and the names from the others.
 func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 	return node.Of(n).Listings.CacheNames(ctx)
 }
@@ -89,16 +89,4 @@ func (n *Node) HotKeys() []HotKey {
 		list = append(list, HotKey(k))
 	}
 	return list
-}
-
-// CountUndecodable adds to CacheStats.Undecodable, for code that decodes values itself. why may be logged, so it must
-// not contain a key or a value.
-func (c *Cache[V]) CountUndecodable(why error) {
-	c.cache.Core().CountUndecodable(why)
-}
-
-// CountRefused counts a write that the caller has dropped itself, as if Set had returned why: ErrDeleted or
-// ErrMaybeDeleted.
-func (c *Cache[V]) CountRefused(why error) {
-	c.cache.Core().CountRefused(why)
 }

@@ -52,20 +52,15 @@ func TestDoesTheCacheHelp(t *testing.T) {
 // The node that does not report may be the one that reads, and may miss every time.
 func TestBenefitWithoutTheCountsOfANode(t *testing.T) {
 	for _, hits := range []uint64{0, leastReads} {
-		for _, why := range []string{"", noAnswer} {
-			now := time.Now()
-			self, other := &member{name: "n1"}, &member{name: "n2"}
-			self.Health = &history{Caches: rows{"users": {Counts: counts{found: hits}}}}
-			self.Health.Last[found] = now.UnixMilli()
-			here := []*member{self}
-			if why == "" {
-				here = append(here, other) // it is of an older release
-			}
-			s := &state{Nodes: []nodeState{{Name: "n1"}, {Name: "n2", Why: why}}}
-			s.judge(health.Verdict{}, now, map[string]*member{"n1": self, "n2": other}, here)
-			if v := s.Benefit; v.Level != "off" || v.Title == "No reads yet" || !strings.Contains(v.Text, "n2 does not report") {
-				t.Errorf("with %d hits and a node that %q, it says %+v", hits, why, v)
-			}
+		now := time.Now()
+		self, other := &member{name: "n1"}, &member{name: "n2"}
+		self.Health = history{Caches: rows{"users": {Counts: counts{found: hits}}}}
+		self.Health.Last[found] = now.UnixMilli()
+		here := []*member{self}
+		s := &state{Nodes: []nodeState{{Name: "n1"}, {Name: "n2", Why: noAnswer}}}
+		s.judge(health.Verdict{}, now, map[string]*member{"n1": self, "n2": other}, here)
+		if v := s.Benefit; v.Level != "off" || v.Title == "No reads yet" || !strings.Contains(v.Text, "n2 does not report") {
+			t.Errorf("with %d hits, it says %+v", hits, v)
 		}
 	}
 }
@@ -76,13 +71,11 @@ func TestIsItBigEnough(t *testing.T) {
 	silent := nodeState{Name: "n1", Why: noAnswer, figures: roomy.figures}
 	for _, c := range []struct {
 		node  nodeState
-		isOld bool
 		cache row
 		want  string
 	}{
 		{node: roomy, want: "off Nothing is cached yet"},
 		{node: roomy, cache: row{Entries: 1}, want: "good Big enough so far. No cache had evictions in the last 15 minutes. The fullest node uses 25.0%"},
-		{node: roomy, cache: row{Entries: 1}, isOld: true, want: "off Evictions are not known"},
 		{node: silent, cache: row{Entries: 1}, want: "off Evictions are not known"},
 		{node: full, cache: row{Entries: 1}, want: "off Memory is nearly full"},
 		{node: full, cache: row{Counts: counts{evicted: 500, missed: 500}}, want: "off Memory is full. 500 evictions"},
@@ -94,13 +87,9 @@ func TestIsItBigEnough(t *testing.T) {
 		if c.cache != (row{}) {
 			r.caches["users"] = c.cache
 		}
-		m := &member{name: "n1"}
-		if !c.isOld {
-			m.Health = &history{}
-		}
 		s := &state{Nodes: []nodeState{c.node}, Table: r.table()}
 		s.Sizing = sizingAdvice(s.Table)
-		if v := s.capacity(r, []*member{m}); !strings.HasPrefix(v.Level+" "+v.Title+". "+v.Text, c.want) {
+		if v := s.capacity(r); !strings.HasPrefix(v.Level+" "+v.Title+". "+v.Text, c.want) {
 			t.Errorf("it says %+v, want %s", v, c.want)
 		}
 	}

@@ -37,8 +37,8 @@ type member struct {
 	points   series  // by this node's clock
 	newest   float64 // the time of the last point, by the member's clock
 	answered time.Time
-	err      error      // why there is no newer report
-	earlier  []*history // of the processes that had its name before
+	err      error     // why there is no newer report
+	earlier  []history // of the processes that had its name before
 }
 
 // collect asks all members, unless that has just happened.
@@ -88,11 +88,9 @@ func (c *collector) heard(name string, r report, err error) {
 	if m.err = err; err != nil {
 		return
 	}
-	m.keepEarlier(r.Health)
+	m.keepEarlier(r.Health.Run)
 	m.report, m.answered = r, time.Now()
-	if m.Health != nil {
-		m.Health.shift(m.answered.UnixMilli() - r.Now)
-	}
+	m.Health.shift(m.answered.UnixMilli() - r.Now)
 	if m.Backups == 0 { // its slots have all their backups, and that is none
 		m.Slots.BackedUp = 0
 	}

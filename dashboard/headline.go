@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/health"
@@ -39,9 +38,7 @@ func (s *state) headline(v health.Verdict, r *recent, here []*member) (verdict, 
 func (s *state) untroubled(r *recent, here []*member) verdict {
 	from := s.Now
 	for _, m := range here {
-		if m.Health != nil {
-			from = min(from, m.Health.Started)
-		}
+		from = min(from, m.Health.Started)
 	}
 	v := verdict{Level: "good", Title: "No trouble in the last 15 minutes"}
 	if from > r.since {
@@ -55,10 +52,9 @@ func (s *state) untroubled(r *recent, here []*member) verdict {
 const leastReads = 100
 
 // unreported returns the name of a node whose counts are missing, or "".
-func (s *state) unreported(here []*member) string {
+func (s *state) unreported() string {
 	for _, n := range s.Nodes {
-		isOld := slices.ContainsFunc(here, func(m *member) bool { return m.name == n.Name && m.Health == nil })
-		if n.Why != "" || isOld {
+		if n.Why != "" {
 			return n.Name
 		}
 	}
@@ -93,7 +89,7 @@ func (r *recent) benefit(unreported string) verdict {
 }
 
 // capacity says whether the caches are big enough. Evictions alone do not say no, because their keys may never be read again.
-func (s *state) capacity(r *recent, here []*member) verdict {
+func (s *state) capacity(r *recent) verdict {
 	if s.Sizing != "" {
 		return verdict{Level: "warn", Title: "Memory is too small", Text: s.Sizing}
 	}
@@ -108,7 +104,7 @@ func (s *state) capacity(r *recent, here []*member) verdict {
 		text := words.Plural(n, "eviction") + " made room. The nodes have counted few or no misses of evicted keys."
 		return verdict{Level: "off", Title: "Memory is full", Text: text}
 	}
-	if name := s.unreported(here); name != "" {
+	if name := s.unreported(); name != "" {
 		return verdict{Level: "off", Title: "Evictions are not known", Text: name + " does not report its evictions."}
 	}
 	var fullest float64

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -34,18 +33,9 @@ func testPatternsThatDifferAreTrouble(t *harness.Bubble) {
 	if want := nodes[1].Name() + ` has the pattern "sess:*=logins", and ` + nodes[0].Name() + " does not"; !strings.Contains(s.Headline.Text, want) {
 		t.Errorf("the headline is %+v, want %s", s.Headline, want)
 	}
-	tellsOlderDashboards := func(level string) {
-		await(t, all[1], "the patterns in the report", func(*state) bool {
-			r, _ := all[1].report(t.Context(), 0)
-			encoded, _ := json.Marshal(r)
-			return strings.Contains(string(encoded), `"patterns":{"level":"`+level)
-		})
-	}
-	tellsOlderDashboards("bad")
 	_ = a.Close()
 	a = listen(nodes[0], redisfront.Pattern{Match: "sess:*", Cache: "logins", TTL: time.Hour})
 	await(t, all[2], "a warning", func(s *state) bool { return s.says("warn", "The options of a Redis pattern differ") })
-	tellsOlderDashboards("warn")
 	_ = a.Close()
 	s = await(t, all[2], "no trouble", func(s *state) bool { return s.Headline.Level == "good" })
 	if s.row(layout.Cache).Name != "" {

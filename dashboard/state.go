@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // state is what the page shows.
@@ -105,8 +106,8 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0 && !hasLoss // a cache that was lost whole has no row
 	s.Verify = r.verification()
 	s.Sizing = sizingAdvice(s.Table)
-	s.Benefit = r.benefit(s.unreported(here))
-	s.Capacity = s.capacity(r, here)
+	s.Benefit = r.benefit(s.unreported())
+	s.Capacity = s.capacity(r)
 	s.Safety = s.safety(here)
 	if s.Safety.Level == "good" {
 		isMove := func(c health.Condition) bool { return c.Name == "rebalancing" }
@@ -135,7 +136,7 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 func (d *dashboard) backing() map[string]map[string]int {
 	all := make(map[string]map[string]int)
 	for slot := 0; ; slot++ {
-		holders := d.node.Holders(slot)
+		holders := node.Of(d.node).Holders(slot)
 		if len(holders) == 0 {
 			return all
 		}

@@ -14,7 +14,7 @@ import (
 const DefaultBrowserTTL = 30 * 24 * time.Hour
 
 // browserKey is in the values of a session whose cookie ends with the browser. There it needs no new
-// format, so replicas of older versions read such a session too.
+// format.
 const browserKey = "_ends_with_browser"
 
 // maxAgeLimit is 68 years in seconds. More could overflow a time.Duration.

@@ -286,7 +286,7 @@ func TestAloneWithAWrongSecret(t *testing.T) {
 	})
 }
 
-// A member without a monitor refuses the reports, as one of an older version does. Nobody keeps asking it.
+// A member without a monitor refuses the reports. Nobody keeps asking it.
 func TestMemberWithoutAMonitor(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {

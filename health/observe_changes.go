@@ -91,7 +91,7 @@ func (o *observer) standsOut(r *reading, member string) bool {
 	var asked, prompt int
 	for other := range r.Peers {
 		otherLate, otherAll := r.answersSince(&o.lastWindow, other)
-		if other == member || 2*otherAll < all { // it is new, or too old for announcements
+		if other == member || 2*otherAll < all { // it is new
 			continue
 		}
 		asked++

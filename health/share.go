@@ -19,7 +19,7 @@ import (
 // Each node sends its report to every member when the report changes. When two members meet, they also swap the reports
 // of all other runs that they know. So an incident outlives the process that saw it, as long as any member runs.
 //
-// A member of an older version refuses the service. So does one that has not called Watch yet, which greets everybody then.
+// A member that has not called Watch yet refuses the service, and greets everybody when it calls Watch.
 
 const (
 	shareService   = "peercache/health/share"

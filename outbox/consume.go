@@ -66,7 +66,7 @@ func (f *Follower) apply(ctx context.Context, records map[string][]record) (err 
 	local := make(map[string][]record)
 	for _, name := range f.order {
 		list := records[name]
-		if isLocal(f.caches[name]) {
+		if localOf(f.caches[name]) != nil {
 			local[name] = list
 			continue
 		}

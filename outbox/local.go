@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/operations/journal"
 	"github.com/peercache/peercache/local"
 )
 
-// localCache is a *local.TextCache. Its loader may read a shared cache or another local one.
+// localCache is behind a *local.TextCache. Its loader may read a shared cache or another local one.
 // So the follower removes from the shared caches first, and then from all local ones with one write.
 type localCache interface {
 	Removal(keys, tags []string, all bool) journal.Removal
@@ -20,15 +21,19 @@ type localCache interface {
 	CheckKeys(keys ...string) error
 }
 
-func isLocal(cache Cache) bool {
-	_, ok := cache.(localCache)
-	return ok
+// localOf returns nil for a shared cache.
+func localOf(cache Cache) localCache {
+	text, ok := cache.(node.Facade[any])
+	if !ok {
+		return nil
+	}
+	return (*node.Behind(text)).(localCache)
 }
 
 // checkKeyFields refuses a rule that would never name a key of a local cache.
 func checkKeyFields(rule Rule, cache Cache) error {
-	keyed, ok := cache.(localCache)
-	if !ok || rule.Key+rule.KeyColumns == "" {
+	keyed := localOf(cache)
+	if keyed == nil || rule.Key+rule.KeyColumns == "" {
 		return nil
 	}
 	fields, columns := keyed.KeyFields(), rule.columns()
@@ -64,8 +69,8 @@ type columnType struct {
 
 // checkKeyKinds returns an error if no text of a rule's columns names a key of its local cache.
 func checkKeyKinds(rule Rule, cache Cache, types []columnType) error {
-	keyed, ok := cache.(localCache)
-	if !ok || rule.Key+rule.KeyColumns == "" {
+	keyed := localOf(cache)
+	if keyed == nil || rule.Key+rule.KeyColumns == "" {
 		return nil
 	}
 	for i, kind := range keyed.KeyKinds() {
@@ -94,7 +99,7 @@ func (f *Follower) removeLocal(ctx context.Context, records map[string][]record)
 	var removals []journal.Removal
 	var clears uint64
 	for name, list := range records {
-		cache := f.caches[name].(localCache)
+		cache := localOf(f.caches[name])
 		keys, tags := namesOf(list)
 		if needsClear(list) || f.noteOddKey(cache.CheckKeys(keys...)) || len(keys)+len(tags) > journal.MaxNames {
 			clears++

@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // servicePrefix and a follower's random ID name the service that returns its view. So another
@@ -56,7 +57,7 @@ func (p *peers) forgetChanges(upTo uint64) {
 
 // hasStayed reports whether another node is a member, and has neither come nor gone.
 func (p *peers) hasStayed(name string) bool {
-	_, isMember := p.node.Ring()[name]
+	_, isMember := node.Of(p.node).Ring()[name]
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return isMember && name != p.node.Name() && p.changedAt[name] == 0

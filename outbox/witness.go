@@ -91,7 +91,7 @@ func (f *Follower) clearDoubtful(ctx context.Context, self registration, doubtfu
 	var shared []string
 	for _, name := range f.order {
 		cache := f.caches[name]
-		if isLocal(cache) {
+		if localOf(cache) != nil {
 			local[name] = []record{{Kind: kindAll}}
 			continue
 		}

@@ -12,9 +12,8 @@ import (
 // ClusterPatterns returns the patterns that the Redis listeners of a node's cluster use. With them a
 // tool or a client of the cluster can start a Server that has the same keys.
 //
-// The error is a plain cluster.ErrNotFound if no listener has made its patterns known, as those of
-// v0.2.0 do not. It is also an error if the listeners differ in where a key is, or if a pattern has a Go
-// function for its tags.
+// The error is a plain cluster.ErrNotFound if no listener has made its patterns known. It is also an error
+// if the listeners differ in where a key is, or if a pattern has a Go function for its tags.
 func ClusterPatterns(ctx context.Context, node *cluster.Node) ([]Pattern, error) {
 	cache, err := cluster.NewCache(node, layout.Cache, cluster.Options[[]byte]{})
 	if err != nil {

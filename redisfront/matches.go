@@ -147,8 +147,7 @@ func (s *Server) learnMatches(ctx context.Context) (certain bool) {
 	return asking.Wait() == nil
 }
 
-// countMatches finds the matches that no listener can tell of: those before a restart, of an import, or on a
-// node of an older version.
+// countMatches finds the matches that no listener can tell of: those before a restart, or of an import.
 func (s *Server) countMatches(ctx context.Context) error {
 	unproven := s.matches.unproven()
 	var caches []string
@@ -169,7 +168,7 @@ func (s *Server) askMatches(ctx context.Context, member string) error {
 	if errors.Is(err, cluster.ErrUnavailable) || errors.Is(err, cluster.ErrOverloaded) || ctx.Err() != nil {
 		return err
 	}
-	if err != nil { // it has no listener, or an older one
+	if err != nil { // it has no listener
 		return nil
 	}
 	var matched []layout.Place

@@ -88,7 +88,7 @@ func (s *Server) countRenewals(ctx context.Context, cache string) (renewals, err
 			return sum, err
 		}
 		var counts renewals
-		if err == nil && json.Unmarshal(answer, &counts) == nil { // otherwise it has no listener, or an older one
+		if err == nil && json.Unmarshal(answer, &counts) == nil { // otherwise it has no listener
 			sum.Deletions += counts.Deletions
 			sum.Dropped += counts.Dropped
 		}

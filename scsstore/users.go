@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/usersessions"
 )
 
@@ -77,7 +78,7 @@ var errUndecodable = errors.New("scsstore: a session cannot be decoded: is Optio
 func (s *Store) decode(b []byte) (values map[string]any, ok bool) {
 	_, values, err := s.o.Codec.Decode(b)
 	if err != nil {
-		s.c.CountUndecodable(errUndecodable)
+		node.Behind(s.c).Core().CountUndecodable(errUndecodable)
 		return nil, false
 	}
 	return values, true

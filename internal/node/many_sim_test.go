@@ -88,7 +88,7 @@ func TestSimGetManyWaitsForAHandoff(t *testing.T) {
 		c := harness.OpenBytes(t, nodes[0].Node, "rows")
 		harness.FillCache(t, c, 10) // a cache that nobody has written is answered without its slots
 		s.Crash(false, nodes[2])
-		harness.Eventually(t, "the failover begins", func() bool { return len(nodes[0].Ring()) == 2 }) // the fence makes it last
+		harness.Eventually(t, "the failover begins", func() bool { return len(node.Of(nodes[0]).Ring()) == 2 }) // the fence makes it last
 		begin := time.Now()
 		_, err := c.GetMany(context.Background(), s.OwnedBy(nodes[0], "rows", 40_000))
 		if took := time.Since(begin); err != nil || took < time.Second {

@@ -6,6 +6,7 @@ import (
 	"github.com/peercache/peercache/internal/node/base/hlc"
 	"github.com/peercache/peercache/internal/node/base/latency"
 	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/node/formats/ends"
 	"github.com/peercache/peercache/internal/node/membership/client"
 	"github.com/peercache/peercache/internal/node/membership/contents"
 	"github.com/peercache/peercache/internal/node/membership/lifecycle"
@@ -31,6 +32,7 @@ type Parts struct {
 	Leases    *authority.Leases
 	Store     *cache.Store
 	Caches    *registry.Registry
+	Ends      *ends.Table
 	Shared    *protocol.Shared
 	Slots     *slots.Slots
 	Peers     *peers.Peers
@@ -59,6 +61,7 @@ func (n *Node) Parts() *Parts {
 		Leases:    &n.leases,
 		Store:     n.store,
 		Caches:    n.caches,
+		Ends:      n.ends,
 		Shared:    n.shared,
 		Slots:     n.slots,
 		Peers:     n.peers,

@@ -60,7 +60,7 @@ func TestAddToRemovedNumber(t *testing.T) {
 		},
 		"invalidated tag": func(n *node, s *cache.Store) {
 			n.clock.last++
-			s.InvalidateTag(tag, n.clock.last)
+			s.InvalidateTagIn(cache.AnyCache, tag, n.clock.last)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

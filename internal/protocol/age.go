@@ -1,6 +1,6 @@
 package protocol
 
-// A value's version is also its age, which every copy and every older member has. So a Touch that must keep the age
+// A value's version is also its age, which every copy has. So a Touch that must keep the age
 // takes no version from the clock, but the next free one after the value's. That is still above all earlier writes
 // of the key, and below all later ones. Of two sides of a partition, a Set then wins against such a Touch.
 

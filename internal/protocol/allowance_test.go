@@ -93,7 +93,7 @@ func TestLargeCallsLeaveRoom(t *testing.T) {
 	}
 }
 
-// A loader of an older release falls silent after its result was refused.
+// A loader falls silent after its result was refused.
 func TestRefusedResultShortensItsTurn(t *testing.T) {
 	allowance := NewAllowance(100 * largeCharge)
 	n := serving(t, func(sh *Shared) { sh.Writes = allowance })

@@ -25,7 +25,7 @@ const (
 )
 
 // Origin says when the history of a copy began. All copies that are made from it inherit that. The
-// zero Origin is unknown: there was no copy, or it comes from a node of protocol 5.0.
+// zero Origin is unknown: there was no copy, or its history goes back to protocol 5.0.
 type Origin struct {
 	Since uint64 // the version at which an owner began with an empty slot
 	Lost  bool   // the slot had a history before that
@@ -59,7 +59,7 @@ func (s *taker) originOf(granted []grant) Origin {
 		return Origin{Since: max(s.shared.Clock.Present(), 1) + 1, Lost: true}
 	case !held:
 		return Origin{Since: max(s.shared.Clock.Present(), 1)}
-	case o.Since == 0: // a node of protocol 5.0 puts its doubts into the watermarks
+	case o.Since == 0: // such a copy has its doubts in the watermarks
 		return Origin{Since: 1}
 	}
 	for i := range granted {

@@ -36,8 +36,8 @@ const (
 	sameAgeWithin = 1 << counterBits
 )
 
-// ByLoader reports whether a loader has stored the value with this version. An owner of protocol 5.4 never
-// makes such a version, and an older one does by chance. Where that is not good enough, jsonvalue.Origin notes the same
+// ByLoader reports whether a loader has stored the value with this version. A value that v0.3.0 or
+// an earlier release has stored may have such a version by chance. Where that is not good enough, jsonvalue.Origin notes the same
 // fact in white space after the value's JSON.
 func ByLoader(version uint64) bool { return version%VersionStep == loaderRemainder }
 
@@ -59,7 +59,7 @@ func isDeletion(e *cache.Entry) bool { return e.Tombstone && !e.Negative && e.Ra
 // # In a duration
 const (
 	// NoLease is the Get.Near of a reader that wants a value with its tags, and no lease. Without any
-	// Near, an owner may leave out the tags. An owner of protocol 5.0 gives a lease that ends at once.
+	// Near, an owner may leave out the tags.
 	NoLease = time.Microsecond
 	// AtOnce is the TTL of a value whose time is over, and the shortest that a message can carry. A bounded write
 	// with it leaves no value.
@@ -79,7 +79,7 @@ const remnantWrites = math.MaxUint32
 //
 // The Value of the answer to a Delete that reports is one byte: 0 for no value, 1 for a removed one, or unknownReport.
 
-// unknownReport is the report of a Delete whose key is unknown. An older caller reads it as "no value".
+// unknownReport is the report of a Delete whose key is unknown.
 const unknownReport = 2
 
 // # In a Basis

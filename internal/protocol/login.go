@@ -8,7 +8,7 @@ import (
 
 // The other side of a partition may end a user's sessions while this side goes on saving one of them. That session then
 // has a later version than the end, just like a new login. To tell the two apart, such a save keeps the time of the session's
-// first version, as a second tag. A tag passes through backups, older members and data folders, and nobody invalidates this one.
+// first version, as a second tag. A tag passes through backups and data folders, and nobody invalidates this one.
 // hidden.go has its form.
 
 // withLoginTag returns the tags of a value that replaces old.

@@ -101,7 +101,7 @@ func (s *taker) unseenIn(count, granted []grant) uint64 {
 	return cmp.Or(s.unseenByOthers(term, granted), s.shared.Clock.Now())
 }
 
-// unseenByOthers returns the highest Unseen of the other holders of a term. One before protocol 5.2 sends 0.
+// unseenByOthers returns the highest Unseen of the other holders of a term.
 func (s *taker) unseenByOthers(term Term, granted []grant) (unseen uint64) {
 	for i := range granted {
 		if g := &granted[i]; g.Term == term && g.from != s.shared.Self {

@@ -33,8 +33,7 @@ func (c *Clears) extend(x *clearing, version uint64) {
 	x.tag.limit = c.shared.Clock.Later(version, x.tag.slack)
 }
 
-// raiseTag picks a version for a tag. If that would be above the limit, it returns it as needed. A
-// node of protocol 5.0 sends no limit.
+// raiseTag picks a version for a tag. If that would be above the limit, it returns it as needed. 0 is no limit.
 func (c *Clears) raiseTag(scope Scope, limit uint64) (picked Generation, needed uint64) {
 	g := c.shared.Generations
 	if limit == 0 {

@@ -1,8 +1,5 @@
 // Package symptoms carries what a node's Redis listeners, its outbox and its sampler notice to package health, which judges it.
 // So that package depends on none of them. A Report has no key, value or channel.
-//
-// Dashboards of v0.4.0 get reports as JSON, so its fields stay. A report has ages and no times,
-// because the clocks of the nodes may differ.
 package symptoms
 
 import (
@@ -17,17 +14,17 @@ const Kept = 15 * time.Minute
 
 // Report is what the listeners of one node have noticed.
 type Report struct {
-	Stalled   []Stall     `json:"stalled,omitempty"`
-	Closed    []Closing   `json:"closed,omitempty"`
-	Unmatched []Unmatched `json:"unmatched,omitempty"`
-	Rewritten []Rewritten `json:"rewritten,omitempty"`
+	Stalled   []Stall
+	Closed    []Closing
+	Unmatched []Unmatched
+	Rewritten []Rewritten
 
-	PatternsDiffer   string `json:"-"` // how the patterns of the cluster's listeners differ
-	PatternsConflict bool   `json:"-"` // commands fail because of that
-	StaleReads       uint64 `json:"-"` // that the sampler has found since its start
+	PatternsDiffer   string // how the patterns of the cluster's listeners differ
+	PatternsConflict bool   // commands fail because of that
+	StaleReads       uint64 // that the sampler has found since its start
 
-	OutboxBehind string  `json:"-"` // why a follower's caches may be behind the database
-	OutboxTables []Table `json:"-"`
+	OutboxBehind string // why a follower's caches may be behind the database
+	OutboxTables []Table
 }
 
 // Table is a table of the database that an outbox cannot follow fully.
@@ -35,10 +32,10 @@ type Table struct{ Name, Detail string }
 
 // Stall describes the subscribers, or the other clients, that do not read now.
 type Stall struct {
-	Subscribers bool          `json:"subscribers"`
-	Count       int           `json:"count"`
-	Client      string        `json:"client"` // the one that has stalled first
-	For         time.Duration `json:"for"`
+	Subscribers bool
+	Count       int
+	Client      string // the one that has stalled first
+	For         time.Duration
 }
 
 // StalledRemedy says what to do about a client that does not read or write.
@@ -46,30 +43,30 @@ const StalledRemedy = "Check whether that process is blocked, paused or overload
 
 // Closing is the last connection that a listener has closed or refused for one reason.
 type Closing struct {
-	Reason  string        `json:"reason"` // the label of the metric
-	Title   string        `json:"title"`
-	Why     string        `json:"why"`
-	Remedy  string        `json:"remedy"`
-	Client  string        `json:"client"`
-	Age     time.Duration `json:"age"`
-	Earlier int           `json:"earlier"` // how many came before it, in about the time of Kept
+	Reason  string // the label of the metric
+	Title   string
+	Why     string
+	Remedy  string
+	Client  string
+	Age     time.Duration
+	Earlier int // how many came before it, in about the time of Kept
 }
 
 // Unmatched is a pattern that no key has matched, although clients write other keys.
 type Unmatched struct {
-	Pattern string `json:"pattern"` // as users write it, in quotes
-	Remedy  string `json:"remedy"`
+	Pattern string // as users write it, in quotes
+	Remedy  string
 	// OtherDB says that keys with its prefix are written to another database, which Remedy names.
-	OtherDB bool `json:"other_db,omitempty"`
+	OtherDB bool
 	// Protected says that the pattern has a reserve or keep-deleted, so it is probably meant for sessions.
-	Protected bool `json:"-"`
+	Protected bool
 }
 
 // Rewritten is a cache in which a client has written a deleted key again and again, or most deleted keys once.
 type Rewritten struct {
-	Cache  string        `json:"cache"`
-	Age    time.Duration `json:"age"` // of the last such write
-	Detail string        `json:"-"`
+	Cache  string
+	Age    time.Duration // of the last such write
+	Detail string
 }
 
 // RewrittenRemedy says what to do about a Rewritten.

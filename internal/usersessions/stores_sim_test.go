@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -287,7 +288,7 @@ func shortNearCopies(c *cluster.Config) { c.NearTTL = cluster.DefaultNearTTL }
 
 func changeIsOneRequest(s *site) {
 	token := s.loginAt("ada")
-	for slices.Contains(s.nodes[0].Holders(s.nodes[0].Where(cacheName, token).Slot), "n1") { // a backup would hide a read
+	for slices.Contains(node.Of(s.nodes[0]).Holders(s.nodes[0].Where(cacheName, token).Slot), "n1") { // a backup would hide a read
 		token = s.loginAt("ada")
 	}
 	r := s.begin(s.a, token)

@@ -56,39 +56,35 @@ func answerKeepAlives(peer net.Conn, answer func(body []byte) []byte) {
 	}
 }
 
-func TestBacklogEndsWithoutProperReceipts(t *testing.T) {
+func TestBacklogEndsIfTheLastReceiptIsLost(t *testing.T) {
 	answers := 0
-	for name, answer := range map[string]func([]byte) []byte{
-		"an older peer": func([]byte) []byte { return appendFrame(nil, 0, typeAlive, 0, nil) },
-		"the last receipt is lost": func(body []byte) []byte {
-			answers++
-			if answers == 3 {
-				return nil
-			}
-			return appendFrame(nil, 0, typeAlive, 0, body)
-		},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			p := newPipes()
-			accepted := rawAccept(t, p, opening{maxFrame: DefaultMaxFrame})
-			c, err := Dial(t.Context(), "", Config{Receipts: true, Dial: p.dial}, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c.Close()
-			for range 2 {
-				_ = c.Send(1, make([]byte, 1<<20))
-			}
-			if c.Backlog().Bytes < 2<<20 {
-				t.Errorf("%s: before it reads, the backlog is %+v", name, c.Backlog())
-			}
-			go answerKeepAlives(<-accepted, answer) // ends with the connection
-			time.Sleep(askAgainAfter)
-			c.Backlog()
-			synctest.Wait()
-			if b := c.Backlog(); b.Bytes > 0 || c.Err() != nil {
-				t.Errorf("%s: the backlog is %+v, and the error %v", name, b, c.Err())
-			}
-		})
+	answer := func(body []byte) []byte {
+		answers++
+		if answers == 3 {
+			return nil
+		}
+		return appendFrame(nil, 0, typeAlive, 0, body)
 	}
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipes()
+		accepted := rawAccept(t, p, opening{maxFrame: DefaultMaxFrame})
+		c, err := Dial(t.Context(), "", Config{Receipts: true, Dial: p.dial}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		for range 2 {
+			_ = c.Send(1, make([]byte, 1<<20))
+		}
+		if c.Backlog().Bytes < 2<<20 {
+			t.Errorf("before it reads, the backlog is %+v", c.Backlog())
+		}
+		go answerKeepAlives(<-accepted, answer) // ends with the connection
+		time.Sleep(askAgainAfter)
+		c.Backlog()
+		synctest.Wait()
+		if b := c.Backlog(); b.Bytes > 0 || c.Err() != nil {
+			t.Errorf("the backlog is %+v, and the error %v", b, c.Err())
+		}
+	})
 }

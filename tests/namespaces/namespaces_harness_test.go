@@ -59,7 +59,7 @@ func buildNodeProgram(t *testing.T, dir string) string {
 // releasedNodeProgram builds testdata/node against the released version.
 func releasedNodeProgram(t *testing.T) string {
 	t.Helper()
-	const released = "2a4b806"
+	const released = "75d93770" // v0.13.0
 	if exec.Command("git", "cat-file", "-e", released+"^{commit}").Run() != nil {
 		t.Skipf("this clone does not have the commit %s", released)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/stale"
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/scsstore"
 )
 
@@ -109,7 +110,7 @@ func (r *replica) settle(members int) (any, error) {
 func (r *replica) holders(struct{}) ([][]string, error) {
 	all := make([][]string, r.node.Stats().Slots)
 	for slot := range all {
-		all[slot] = r.node.Holders(slot)
+		all[slot] = node.Of(r.node).Holders(slot)
 	}
 	return all, nil
 }

@@ -20,7 +20,7 @@ export interface Encoded {
 }
 
 const maxNameBytes = 4000; // the cluster takes keys of 4 KiB
-const refusal = /^(MAYBEDELETED|TRYAGAIN maybe deleted)/; // the second is what a node of v0.2.0 says
+const refusal = /^MAYBEDELETED/;
 
 // This replaces a value that a set could not replace. A DEL would count as a logout, and keep the session
 // out of the cache for a minute. Readers in Go and other strategies take it for a session that has ended.

@@ -59,7 +59,7 @@ func TestCommandsForANodeUseItsVariables(t *testing.T) {
 	runs(t, exitOK, "ready", variables("PEERCACHE_HTTP", "off"), "health", port)
 }
 
-// A node of an older version sends names as they are.
+// The answer may have names with control characters.
 func TestStatusCannotSteerTheTerminal(t *testing.T) {
 	for _, code := range []int{http.StatusOK, http.StatusServiceUnavailable} {
 		old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

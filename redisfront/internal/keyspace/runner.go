@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // placesPerProcessor is half of the calls that a cache lets wait. So pipelines alone do not overload it.
@@ -119,7 +120,7 @@ func (r *Runner) givePlaces(count int) { r.places.Add(int64(count)) }
 func (r *Runner) isAlone() bool {
 	const checkEvery = 100
 	if now, until := time.Since(r.start).Milliseconds(), r.aloneUntil.Load(); now >= until && r.aloneUntil.CompareAndSwap(until, now+checkEvery) {
-		owners := r.node.Ring()
+		owners := node.Of(r.node).Ring()
 		r.alone.Store(len(owners) == 1 && owners[r.node.Name()] > 0)
 	}
 	return r.alone.Load()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // Each call of a client waits for the network, so its pipelines need workers.
@@ -18,7 +19,7 @@ func TestClientOfASingleMemberIsNotAlone(t *testing.T) {
 		r := NewRunner(nodes[i])
 		defer r.Cancel()
 		if got := r.isAlone(); got != want {
-			t.Errorf("node %d: got %v with the owners %v", i, got, nodes[i].Ring())
+			t.Errorf("node %d: got %v with the owners %v", i, got, node.Of(nodes[i]).Ring())
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -18,10 +19,10 @@ func testHoldersAndDelete(t *harness.Bubble) {
 		t.Fatal(err)
 	}
 	w := nodes[0].Where("c", "k")
-	if h := nodes[0].Holders(w.Slot); len(h) != 2 || h[0] != w.Owner || h[1] != w.Backups[0] {
+	if h := node.Of(nodes[0]).Holders(w.Slot); len(h) != 2 || h[0] != w.Owner || h[1] != w.Backups[0] {
 		t.Errorf("holders %v of %+v", h, w)
 	}
-	if h := nodes[0].Holders(nodes[0].Stats().Slots); h != nil {
+	if h := node.Of(nodes[0]).Holders(nodes[0].Stats().Slots); h != nil {
 		t.Errorf("holders %v of a slot that does not exist", h)
 	}
 	if err := nodes[1].Delete(ctx, "c", "k"); err != nil {

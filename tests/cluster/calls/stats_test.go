@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -51,7 +52,7 @@ func TestRing(t *testing.T) { harness.Virtual(t, testRing) }
 func testRing(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, nil)
 	for _, n := range nodes {
-		if ring, want := nodes[0].Ring(), n.Stats().SlotsOwned; len(ring) != 2 || ring[n.Name()] != want {
+		if ring, want := node.Of(nodes[0]).Ring(), n.Stats().SlotsOwned; len(ring) != 2 || ring[n.Name()] != want {
 			t.Errorf("the ring is %v, want %d slots for %s", ring, want, n.Name())
 		}
 	}

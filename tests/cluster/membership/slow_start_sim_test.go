@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -99,7 +100,7 @@ func TestSimStarvedNodeDoesNotStartAlone(t *testing.T) {
 		joiner := f.begin()
 		joiner.Stall.Stop()
 		time.Sleep(time.Second)
-		if joiner.Ring()[joiner.Name()] > 0 {
+		if node.Of(joiner).Ring()[joiner.Name()] > 0 {
 			t.Error("it has begun to serve without that news")
 		}
 		joiner.Stall.Resume()

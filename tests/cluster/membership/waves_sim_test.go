@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -139,7 +140,7 @@ func ringsDuring(n *harness.SimNode, run func()) int {
 func changesDuring(n *harness.SimNode, run func()) (tables, rings int) {
 	done := make(chan struct{})
 	var watcher sync.WaitGroup
-	last, replaced := n.Ring(), harness.TableReplaced(n.Node)
+	last, replaced := node.Of(n).Ring(), harness.TableReplaced(n.Node)
 	watcher.Go(func() {
 		for {
 			select {
@@ -149,7 +150,7 @@ func changesDuring(n *harness.SimNode, run func()) (tables, rings int) {
 				return
 			}
 			replaced = harness.TableReplaced(n.Node)
-			if ring := n.Ring(); !maps.Equal(ring, last) {
+			if ring := node.Of(n).Ring(); !maps.Equal(ring, last) {
 				last = ring
 				rings++
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -23,7 +24,7 @@ var five = shape{nodes: 5, backups: 1}
 func (tr *trial) keysOfFirstTwo(cache string, count int) (keys []string) {
 	for i := 0; len(keys) < count; i++ {
 		key := fmt.Sprint("key", i)
-		holders := tr.nodes[0].Holders(tr.nodes[0].Where(cache, key).Slot)
+		holders := node.Of(tr.nodes[0]).Holders(tr.nodes[0].Where(cache, key).Slot)
 		if slices.Contains(holders, "n1") && slices.Contains(holders, "n2") {
 			keys = append(keys, key)
 		}

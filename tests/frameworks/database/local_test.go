@@ -20,14 +20,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/postgres"
 )
 
-const (
-	lastWithEntry   = "614dbeec" // v0.8.0
-	firstJournal    = "338b518b" // v0.9.0
-	firstCompanions = "904861ce" // v0.10.0
-	firstReturns    = "da0d2a72" // v0.11.0
-	lastRelease     = "a8e857fe" // v0.12.0
-	localProducts   = 4          // the first changes only when the test says so
-)
+const localProducts = 4 // the first changes only when the test says so
 
 // localSite is a site whose replicas run the program localreplica, with a quorum of two.
 type localSite struct {
@@ -84,7 +77,7 @@ func TestNoLocalReadIsBehindUnderFaults(t *testing.T) {
 }
 
 func TestNoLocalReadIsBehindInAnUpgrade(t *testing.T) {
-	for _, commit := range []string{lastWithEntry, firstJournal, firstCompanions, firstReturns, lastRelease} {
+	for _, commit := range []string{"da0d2a72", "a8e857fe", "75d93770"} { // v0.11.0 to v0.13.0
 		t.Run(commit, func(t *testing.T) { upgradeAndRollBack(t, commit) })
 	}
 }
@@ -105,11 +98,7 @@ func upgradeAndRollBack(t *testing.T, commit string) {
 	}
 	t.Log("the members are upgraded, and then the client")
 	replace(present, 0, 0, 0)
-	if commit == lastWithEntry {
-		s.await("the members name the older client", func() bool { return s.statsOf(s.replica(1)).Local.OlderNode != "" })
-	} else {
-		s.awaitHits(*s.live.Load()...)
-	}
+	s.awaitHits(*s.live.Load()...)
 	replace(present, 0)
 	s.awaitHits(*s.live.Load()...)
 
@@ -142,12 +131,6 @@ func buildLocalReplica(t *testing.T, commit string) string {
 			t.Fatal(err)
 		}
 		top = dir
-	}
-	if commit == lastWithEntry || commit == firstJournal {
-		const behind = "package node\nfunc Behind[T any](f Facade[T]) *T { return Of(f) }" // its name up to v0.9.0
-		if err := os.WriteFile(filepath.Join(dir, "internal/node/behind.go"), []byte(behind), 0o600); err != nil {
-			t.Fatal(err)
-		}
 	}
 	program := filepath.Join(dir, "replica")
 	run(filepath.Join(top, source), "go", "build", "-o", program)

@@ -22,6 +22,7 @@ import (
 	_ "github.com/lib/pq"
 
 	"github.com/peercache/peercache/cluster"
+	inner "github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/outbox"
 	"github.com/peercache/peercache/tests/tools/ports"
@@ -153,7 +154,7 @@ func runReplica(ctx context.Context) error {
 				content = "the shared rows are " + content + ", and the local ones " + copied
 			}
 		}
-		a := answer{Content: content, Members: len(node.Ring()), Stats: follower.Stats()}
+		a := answer{Content: content, Members: len(inner.Of(node).Ring()), Stats: follower.Stats()}
 		a.Loads = rows.Stats().Loads + lists.Stats().Loads + copies.Stats().Loads
 		if err := errors.Join(waitErr, err); err != nil {
 			a.Error = err.Error()

@@ -20,6 +20,7 @@ var releases = map[string]string{
 	"v0.10.0": "904861ce",
 	"v0.11.0": "da0d2a72",
 	"v0.12.0": "a8e857fe",
+	"v0.13.0": "75d93770",
 }
 
 // printsMigration makes the released test program print its migration for a Config.
@@ -36,7 +37,20 @@ func init() {
 	}
 }`
 
-// buildReleased returns a replica with the released package outbox. The rest is today's, and so is compiled already.
+// hiddenMethods has the methods that a released package outbox calls, by their package.
+var hiddenMethods = map[string]string{
+	"cluster": `package cluster
+import "github.com/peercache/peercache/internal/node"
+func (n *Node) Ring() map[string]int { return node.Of(n).Ring() }`,
+	"local": `package local
+import "github.com/peercache/peercache/internal/node/operations/journal"
+func (t *TextCache) CheckKeys(keys ...string) error { return forOutbox{t.core}.CheckKeys(keys...) }
+func (t *TextCache) KeyFields() []string { return forOutbox{t.core}.KeyFields() }
+func (t *TextCache) KeyKinds() []string { return forOutbox{t.core}.KeyKinds() }
+func (t *TextCache) Removal(keys, tags []string, all bool) journal.Removal { return t.core.removal(keys, tags, all) }`,
+}
+
+// buildReleased returns a replica with the released package outbox. The rest is today's, and so is compiled only once.
 func buildReleased(t testing.TB, released string) string {
 	if exec.Command("git", "cat-file", "-e", released).Run() != nil {
 		t.Skip("this clone lacks the commit " + released)
@@ -70,6 +84,11 @@ func buildReleased(t testing.TB, released string) string {
 			replaced[filepath.Join(top, folder, filepath.Base(file))] = file
 		}
 	}
+	for folder, source := range hiddenMethods {
+		file := filepath.Join(old, folder+".go")
+		must(t, os.WriteFile(file, []byte(source), 0o644))
+		replaced[filepath.Join(top, folder, "released.go")] = file
+	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(old, "overlay"), overlay, 0o644))
@@ -99,16 +118,18 @@ func testUpgrade(t *testing.T, version, program string) {
 	db.migrateWith(program, shopConfig)
 	db.run(`CREATE ROLE app LOGIN; GRANT SELECT ON products TO app; GRANT USAGE ON SCHEMA peercache_outbox TO app;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA peercache_outbox TO app`)
-	app := db.Address + " user=app" // it gets no rights for a later table
-	warnings := "[]"
-	if version == "v0.7.0" || version == "v0.8.0" { // the later ones have the present triggers
-		warnings = "[{products old_migration}]"
+	app := db.Address + " user=app"                        // it gets no rights for a later table
+	isTooOld := version == "v0.7.0" || version == "v0.8.0" // the later ones have the present triggers
+
+	old := startProgram(t, program, app, nil)
+	if isTooOld {
+		t.Log("the present follower asks for the new migration, and does not disturb the released one")
+		db.expectRefusal(rowsOnly, "Config.SQL")
+		db.changeInAllWays(old)
+		db.migrate(shopConfig)
 	}
 
-	db.expectStart(rowsOnly, "<nil>", warnings)
-
-	t.Log("both followers work with the released tables and triggers")
-	old := startProgram(t, program, app, nil)
+	t.Log("both followers work with these tables and triggers")
 	present := startReplica(t, app, nil, old)
 	db.changeInAllWays(old, present)
 
@@ -143,8 +164,10 @@ func testUpgrade(t *testing.T, version, program string) {
 	must(t, old.leave())
 	old = startProgram(t, program, app, nil, present)
 	db.changeInAllWays(old, present)
-	db.migrateWith(program, shopConfig)
-	db.changeInAllWays(old, present)
+	if !isTooOld {
+		db.migrateWith(program, shopConfig)
+		db.changeInAllWays(old, present)
+	}
 
 	t.Log("the released follower works alone after the new migration")
 	db.migrate(shopConfig)
@@ -152,16 +175,20 @@ func testUpgrade(t *testing.T, version, program string) {
 	must(t, present.leave())
 	db.changeInAllWays(startProgram(t, program, app, nil))
 
-	t.Log("a follower warns when the released migration has run after the new one")
+	t.Log("the released migration runs after the new one")
 	db.expectStart(rowsOnly, "<nil>", "[]")
 	db.migrateWith(program, shopConfig)
-	db.expectStart(rowsOnly, "<nil>", warnings)
+	if isTooOld {
+		db.expectRefusal(rowsOnly, "v0.8.0 or earlier: run Config.SQL")
+	} else {
+		db.expectStart(rowsOnly, "<nil>", "[]")
+	}
 
 	if version == "v0.7.0" {
-		t.Log("a released rule for citext starts, and is reported until the new migration")
+		t.Log("a released rule for citext is refused until the new migration")
 		db.run(`CREATE EXTENSION citext; CREATE TABLE orders (id citext)`)
 		db.migrateWith(program, ordersConfig)
-		db.expectStart(ordersConfig, "citext", "[{orders old_migration}]")
+		db.expectRefusal(ordersConfig, "run Config.SQL")
 		db.migrate(ordersConfig)
 		db.expectStart(ordersConfig, "<nil>", "[{orders no_keys}]")
 	}

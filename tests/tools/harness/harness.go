@@ -24,7 +24,6 @@
 //	counter.go     the same for counters
 //	seeds.go       repeats a simulation with other seeds, and counts what was done
 //	helpers.go     what tests of several subjects need
-//	older.go       makes members seem to speak an older protocol
 //	seams.go       all else that the harness uses beyond the public API
 package harness
 

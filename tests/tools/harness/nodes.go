@@ -165,11 +165,11 @@ func WaitAgreed(t testing.TB, nodes ...*cluster.Node) {
 	Eventually(t, fmt.Sprintf("%d nodes agree", len(nodes)), func() bool {
 		active := 0
 		for _, n := range nodes {
-			digest, members := probe(n).Table()
-			if first, _ := probe(nodes[0]).Table(); digest != first || members != len(nodes) {
+			digest, members := tableOf(n)
+			if first, _ := tableOf(nodes[0]); digest != first || members != len(nodes) {
 				return false
 			}
-			active += probe(n).Served()
+			active += slotsServed(n)
 		}
 		return active == cache.Slots
 	})
@@ -178,8 +178,8 @@ func WaitAgreed(t testing.TB, nodes ...*cluster.Node) {
 
 func logTables(t testing.TB, nodes []*cluster.Node) {
 	for _, n := range nodes {
-		digest, _ := probe(n).Table()
-		t.Logf("%s has the table %x, serves %d of its %d slots, and knows %+v", n.Name(), digest, probe(n).Served(), n.Stats().SlotsOwned, n.Members())
+		digest, _ := tableOf(n)
+		t.Logf("%s has the table %x, serves %d of its %d slots, and knows %+v", n.Name(), digest, slotsServed(n), n.Stats().SlotsOwned, n.Members())
 	}
 }
 

@@ -23,9 +23,27 @@ func Begin(ctx context.Context, cfg cluster.Config) (*cluster.Node, error) {
 func Joined(n *cluster.Node) <-chan struct{} { return node.Of(n).Joined() }
 
 // TableReplaced is closed when a node gets its next table.
-func TableReplaced(n *cluster.Node) <-chan struct{} { return probe(n).Replaced() }
+func TableReplaced(n *cluster.Node) <-chan struct{} {
+	return node.Of(n).Parts().Members.View().Replaced
+}
 
-func probe(n *cluster.Node) node.Probe { return node.Of(n).Probe() }
+func slotsServed(n *cluster.Node) int { return node.Of(n).Parts().Slots.Served() }
+
+// tableOf returns the digest of a node's table, and the number of active members in it.
+func tableOf(n *cluster.Node) (digest uint64, active int) {
+	table := node.Of(n).Parts().Members.View().Table
+	return table.Digest, len(table.Active)
+}
+
+// connectedPeers returns to how many members a node has a connection.
+func connectedPeers(n *cluster.Node) (count int) {
+	for _, peer := range node.Of(n).Parts().Peers.All() {
+		if peer.Connected() {
+			count++
+		}
+	}
+	return count
+}
 
 // NodeOf returns the node on which a cache was opened. The API has no way back to it.
 func NodeOf[V any](c *cluster.Cache[V]) *cluster.Node {

@@ -19,7 +19,7 @@ func (s *Simulation) Linked() {
 	nodes := s.All()
 	Eventually(s.T, "all are connected", func() bool {
 		for _, n := range nodes {
-			if probe(n.Node).Connected() < len(nodes)-1 {
+			if connectedPeers(n.Node) < len(nodes)-1 {
 				return false
 			}
 		}

@@ -80,15 +80,13 @@ func (c *coder) answer(a *protocol.Answer, digest *uint64) {
 		c.version(&a.Newest)
 		number(c, &a.Taken)
 		c.generation(&a.Generation)
-		if a.Version != 0 || !c.writes && c.More() { // protocol.LastRemoval, since protocol 5.7
+		if a.Version != 0 || !c.writes && c.More() { // protocol.LastRemoval
 			c.version(&a.Version)
 		}
 	case protocol.YourTurn:
 		number(c, &a.Turn)
 	case protocol.Loading:
-		if c.extended() { // since protocol 5.5
-			number(c, &a.Turn)
-		}
+		number(c, &a.Turn)
 	case protocol.Partial:
 		c.members(&a.Unconfirmed)
 	case protocol.NotMine:

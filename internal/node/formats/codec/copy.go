@@ -104,16 +104,12 @@ func (p *FetchPiece) fields(c *coder) {
 	if !c.writes {
 		p.Floor.Rest = floor
 	}
-	c.highest(&p.Deletions, 0, true)
+	c.highest(p.Deletions, 0, true)
 	c.generations(&p.Generations)
 	c.ids(&p.Gone)
 	c.items(&p.Items)
-	if c.extended() {
-		c.watermarks(&p.Deletions)
-	}
-	if c.extended() { // since protocol 5.7
-		c.floors(&p.Floor)
-	}
+	c.watermarks(&p.Deletions)
+	c.floors(&p.Floor)
 	c.coverSkipped(&p.Floor)
 }
 

@@ -6,12 +6,6 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Protocol 5.0 does not say to which cache a deletion, a tag or a watermark belongs. Protocol 5.2
-// adds that at the end of the message. In a message of 5.0, the cache is cache.AnyCache.
-
-// extended reports whether the fields of a later protocol than 5.0 follow.
-func (c *coder) extended() bool { return c.writes || c.More() }
-
 // The ways to name a cache.
 const (
 	anyCache  = iota
@@ -54,23 +48,18 @@ func (c *coder) readCache(add bool) uint32 {
 
 // cachesOfDeletions encodes the cache of each deletion in a list.
 func (c *coder) cachesOfDeletions(items []protocol.Item) {
-	extended := c.extended()
 	for i := range items {
-		switch it := &items[i]; {
-		case !it.Keyless():
-		case extended:
+		if it := &items[i]; it.Keyless() {
 			c.cache(&it.Ref.Cache)
-		default:
-			it.Ref.Cache = cache.AnyCache
 		}
 	}
 }
 
-// highest encodes watermarks as protocol 5.0 does: as one version for all caches, which is at least lost.
-// It has 8 bytes if wide is set.
-func (c *coder) highest(l *[]cache.Watermark, lost uint64, wide bool) {
+// highest encodes the highest watermark, which is at least lost. It has 8 bytes if wide is set. The format has
+// this field, but readers skip it, because all watermarks follow.
+func (c *coder) highest(l []cache.Watermark, lost uint64, wide bool) {
 	version := lost
-	for _, w := range *l {
+	for _, w := range l {
 		version = max(version, w.Version)
 	}
 	if wide {
@@ -79,16 +68,10 @@ func (c *coder) highest(l *[]cache.Watermark, lost uint64, wide bool) {
 	} else {
 		c.version(&version)
 	}
-	if !c.writes && version > 0 {
-		*l = []cache.Watermark{{Cache: cache.AnyCache, Version: version}}
-	}
 }
 
-// watermarks encodes each watermark with its cache. That replaces what highest has read.
+// watermarks encodes each watermark with its cache.
 func (c *coder) watermarks(l *[]cache.Watermark) {
-	if !c.writes {
-		*l = nil
-	}
 	all := list(c, l, 2, cache.MaxWatermarks+1)
 	for i := range all {
 		c.cache(&all[i].Cache)
@@ -98,9 +81,7 @@ func (c *coder) watermarks(l *[]cache.Watermark) {
 
 // history encodes which deletions the copy of a Grant or a Sync may lack.
 func (c *coder) history(m *protocol.Message) {
-	if c.extended() {
-		c.watermarks(&m.Deletions)
-		c.version(&m.Origin.Since)
-		c.flags(&m.Origin.Lost)
-	}
+	c.watermarks(&m.Deletions)
+	c.version(&m.Origin.Since)
+	c.flags(&m.Origin.Lost)
 }

@@ -10,8 +10,7 @@ import (
 // itemOverhead is about what an item takes besides key and value.
 const itemOverhead = 40
 
-// items encodes entries, which end their message in protocol 5.0.
-// Decoding skips an entry if this node has no room for its cache.
+// items encodes entries. Decoding skips an entry if this node has no room for its cache.
 func (c *coder) items(l *[]protocol.Item) {
 	if c.writes {
 		size := 0

@@ -67,14 +67,13 @@ func (p *KeyPage) Cut(count int) {
 	}
 }
 
-// ListKeys asks an owner for the keys that a cache has in some of its slots.
+// ListKeys asks a member for the keys that a cache has in its copies of some slots.
 type ListKeys struct {
 	Cache string
 	From  Position // the lowest that is wanted; it is in the first slot
 	Count int      // of keys, at most
 	Slots []int    // ascending
-	// Table, if not 0, asks any member for all its copies of the slots. It is the digest of the caller's table. With
-	// another table the member answers Stalled.
+	// Table is the digest of the caller's table, or 0 in a ListTagged. With another table the member answers Stalled.
 	Table uint64
 	// Twice says that the caller asks all members, and then all again. So an owner may answer for a slot that it still takes.
 	Twice bool
@@ -169,9 +168,9 @@ func DecodeKeysPiece(b []byte, x ListKeys) (KeysPiece, error) {
 type TagFilter struct {
 	Tag    uint64
 	OrNone bool // also those without any tag
-	// OnlyShown says that the caller will delete none of the keys, so a late file may add to them. Older members skip it.
+	// OnlyShown says that the caller will delete none of the keys, so a late file may add to them.
 	OnlyShown bool
-	// End, if not nil, says which of the keys the caller will delete as ended sessions. Older members cannot read it.
+	// End, if not nil, says which of the keys the caller will delete as ended sessions.
 	End *ends.Record
 }
 

@@ -42,9 +42,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.copied(m)
 		c.duration(&m.Wait)
 		c.history(m)
-		if c.extended() {
-			c.version(&m.Unseen)
-		}
+		c.version(&m.Unseen)
 		c.freed(m)
 		c.floorsOfCaches(m)
 	case protocol.Sync:
@@ -52,9 +50,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.items(&m.Content)
 		c.history(m)
 		c.freed(m)
-		if c.extended() { // since protocol 5.5
-			c.flags(&m.Urgent)
-		}
+		c.flags(&m.Urgent)
 		c.floorsOfCaches(m)
 		c.coverSkipped(&m.Floor)
 	case protocol.Synced:
@@ -77,9 +73,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 	case protocol.Replicated:
 		c.term(&m.Term)
 		c.known(&m.Ref)
-		if c.extended() {
-			c.version(&m.Version)
-		}
+		c.version(&m.Version)
 	case protocol.Validate:
 		c.term(&m.Term)
 	case protocol.Accept:
@@ -118,16 +112,12 @@ func (c *coder) copied(m *protocol.Message) {
 	if !c.writes {
 		m.Floor.Rest = floor
 	}
-	c.highest(&m.Deletions, m.Origin.LostUntil(), false)
+	c.highest(m.Deletions, m.Origin.LostUntil(), false)
 	c.version(&m.Version)
 }
 
-// freed encodes Freed and Ancestors of protocol 5.4. An older member skips them, and keeps the highest floor
-// that copied has written. For a newer member, the copy's own floor replaces that one.
+// freed encodes Freed and Ancestors. The copy's own floor then replaces the highest one, which copied has written.
 func (c *coder) freed(m *protocol.Message) {
-	if !c.extended() {
-		return
-	}
 	ancestors := list(c, &m.Ancestors, 10, protocol.MaxAncestors)
 	for i := range ancestors {
 		c.ancestor(&ancestors[i])
@@ -142,7 +132,7 @@ func (c *coder) freed(m *protocol.Message) {
 	}
 }
 
-// highestFloor encodes floors as members before protocol 5.7 know them: as one for all caches.
+// highestFloor encodes floors as one for all caches.
 func (c *coder) highestFloor(f *cache.Floors) {
 	floor := f.Highest()
 	c.version(&floor)
@@ -151,11 +141,8 @@ func (c *coder) highestFloor(f *cache.Floors) {
 	}
 }
 
-// floorsOfCaches encodes all floors of a message again, with their caches. An older member skips them.
+// floorsOfCaches encodes all floors of a message again, with their caches.
 func (c *coder) floorsOfCaches(m *protocol.Message) {
-	if !c.extended() {
-		return
-	}
 	c.floors(&m.Floor)
 	for i := range m.Freed {
 		c.floors(&m.Freed[i].Floor)
@@ -179,7 +166,7 @@ func (c *coder) clear(m *protocol.Message) (known bool) {
 		c.members(&m.Members)
 		c.duration(&m.Wait)
 	}
-	if m.Scope.Tag != 0 && c.extended() {
+	if m.Scope.Tag != 0 {
 		c.cache(&m.Scope.Cache)
 		c.version(&m.Limit)
 	}

@@ -106,15 +106,9 @@ func TestMessagesThereAndBack(t *testing.T) {
 		if !reflect.DeepEqual(got, m) {
 			t.Errorf("%v:\n got %+v\nwant %+v", m.Kind, got, m)
 		}
-		older := 0 // a message may end where it does in protocol 5.0, 5.3 or 5.6, a Grant where it does in 5.1, and a Sync in 5.4
-		if m.NeedsClears() {
-			older -= 3
-		}
 		for cut := range len(b) - 4 {
 			if _, _, err := DecodeMessage(b[4:4+cut], r); err == nil && cut > 0 {
-				if older++; older > 1 || !extends(&m) {
-					t.Errorf("%v cut to %d of %d bytes is accepted", m.Kind, cut, len(b)-4)
-				}
+				t.Errorf("%v cut to %d of %d bytes is accepted", m.Kind, cut, len(b)-4)
 			}
 		}
 	}

@@ -26,8 +26,8 @@ type Wait struct {
 	Cache, Key string
 	Version    uint64        // 0: the key has no value
 	For        time.Duration // after this time the wait is over anyway
-	Removals   Removals      // since protocol 5.7
-	Tags       []uint64      // of the key, if Removals are watched; since protocol 5.8
+	Removals   Removals
+	Tags       []uint64 // of the key, if Removals are watched
 }
 
 // Removals are those that a key without a value has seen.

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// An older owner reads the same bytes as before, and skips the rest.
+// The removals and the tags are optional, and follow the other fields.
 func TestWaitWithRemovals(t *testing.T) {
 	w := Wait{ID: 1, Cache: "c", Key: "k", For: time.Second}
 	older := Append(nil, w)

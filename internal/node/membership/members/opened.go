@@ -14,7 +14,7 @@ import (
 // for a while. A cache is compared once it was written to on both sides.
 
 // Reserves travel in the same list, because a member holds the entries of caches that it has not
-// opened. Such a row has no name, which a node of protocol 5.0 skips. It has the part as a part of a
+// opened. Such a row has no name. It has the part as a part of a
 // second where others have the TTL, and the cache's name where others have the codec's.
 
 // gossipState is what this node tells a neighbour: generations, its name, and how it has

@@ -49,13 +49,6 @@ func SenderOf(hello []byte) protocol.Member {
 	return d.Member()
 }
 
-// NameOf reads the name of a member or a client from its hello.
-func NameOf(hello []byte) string {
-	d := codec.NewDecoder(hello)
-	_, _, name := d.Member(), d.String(), d.String()
-	return name
-}
-
 // helloClient follows the hello of a client.
 const helloClient = 1
 

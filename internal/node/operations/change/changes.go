@@ -28,7 +28,6 @@ import (
 
 // Config is what the package needs of the node.
 type Config struct {
-	Budget         int64 // Config.Memory
 	RequestTimeout time.Duration
 
 	Authority *authority.Authority
@@ -76,7 +75,6 @@ type Cache interface {
 // Store is the cache of marks.
 type Store interface {
 	Cache
-	Reserve() float64
 	CreateEmpty(ctx context.Context, key string, ttl time.Duration) error
 	Edit(ctx context.Context, key string, f func(*Entry) (write bool, err error)) error
 	NextLook(ctx context.Context, key string, seen waiting.State, tags ...uint64) (*waiting.Look, error)

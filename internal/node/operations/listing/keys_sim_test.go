@@ -52,7 +52,7 @@ func TestSimKeysBelowFence(t *testing.T) {
 		}
 		// It does not answer other members either, not even for a slot that it still serves.
 		for slot := range cache.Slots {
-			x := codec.ListKeys{Cache: n.Keep.Name(), From: codec.SlotStart(slot), Count: 10, Slots: []int{slot}}
+			x := codec.ListKeys{Cache: n.Keep.Name(), From: codec.SlotStart(slot), Count: 10, Slots: []int{slot}, Table: node.Of(n).Parts().Members.View().Table.MembersDigest}
 			if p := node.Of(n).Parts().Server.ListKeys(x); !p.Stalled || p.Next != x.From || len(p.Keys) > 0 {
 				t.Fatalf("slot %d: %+v", slot, p)
 			}

@@ -28,7 +28,7 @@ func (c *Core) CountFailed(err error) {
 	}
 }
 
-// CountUndecodable is documented at cluster.Cache.CountUndecodable.
+// CountUndecodable is for code that decodes values itself. why may be logged, so it must not contain a key or a value.
 func (c *Core) CountUndecodable(why error) {
 	ns := c.known()
 	if count := ns.Counts.Undecodable.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
@@ -36,7 +36,7 @@ func (c *Core) CountUndecodable(why error) {
 	}
 }
 
-// CountRefused is documented at cluster.Cache.CountRefused.
+// CountRefused counts a write that the caller has dropped itself, as if Set had returned why: ErrDeleted or ErrMaybeDeleted.
 func (c *Core) CountRefused(why error) {
 	ns, err := c.Register()
 	if err != nil { // a cache that the node has no room for has no counters

@@ -106,7 +106,7 @@ func TestSimUpdateAfterALostPermit(t *testing.T) {
 	})
 }
 
-// Permits are not needed for correct results. An owner of an older version refuses them too.
+// Permits are not needed for correct results.
 func TestSimUpdateWithoutPermits(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		_, caches, key := s.Numbers()

@@ -75,7 +75,7 @@ func TestCopyAwaitsTagsOnlyInTheBackground(t *testing.T) {
 			}
 			defer store.Close()
 			for tag := range uint64(1000) {
-				store.InvalidateTag(tag+1, 1)
+				store.InvalidateTagIn(cache.AnyCache, tag+1, 1)
 			}
 			others := peers.New(peers.Config{Tasks: tasks.New(), Store: store, Log: slog.New(slog.DiscardHandler)})
 			others.Set([]roster.Contact{{ID: 2}}) // it never gets the tags

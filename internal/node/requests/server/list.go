@@ -29,7 +29,7 @@ func (s *Server) onTaggedKeys(_ protocol.Member, body []byte) ([]byte, error) {
 	return codec.AppendKeysPiece(nil, s.ListTagged(x)), nil
 }
 
-// ListKeys lists keys as the owner of their slots, or in all copies. It stops when the piece is full, at a slot that it
+// ListKeys lists keys in all copies. It stops when the piece is full, at a slot that it
 // cannot answer for, or after maxExamined entries. It locks one slot at a time. The keys share
 // the memory of their entries.
 func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
@@ -43,15 +43,10 @@ func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 		}
 		if ns := s.cfg.Caches.Get(x.Cache); ns != nil {
 			refs, examined = s.cfg.Store.AppendKeys(refs, slot, ns.Number)
-			if x.Table != 0 {
-				near := s.cfg.Store.AppendWithoutValues(nil, slot, cache.NearOnly)
-				refs, examined = appendRefs(refs, near, ns.Number), examined+len(near)
-			}
+			near := s.cfg.Store.AppendWithoutValues(nil, slot, cache.NearOnly)
+			refs, examined = appendRefs(refs, near, ns.Number), examined+len(near)
 		}
-		if x.Table != 0 {
-			return refs, examined, s.copiesCount(slot, before, x.Table)
-		}
-		return refs, examined, s.servedSince(slot, before)
+		return refs, examined, s.copiesCount(slot, before, x.Table)
 	})
 }
 

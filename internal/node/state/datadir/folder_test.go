@@ -124,7 +124,7 @@ func sample(t testing.TB) *Memory {
 		{Cache: ns.Number, Tag: cache.Tag{Hash: ns.Tag("gone"), Version: version - 1}},
 		{Cache: ns.Number, Tag: cache.Tag{Hash: cache.AllTags, Version: 13}},
 	})
-	m.Store.RaiseFloor(1, 14)
+	m.Store.RaiseFloors(1, cache.Floors{Rest: 14})
 	m.Store.RaiseWatermarks(2, []cache.Watermark{{Cache: ns.Number, Version: 16}, {Cache: cache.AnyCache, Version: 15}})
 	ends := m.Clock.Uptime() + 2*time.Hour
 	for key, e := range map[string]cache.Entry{

@@ -75,8 +75,7 @@ func (s *Namespace) mark(g protocol.Generation) uint64 {
 	return ring.Mix(s.Hasher.Seed() ^ ring.Mix(g.Count^ring.Mix(uint64(g.Raiser))))
 }
 
-// Digest implements protocol.Generations. It covers the tags too. Otherwise it would always differ
-// from that of a node of protocol 5.0, which would then send all its tags with each piece of a slot.
+// Digest implements protocol.Generations. It covers the tags too.
 func (r *Registry) Digest() uint64 { return r.digest.Load() + r.store.TagDigest() }
 
 // ClearsDigest is Digest without the tags.

@@ -11,8 +11,8 @@ import (
 )
 
 // An enum is an integer type with MarshalText or MarshalJSON. A release may renumber its constants, so their names
-// decide. The tree has the numbers, because v0.7.0 reads only those. The names follow the tree, where v0.7.0 does not
-// look: for each, the offset in the tree at which its number ends, and then the marshaler's bytes.
+// decide. The tree has the numbers. The names follow it: for each, the offset in the tree at which its number
+// ends, and then the marshaler's bytes. Values that v0.7.0 has stored have no names.
 
 var errOtherConstant = errors.New("was stored as a constant that this release cannot read")
 

@@ -1,7 +1,7 @@
 //go:build unix
 
 // Command localreplica serves prices from a local cache in front of PostgreSQL. The tests build it with this version
-// and with v0.8.0, so it uses only what both have.
+// and with v0.11.0 and later, so it uses only what all have.
 package main
 
 import (

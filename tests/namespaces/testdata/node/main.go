@@ -40,7 +40,11 @@ func run(ctx context.Context) error {
 		case "ready":
 			fmt.Println(n.Ready())
 		case "owners":
-			fmt.Println(len(n.Ring()))
+			owners := make(map[string]bool)
+			for i := range 1000 {
+				owners[n.Where("c", fmt.Sprint(i)).Owner] = true
+			}
+			fmt.Println(len(owners))
 		case "set":
 			fmt.Println(c.Set(ctx, key, "value"))
 		case "get":
