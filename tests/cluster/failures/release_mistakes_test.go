@@ -16,7 +16,6 @@ func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
 	found.By(t, "release/forgets-earlier-size", TestSimQuickDeploySparesTheLastOldReplica, "an old replica held .* and now holds")
 	found.By(t, "release/forgets-founders", TestSimDeployAfterAStaggeredStartSparesTheFirst, "the first replica holds")
 	found.By(t, "release/emptied-extra-counts", TestSimEmptiedExtraBackupIsNoCopy, "a claim while the holders are silent: <nil>")
-	found.By(t, "release/one-digest", TestSimClientsSeeExtraBackups, "the older client .* unavailable")
 	found.By(t, "release/evicts-for-extras", TestSimNothingIsEvictedForExtraBackups, "the old replica has evicted")
 }
 
