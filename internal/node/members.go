@@ -55,7 +55,7 @@ func (n *Node) Ring() map[string]int {
 	return counts
 }
 
-// Holders is documented at cluster.Node.Holders.
+// Holders returns the names of a slot's owner and then its backups, including any extra backup.
 func (n *Node) Holders(slot int) []string {
 	v := n.members.View()
 	if slot < 0 || slot >= cache.Slots {
