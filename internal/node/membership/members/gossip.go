@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -52,10 +53,29 @@ func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 // Discovery is what a member that joins or leaves may do with gossip.Gossip, after StartGossip.
 type Discovery struct{ m *Members }
 
-func (d *Discovery) Addr() string                    { return d.m.gossip.Load().Addr() }
-func (d *Discovery) Seeds() []gossip.Seed            { return d.m.gossip.Load().Seeds() }
-func (d *Discovery) Search()                         { d.m.gossip.Load().Search() }
-func (d *Discovery) Leave(ctx context.Context) error { return d.m.gossip.Load().Leave(ctx) }
+func (d *Discovery) Addr() string         { return d.m.gossip.Load().Addr() }
+func (d *Discovery) Seeds() []gossip.Seed { return d.m.gossip.Load().Seeds() }
+func (d *Discovery) Search()              { d.m.gossip.Load().Search() }
+
+// Leave tells gossip that this node has left. Members that are too old have no connection to it, and their writes would
+// wait as after a crash. They get only its signed goodbye, because gossip spreads no metadata of a node that has left.
+func (d *Discovery) Leave(ctx context.Context) error {
+	g := d.m.gossip.Load()
+	if Query(d.m, (*roster.Roster).TooOld) == nil {
+		return g.Leave(ctx)
+	}
+	answers := g.Refresh()
+	var errs []error
+	for range cap(answers) {
+		select {
+		case err := <-answers:
+			errs = append(errs, err)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return errors.Join(errs...)
+}
 
 // moveTo changes the host of both advertised addresses, and returns it. No member knows this node yet.
 func (m *Members) moveTo(host netip.Addr) netip.Addr {
