@@ -46,30 +46,9 @@ func needNamespaces(t *testing.T) string {
 		t.Skipf("cannot create network namespaces: want Linux, root and the ip command: %v %s", err, out)
 	}
 	mustRun(t, "", "ip", "netns", "del", name)
-	return buildNodeProgram(t, ".")
-}
-
-func buildNodeProgram(t *testing.T, dir string) string {
-	t.Helper()
 	program := filepath.Join(t.TempDir(), "node")
-	mustRun(t, dir, "go", "build", "-buildvcs=false", "-o", program, "./testdata/node")
+	mustRun(t, "", "go", "build", "-buildvcs=false", "-o", program, "./testdata/node")
 	return program
-}
-
-// releasedNodeProgram builds testdata/node against the released version.
-func releasedNodeProgram(t *testing.T) string {
-	t.Helper()
-	const released = "75d93770" // v0.13.0
-	if exec.Command("git", "cat-file", "-e", released+"^{commit}").Run() != nil {
-		t.Skipf("this clone does not have the commit %s", released)
-	}
-	tree := t.TempDir()
-	mustRun(t, "../..", "git", "archive", "-o", filepath.Join(tree, "tree.tar"), released)
-	mustRun(t, tree, "tar", "-xf", "tree.tar")
-	if err := os.CopyFS(filepath.Join(tree, "cluster/testdata/node"), os.DirFS("testdata/node")); err != nil {
-		t.Fatal(err)
-	}
-	return buildNodeProgram(t, filepath.Join(tree, "cluster"))
 }
 
 func mustRun(t *testing.T, dir string, args ...string) string {

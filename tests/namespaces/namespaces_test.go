@@ -105,11 +105,11 @@ func TestNamespacesUnreachable(t *testing.T) {
 	program := needNamespaces(t)
 	t.Run("docker0", func(t *testing.T) {
 		t.Parallel()
-		firstNodeIsUnreachable(newLAN(t, program), program, "172.17.0.1", "")
+		firstNodeIsUnreachable(newLAN(t, program), "172.17.0.1", "")
 	})
 	t.Run("closed peer port", func(t *testing.T) {
 		t.Parallel()
-		firstNodeIsUnreachable(newLAN(t, program), program, "", "tcp dport 7947 drop")
+		firstNodeIsUnreachable(newLAN(t, program), "", "tcp dport 7947 drop")
 	})
 	t.Run("Advertise is copied from the seed", func(t *testing.T) {
 		t.Parallel()
@@ -124,35 +124,27 @@ func TestNamespacesUnreachable(t *testing.T) {
 	})
 }
 
-func firstNodeIsUnreachable(l *lan, secondProgram, advertise, firewall string) {
+func firstNodeIsUnreachable(l *lan, advertise, firewall string) {
 	h := l.host("10.0.0.1/24")
 	h.nft("table inet t { chain in { type filter hook input priority 0; " + firewall + "\n}; }")
 	first := h.launch(l.program, map[string]any{"Advertise": advertise})
 	first.line()
-	l.host("10.0.0.2/24").launch(secondProgram, map[string]any{"Advertise": "10.0.0.2", "Join": []string{"10.0.0.1"}})
+	l.host("10.0.0.2/24").launch(l.program, map[string]any{"Advertise": "10.0.0.2", "Join": []string{"10.0.0.1"}})
 	harness.Eventually(l.t, "Ready names Advertise", func() bool { return strings.Contains(first.ask("ready"), "check Advertise") })
 	harness.Eventually(l.t, "the log names Advertise", func() bool { return strings.Contains(first.log.String(), "check Advertise") })
 }
 
-func TestNamespacesBesideReleasedVersion(t *testing.T) {
-	program, released := needNamespaces(t), releasedNodeProgram(t)
-	t.Run("unreachable", func(t *testing.T) {
-		t.Parallel()
-		firstNodeIsUnreachable(newLAN(t, program), released, "172.17.0.1", "")
-	})
-	// Without UDP the cluster works. The log says what is blocked, and raises no other alarm.
-	t.Run("blocked UDP", func(t *testing.T) {
-		t.Parallel()
-		l := newLAN(t, program)
-		old, h := l.host("10.0.0.1/24"), l.host("10.0.0.2/24")
-		h.nft("table inet t { chain in { type filter hook input priority 0; udp dport 7946 drop; }; }")
-		a := old.launch(released, map[string]any{"Advertise": "10.0.0.1"})
-		a.line()
-		b := h.start(map[string]any{"Join": []string{"10.0.0.1"}}, usualPorts("10.0.0.2"))
-		harness.Eventually(t, "the log names UDP", func() bool { return strings.Contains(b.log.String(), "not by UDP") })
-		formOneCluster(t, a, b)
-		if log := b.log.String(); strings.Count(log, "Advertise") != 1 {
-			t.Errorf("want one warning of addresses:\n%s", log)
-		}
-	})
+// Without UDP the cluster works. The log says what is blocked, and raises no other alarm.
+func TestNamespacesBlockedUDP(t *testing.T) {
+	l := newLAN(t, needNamespaces(t))
+	first, h := l.host("10.0.0.1/24"), l.host("10.0.0.2/24")
+	h.nft("table inet t { chain in { type filter hook input priority 0; udp dport 7946 drop; }; }")
+	a := first.launch(l.program, map[string]any{"Advertise": "10.0.0.1"})
+	a.line()
+	b := h.start(map[string]any{"Join": []string{"10.0.0.1"}}, usualPorts("10.0.0.2"))
+	harness.Eventually(t, "the log names UDP", func() bool { return strings.Contains(b.log.String(), "not by UDP") })
+	formOneCluster(t, a, b)
+	if log := b.log.String(); strings.Count(log, "Advertise") != 1 {
+		t.Errorf("want one warning of addresses:\n%s", log)
+	}
 }

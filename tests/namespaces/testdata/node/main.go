@@ -1,6 +1,6 @@
 // Command node runs one node for the tests with network namespaces. Its argument is a
 // cluster.Config in JSON. It answers each line of its input with one line, and logs to standard
-// error. It also compiles against the released version.
+// error.
 package main
 
 import (
