@@ -4,7 +4,7 @@ GO ?= go
 export GO
 # Only a debugger needs DWARF, and writing it takes an eighth of the compiler's time. Programs that tests build inherit this.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -gcflags=all=-dwarf=false
-# The commits of the releases, oldest first. Their programs keep working, and their clusters can be upgraded.
+# The commits of the releases, oldest first. What they have stored stays readable.
 RELEASED ?= 2a4b806 edcd6f76 1c2f73c4 7c2e5f11 e118b8c5 f2bc55a9 daa9a544 614dbeec 338b518b 904861ce da0d2a72 a8e857fe 75d93770
 
 TEST = $(GO) test -vet=off -count=1
@@ -60,7 +60,7 @@ test-clients: ## other people's Redis clients use two nodes, and random commands
 test-dist: ## make dist for this machine's platform, and its packages in use; needs Linux, and what test-clients needs
 	tests/dist/run.sh
 
-upgrade: ## processes of each of RELEASED change to this version: one by one and back, and over a stop of all
+upgrade: ## processes of RELEASED change to this version: through all releases, there and back, and over a stop of all
 	$(GO) run ./tests/chaos -go "$(GO)" -from "$(RELEASED)" -parallel 3 $(ARGS)
 
 SEEDS ?= 100

@@ -30,7 +30,7 @@ func fullTrials() []trial {
 		{name: "full, reboot of 3", nodes: 3, pageSize: 4000, saves: true, play: onFullNodes(rebootFull)},
 	}
 	for i := range all {
-		all[i].program = "tests/chaos/replica"
+		all[i].program = replicaProgram
 		all[i].backups = 1
 	}
 	return all
@@ -145,12 +145,12 @@ func (w *fullShop) check(ctx context.Context) {
 	w.audit(ctx)
 }
 
-// checkCold makes sure that the trial tests cold entries. Old releases have none.
+// checkCold makes sure that the trial tests cold entries.
 func (w *fullShop) checkCold(ctx context.Context) {
 	for _, n := range w.nodes {
-		bytes, ok, err := w.c.ColdBytes(ctx, n)
+		bytes, err := w.c.ColdBytes(ctx, n)
 		fleet.Must(err)
-		if ok && bytes < fullMemory/2 {
+		if bytes < fullMemory/2 {
 			fleet.Must(fmt.Errorf("%s is full, and has only %d bytes of cold entries", n.Name, bytes))
 		}
 	}

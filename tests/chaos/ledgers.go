@@ -32,19 +32,41 @@ type model interface {
 // so every mix of versions reads what every earlier mix has written.
 type ledgers struct {
 	callers
-	c     *fleet.Client
-	rng   *rand.Rand
-	busy  []model // each belongs to its worker while that runs
-	quiet []model
+	c         *fleet.Client
+	newCaches func(name string) []*ledger
+	busy      []model // each belongs to its worker while that runs
+	quiet     []model
 }
 
 func newLedgers(l *lab) workload {
-	w := &ledgers{c: l.c, rng: l.rng}
-	for _, cache := range eachKind("busy", l.rng) {
-		w.busy = append(w.busy, cache)
-	}
+	w := ledgersOf(l, func(name string) []*ledger { return eachKind(name, l.rng) })
 	for _, store := range sessionStores {
 		w.busy = append(w.busy, newLogins(store, l.rng))
+	}
+	return w
+}
+
+func newAllFieldsLedgers(l *lab) workload {
+	return ledgersOf(l, func(name string) []*ledger {
+		cache := newLedger(name+"-all-fields", true, false, l.rng)
+		cache.allFields = true
+		return []*ledger{cache}
+	})
+}
+
+// loginsAt returns the workload with only one session store.
+func loginsAt(store call.Store) func(*lab) workload {
+	return func(l *lab) workload {
+		w := ledgersOf(l, func(string) []*ledger { return nil })
+		w.busy = append(w.busy, newLogins(store, l.rng))
+		return w
+	}
+}
+
+func ledgersOf(l *lab, newCaches func(name string) []*ledger) *ledgers {
+	w := &ledgers{c: l.c, newCaches: newCaches}
+	for _, cache := range newCaches("busy") {
+		w.busy = append(w.busy, cache)
 	}
 	return w
 }
@@ -64,7 +86,7 @@ func (w *ledgers) start(ctx context.Context) {
 }
 
 func (w *ledgers) check(ctx context.Context) {
-	fresh := eachKind(fmt.Sprint("quiet", len(w.quiet)), w.rng)
+	fresh := w.newCaches(fmt.Sprint("quiet", len(w.quiet)))
 	for _, l := range fresh {
 		w.quiet = append(w.quiet, l)
 		w.running.Go(func() { w.fill(ctx, l) }) // ends after its calls

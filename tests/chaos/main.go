@@ -7,7 +7,7 @@
 //	go run ./tests/chaos -short          # small clusters, about 12 minutes
 //	go run ./tests/chaos -only split     # the trials whose name matches
 //	go run ./tests/chaos -short -only kill   # a sample, about 2 minutes
-//	go run ./tests/chaos -from COMMITS   # upgrades from each of these commits to this version and back
+//	go run ./tests/chaos -from COMMITS   # upgrades from these releases, oldest first, to this version
 //	go run ./tests/chaos -only slow -rounds 10 -parallel 4   # busy, paused and cut off replicas
 //
 // It prints a table. The exit status is 1 if an entry was lost, a read was wrong, or a call
@@ -26,7 +26,8 @@
 //   - quorum.go has the trials in which the nodes need a majority, and no logout may come back.
 //   - networks.go cuts the network, and table.go prints the results.
 //   - upgrade.go replaces the nodes with another version, which release.go builds.
-//     folders.go starts this version on the data folders of a release.
+//     folders.go starts this version on the data folders of a release. too_old.go has the releases that it refuses.
+//   - kinds.go lists the kinds of values that an upgrade must keep.
 //   - ledgers.go calls the program replica during an upgrade. ledger.go and logins.go judge
 //     its answers. redis.go and redis_model.go do both for Redis clients, and messages.go
 //     for their messages. callers.go runs the workers.
@@ -65,8 +66,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	fs := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	fs.SetOutput(stderr)
 	goTool := fs.String("go", "go", "the go command to build with")
-	short := fs.Bool("short", false, "small clusters and short waits")
 	var p plan
+	fs.BoolVar(&p.short, "short", false, "small clusters and short waits; most upgrades begin only with the last release that fits")
 	fs.BoolVar(&p.needSplit, "need-split", false, "fail if network namespaces cannot be created")
 	minutes := fs.Float64("minutes", 0, "repeat all trials for this long; 0 runs them once")
 	fs.Uint64Var(&p.seed, "seed", rand.Uint64(), "seed of all random choices: how many backups a trial has, which nodes are hit, and which keys are called")
@@ -76,7 +77,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	replicas := fs.Int("replicas", 0, "replicas in the trials whose name begins with slow; 0 leaves that to the trial")
 	fs.StringVar(&p.logs, "logs", "", "keep the nodes' logs of failed trials in this folder, and do not print their ends")
 	only := fs.String("only", "", "run only trials whose name matches this regular expression")
-	commits := fs.String("from", "", "run only the upgrades, from each of these commits to the working tree and back; separate them by blanks")
+	commits := fs.String("from", "", "run only the upgrades, from these commits to the working tree; name the oldest first, and separate them by blanks")
 	switch err := fs.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
@@ -94,7 +95,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "chaos: -only:", err)
 		return 2
 	}
-	all := slices.Concat(trials(*short), fullTrials(), returnTrials(), quorumTrials(), slowTrials(*replicas, p.backups))
+	all := slices.Concat(trials(p.short), fullTrials(), returnTrials(), quorumTrials(), slowTrials(*replicas, p.backups))
 	if *commits != "" {
 		all = upgradeTrials()
 	}
@@ -118,7 +119,6 @@ func playFor(ctx context.Context, p *plan, goTool string, commits []string, dura
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	p.programs = &programs{goTool: goTool, dir: filepath.Dir(f.Program), built: make(map[string]bool)}
-	p.releases = []*release{nil}
 	if len(commits) > 0 {
 		p.releases, err = checkOutAll(ctx, goTool, commits, p.programs.dir)
 	}

@@ -15,13 +15,14 @@ import (
 // plan says which trials run, and how.
 type plan struct {
 	trials   []trial
-	releases []*release // has one nil, unless the trials are upgrades
+	releases []*release // oldest first; none unless the trials are upgrades
 	programs *programs
 
 	seed      uint64
 	rounds    int
 	parallel  int
 	backups   int // of the trials that name none; 0: backupCounts in turn
+	short     bool
 	needSplit bool
 	logs      string // the folder for the logs of failed trials, or ""
 }
@@ -46,14 +47,15 @@ func (p *plan) play(ctx context.Context, f *fleet.Fleet, tab *table, firstRound 
 func (p *plan) prepare(ctx context.Context, tab *table, round int) (labs []*lab, err error) {
 	rng := rand.New(rand.NewPCG(p.seed, uint64(round)))
 	turn := rng.IntN(len(backupCounts))
-	for _, from := range p.releases {
-		for _, t := range p.trials {
+	for _, planned := range p.trials {
+		starts := p.startsOf(planned)
+		if len(starts) == 0 {
+			tab.skipped(planned.name, "it fits none of these releases")
+		}
+		for _, from := range starts {
+			t := planned
 			if from != nil {
 				t.name = from.commit + " " + t.name
-				if missing := from.lacks(t); missing != "" {
-					tab.skipped(t.name, from.commit+" has no "+missing)
-					continue
-				}
 			} else if t.backups == 0 {
 				turn++
 				t.backups = cmp.Or(p.backups, backupCounts[turn%len(backupCounts)])
@@ -62,17 +64,54 @@ func (p *plan) prepare(ctx context.Context, tab *table, round int) (labs []*lab,
 			if p.rounds > 1 {
 				t.name += fmt.Sprint(", round ", round+1)
 			}
-			l := &lab{tab: tab, rng: split(rng), trial: t, row: row{name: t.name}, from: from}
-			if t.program != "" {
-				l.released, l.next, err = p.programs.build(ctx, from, t.program)
-			}
-			if err != nil {
+			l := &lab{tab: tab, rng: split(rng), trial: t, row: row{name: t.name}}
+			if err := p.buildFor(ctx, l, from); err != nil {
 				return nil, err
 			}
 			labs = append(labs, l)
 		}
 	}
 	return labs, nil
+}
+
+// startsOf returns the releases that a trial begins with, or one nil if it is no upgrade.
+func (p *plan) startsOf(t trial) []*release {
+	if len(p.releases) == 0 {
+		return []*release{nil}
+	}
+	fitting := slices.DeleteFunc(slices.Clone(p.releases), func(r *release) bool {
+		return !r.has(t.needs) || t.lacks != "" && r.has(t.lacks)
+	})
+	switch {
+	case len(fitting) == 0:
+		return nil
+	case t.onlyFirst:
+		return fitting[:1]
+	case p.short && !t.everyRelease:
+		return fitting[len(fitting)-1:]
+	}
+	return fitting
+}
+
+// buildFor gives a lab its programs.
+func (p *plan) buildFor(ctx context.Context, l *lab, from *release) (err error) {
+	if l.trial.program == "" {
+		return nil
+	}
+	if l.next, err = p.programs.build(ctx, nil, l.trial.program); err != nil || from == nil {
+		return err
+	}
+	if l.released, err = p.programs.build(ctx, from, l.trial.program); err != nil || !l.trial.later {
+		return err
+	}
+	for _, r := range p.releases[slices.Index(p.releases, from)+1:] {
+		b, err := p.programs.build(ctx, r, l.trial.program)
+		if err != nil {
+			return err
+		}
+		l.later = append(l.later, b)
+	}
+	return nil
 }
 
 // runAll runs labs in their order, and so many at a time.

@@ -11,17 +11,12 @@ import (
 	"github.com/peercache/peercache/tests/tools/fleet"
 )
 
-// redisPrefix is that of the nodes' pattern.
-const redisPrefix = "app:"
-
-var redisArgs = []string{"-redis", "127.0.0.1:0", "-redis-cache", redisPrefix + "*=app"}
-
-// redisClients is the workload for the program peercache. As with ledgers, busy keys are changed all
+// redisClients is the workload for the Redis listener. As with ledgers, busy keys are changed all
 // the time, and quiet keys are written at one stage and audited at all later ones.
 type redisClients struct {
 	callers
-	kinds       []string // of keys that the release has
-	messages    bool     // the release has them
+	lab         *lab
+	kinds       []string // of keys
 	busy, quiet []*redisClient
 }
 
@@ -33,18 +28,18 @@ type redisClient struct {
 }
 
 func newRedisClient(name string, kinds []string) *redisClient {
-	return &redisClient{keys: newRedisKeys(name, kinds, 60), rng: rand.New(rand.NewPCG(rand.Uint64(), 0)), conns: map[*fleet.Node]redis.Conn{}}
+	return &redisClient{keys: newRedisKeys(name, kinds, 12*len(kinds)), rng: rand.New(rand.NewPCG(rand.Uint64(), 0)), conns: map[*fleet.Node]redis.Conn{}}
 }
 
-func newRedisClients(l *lab) workload {
-	w := &redisClients{kinds: []string{"string", "hash", "set"}, messages: l.from.has(messages)}
-	if l.from.has(sortedSets) {
-		w.kinds = append(w.kinds, "sorted set")
+// redisClientsOf returns the workload with a busy client for each of some kinds of keys.
+func redisClientsOf(kinds ...string) func(*lab) workload {
+	return func(l *lab) workload {
+		w := &redisClients{lab: l, kinds: kinds}
+		for i := range kinds {
+			w.busy = append(w.busy, newRedisClient(fmt.Sprint("busy", i), kinds))
+		}
+		return w
 	}
-	for i := range 6 {
-		w.busy = append(w.busy, newRedisClient(fmt.Sprint("busy", i), w.kinds))
-	}
-	return w
 }
 
 func (w *redisClients) start(ctx context.Context) {
@@ -72,7 +67,7 @@ func (w *redisClients) check(ctx context.Context) {
 		}
 	}
 	w.running.Wait()
-	if !w.messages {
+	if !w.lab.released.has(messages) {
 		return
 	}
 	for _, n := range w.nodes {

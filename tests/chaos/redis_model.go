@@ -4,15 +4,18 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strconv"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/peercache/peercache/tests/chaos/call"
 )
 
 // redisKey knows what one key must hold. Its owner is its only caller, and sends one command at a time.
 type redisKey struct {
 	name    string
-	kind    string            // "string", "hash", "set" or "sorted set"
-	items   map[string]string // a string has the field "", and the members of a set have no values; empty if the key is gone
+	kind    string            // "string", "counter", "hash", "set" or "sorted set"
+	items   map[string]string // a string or counter has the field "", and the members of a set have no values; empty if the key is gone
 	expires bool
 }
 
@@ -20,8 +23,8 @@ type redisKey struct {
 func newRedisKeys(owner string, kinds []string, count int) (list []*redisKey) {
 	for i := range count {
 		kind := kinds[i/2%len(kinds)]
-		prefix := []string{"", redisPrefix}[i%2]
-		list = append(list, &redisKey{name: fmt.Sprint(prefix, owner, ":", i), kind: kind, items: map[string]string{}})
+		prefix := []string{"", call.RedisPrefix}[i%2]
+		list = append(list, &redisKey{name: fmt.Sprint(prefix, owner, ":", kind, ":", i), kind: kind, items: map[string]string{}})
 	}
 	return list
 }
@@ -39,6 +42,10 @@ func (k *redisKey) change(c redis.Conn, rng *rand.Rand) (err error) {
 	case k.kind == "string":
 		_, err = c.Do("SET", k.name, value)
 		k.items[""], k.expires = value, false
+	case k.kind == "counter":
+		count, _ := strconv.Atoi(k.items[""]) // 0 if the key is gone
+		_, err = c.Do("INCRBY", k.name, draw)
+		k.items[""] = strconv.Itoa(count + draw)
 	case draw < 6:
 		_, err = c.Do(map[string]string{"hash": "HDEL", "set": "SREM", "sorted set": "ZREM"}[k.kind], k.name, field)
 		delete(k.items, field)

@@ -31,7 +31,7 @@ func slowTrials(replicas, backups int) []trial {
 	for i := range all {
 		t := &all[i]
 		t.name = "slow: " + t.name
-		t.program = "tests/chaos/replica"
+		t.program = replicaProgram
 		t.backups = cmp.Or(backups, 1)
 		t.args = []string{"-users"}
 		if t.fenced {

@@ -1,10 +1,22 @@
 // Package call has the messages between the trials and the program replica.
 package call
 
-import "time"
+import (
+	"log/slog"
+	"time"
+)
 
 // Path is where a replica takes a list of Calls with POST. It answers with their Results.
 const Path = "/calls"
+
+// ErrorPrefix stands in a replica's log before the error with which it has ended.
+const ErrorPrefix = "replica failed: "
+
+// RedisPrefix begins the keys that RedisPattern puts into a cache of their own.
+const (
+	RedisPrefix  = "app:"
+	RedisPattern = RedisPrefix + "*=app"
+)
 
 // Op is a method of a cache. A session store has Read, Set and Delete.
 type Op string
@@ -32,12 +44,9 @@ const LoadPage Op = "LoadPage"
 
 // Calls of a cache with a loader and ChangeTimeout.
 const (
-	ReadRow Op = "ReadRow" // the loader returns Change and Text of Value, and JSON loses the Text
+	ReadRow Op = "ReadRow" // the loader returns Change and Text of Value
 	Change  Op = "Change"  // of the Tags, or else of the Keys
 )
-
-// Accounts is such a cache. It has the codec AllFields in the versions that offer it.
-const Accounts = "accounts"
 
 // RushFor is how long a Rush lasts.
 const RushFor = 20 * time.Second
@@ -50,10 +59,14 @@ const (
 	SCS     Store = "scsstore"
 	Gorilla Store = "gorillastore"
 	Vendure Store = "session"
+	Fiber   Store = "fiberstore"
 )
 
 // TTL is how long every value lives.
 const TTL = time.Hour
+
+// KeepDeleted is that of a cache with Keep, and the longest that is allowed.
+const KeepDeleted = 10 * time.Minute
 
 // Call is one call of a cache, or one request with a session.
 type Call struct {
@@ -65,6 +78,8 @@ type Call struct {
 	Value Value    // to store
 	Tags  []string // of the value, or to invalidate
 	Size  int      // of a page
+
+	AllFields bool // the cache has that codec
 
 	Keys   []string // of a Change
 	Commit string   // the URL that its commit requests
@@ -78,6 +93,7 @@ type Value struct {
 	Text   string         `json:"text,omitempty"`
 	Bytes  []byte         `json:"bytes,omitempty"`
 	At     time.Time      `json:"at,omitzero"`
+	Level  slog.Level     `json:"level,omitempty"` // an enum with names
 	Extra  map[string]any `json:"extra,omitempty"`
 }
 
@@ -92,7 +108,6 @@ type Result struct {
 	// These two are set only by Read.
 	Stored  []byte // the bytes in the cache
 	Expires time.Time
-	// These two are set by ReadRow.
-	Loaded     bool // the loader has run
-	HasTargets bool // this version has Node.Change and AllFields
+	// Loaded says that ReadRow has run the loader.
+	Loaded bool
 }

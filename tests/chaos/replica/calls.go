@@ -24,13 +24,16 @@ func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.R
 	case c.Op == call.LoadPage:
 		return loadPage(ctx, node, c.Size)
 	case c.Op == call.ReadRow, c.Op == call.Change:
-		return callRows(ctx, node, c, r)
+		return newer.callRows(ctx, node, c, r)
 	case c.Store != "":
 		return s.visit(ctx, c, r)
 	}
 	o := cluster.Options[call.Value]{TTL: call.TTL}
 	if c.Keep {
-		o.KeepDeleted = 10 * time.Minute
+		o.KeepDeleted = call.KeepDeleted
+	}
+	if c.AllFields {
+		o.Codec = newer.allFields
 	}
 	values, err := cluster.NewCache(node, c.Cache, o)
 	if err != nil {

@@ -1,6 +1,6 @@
 // Replica is an application for the trials. It offers the calls that demo-node has no
-// route for. The upgrades build it twice, against the release and against this version, so it may
-// use only what the release offers. It takes the flags that package fleet passes.
+// route for. The upgrades build it against every release, and leave out the files that
+// need a later one. It takes the flags that package fleet passes.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -25,9 +26,17 @@ import (
 
 func main() {
 	if err := run(); err != nil {
-		fmt.Fprintln(os.Stderr, "replica:", err)
+		fmt.Fprintln(os.Stderr, call.ErrorPrefix+err.Error())
 		os.Exit(1)
 	}
+}
+
+// newer has what the first release lacks. A field is nil if the file that sets it is left out.
+var newer struct {
+	serveRedis func(*cluster.Node, net.Listener) (io.Closer, error)
+	openFiber  func(*cluster.Node) (visitFunc, error)
+	allFields  cluster.Codec[call.Value]
+	callRows   func(context.Context, *cluster.Node, call.Call, *call.Result) error
 }
 
 // cookieKey signs the cookies of all replicas.
@@ -53,6 +62,11 @@ func run() error {
 	secretFile := flag.String("secret-file", "", "file with the secret")
 	leaveTimeout := flag.Duration("leave-timeout", 10*time.Second, "how long the leave may take")
 	flag.Func("data-dir", "the data folder", func(dir string) error { return setField(&cfg, "DataDir", dir) })
+	flag.BoolFunc("client", "be a client of the cluster; give it after -bind", func(string) error {
+		cfg.Bind = ""
+		return setField(&cfg, "Client", true)
+	})
+	redisAddr := flag.String("redis", "", "host:port for Redis clients, if this version serves them")
 	flag.IntVar(&cfg.Backups, "backups", 0, "backups of each entry")
 	flag.Int64Var(&cfg.Memory, "memory", 0, "bytes for entries")
 	flag.IntVar(&cfg.Fence, "fence", 0, "the quorum")
@@ -91,6 +105,18 @@ func run() error {
 	defer server.Close()
 	go func() { _ = server.Serve(ln) }() // ends with Close; if it ends sooner, the trial's calls fail
 	line := map[string]string{"name": node.Name(), "gossip": node.GossipAddr(), "http": ln.Addr().String()}
+	if *redisAddr != "" && newer.serveRedis != nil {
+		ln, err := net.Listen("tcp", *redisAddr)
+		if err != nil {
+			return err
+		}
+		front, err := newer.serveRedis(node, ln)
+		if err != nil {
+			return err
+		}
+		defer front.Close()
+		line["redis"] = ln.Addr().String()
+	}
 	if err = json.NewEncoder(os.Stdout).Encode(line); err == nil {
 		<-ctx.Done()
 	}

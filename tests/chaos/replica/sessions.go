@@ -24,7 +24,11 @@ type shop struct {
 	scs     *scs.SessionManager
 	gorilla *gorillastore.Store
 	vendure *session.Cluster
+	fiber   visitFunc
 }
+
+// visitFunc serves a request with one store. It returns the text that the session had, and the cookie of a Set.
+type visitFunc func(context.Context, call.Call) (text, cookie string, err error)
 
 func newShop(node *cluster.Node, cookieKey []byte, users bool) (*shop, error) {
 	var options scsstore.Options
@@ -34,10 +38,13 @@ func newShop(node *cluster.Node, cookieKey []byte, users bool) (*shop, error) {
 		}
 	}
 	s := &shop{scs: scs.New()}
-	var errs [3]error
+	var errs [4]error
 	s.scs.Store, errs[0] = scsstore.New(node, options)
 	s.gorilla, errs[1] = gorillastore.New(node, "gorilla", cookieKey)
 	s.vendure, errs[2] = session.New(node, session.Options{})
+	if newer.openFiber != nil {
+		s.fiber, errs[3] = newer.openFiber(node)
+	}
 	return s, errors.Join(errs[:]...)
 }
 
@@ -68,6 +75,8 @@ func (s *shop) visit(ctx context.Context, c call.Call, r *call.Result) (err erro
 		text, r.Cookie, err = s.visitGorilla(ctx, c)
 	case call.Vendure:
 		text, r.Cookie, err = s.visitVendure(ctx, c)
+	case call.Fiber:
+		text, r.Cookie, err = s.fiber(ctx, c)
 	default:
 		err = fmt.Errorf("there is no store %q", c.Store)
 	}

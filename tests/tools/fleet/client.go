@@ -133,17 +133,15 @@ func (c *Client) Malformed(ctx context.Context, n *Node) (int, error) {
 	return s.Malformed, err
 }
 
-// ColdBytes returns what a node's cold entries take. ok is false for a version that has none.
-func (c *Client) ColdBytes(ctx context.Context, n *Node) (bytes int64, ok bool, err error) {
+// ColdBytes returns what a node's cold entries take.
+func (c *Client) ColdBytes(ctx context.Context, n *Node) (int64, error) {
 	var s struct {
 		Store struct {
-			ColdBytes *int64 `json:"cold_bytes"`
+			ColdBytes int64 `json:"cold_bytes"`
 		} `json:"store"`
 	}
-	if err := c.read(ctx, n, http.MethodGet, "/v1/stats", nil, &s); err != nil || s.Store.ColdBytes == nil {
-		return 0, false, err
-	}
-	return *s.Store.ColdBytes, true, nil
+	err := c.read(ctx, n, http.MethodGet, "/v1/stats", nil, &s)
+	return s.Store.ColdBytes, err
 }
 
 // AwaitReady waits until all nodes serve and see each other.

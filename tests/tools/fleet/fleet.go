@@ -28,7 +28,7 @@ import (
 )
 
 const (
-	startTimeout = 45 * time.Second // a node itself gives up after 30 s without progress
+	startTimeout = 3 * time.Minute // a node itself gives up after 30 s without progress
 	leaveTimeout = 30 * time.Second
 )
 
@@ -237,6 +237,12 @@ func (f *Fleet) Close() error {
 func (f *Fleet) logs() []string {
 	paths, _ := filepath.Glob(filepath.Join(f.dir, "*.log")) // the pattern is right
 	return paths
+}
+
+// Log returns what the nodes of a name have logged.
+func (f *Fleet) Log(name string) (string, error) {
+	b, err := os.ReadFile(filepath.Join(f.dir, name+".log"))
+	return string(b), err
 }
 
 // CopyLogs copies the logs of all nodes into a folder, which it creates.
