@@ -17,22 +17,22 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/frameworks/released"
 	"github.com/peercache/peercache/tests/tools/postgres"
 )
 
-const localProducts = 4 // the first changes only when the test says so
+// localProducts is the number of rows. The first changes only when the test says so.
+const localProducts = 4
 
 // localSite is a site whose replicas run the program localreplica, with a quorum of two.
 type localSite struct {
 	*site
 	address string
 	users   sync.WaitGroup
-	// steps is held while a node starts, because a change that runs when an older node appears is not covered.
-	steps sync.RWMutex
 }
 
 func TestNoLocalReadIsBehindUnderFaults(t *testing.T) {
-	program := buildLocalReplica(t, "")
+	program := buildLocalReplica(t, "localreplica")
 	s := startLocalSite(t, program)
 
 	t.Log("a kill just after a commit")
@@ -77,13 +77,16 @@ func TestNoLocalReadIsBehindUnderFaults(t *testing.T) {
 }
 
 func TestNoLocalReadIsBehindInAnUpgrade(t *testing.T) {
-	for _, commit := range []string{"da0d2a72", "a8e857fe", "75d93770"} { // v0.11.0 to v0.13.0
-		t.Run(commit, func(t *testing.T) { upgradeAndRollBack(t, commit) })
+	present := buildLocalReplica(t, "localreplica")
+	for _, release := range released.Compatible {
+		t.Run(release.Version, func(t *testing.T) {
+			source := filepath.Join(release.CheckOut(t), "tests/frameworks/database/localreplica")
+			upgradeAndRollBack(t, buildLocalReplica(t, source), present)
+		})
 	}
 }
 
-func upgradeAndRollBack(t *testing.T, commit string) {
-	older, present := buildLocalReplica(t, commit), buildLocalReplica(t, "")
+func upgradeAndRollBack(t *testing.T, older, present string) {
 	s := startLocalSite(t, older)
 	replace := func(program string, indexes ...int) {
 		for _, i := range indexes {
@@ -107,33 +110,9 @@ func upgradeAndRollBack(t *testing.T, commit string) {
 	s.awaitHits(*s.live.Load()...)
 }
 
-// buildLocalReplica builds the program with the library of a commit, or with this one.
-func buildLocalReplica(t *testing.T, commit string) string {
-	const source = "tests/frameworks/database/localreplica"
-	top, dir := "../../..", t.TempDir()
-	run := func(in string, args ...string) {
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir = in
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%q: %v\n%s", args, err, out)
-		}
-	}
-	if commit != "" {
-		if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
-			t.Skip("this clone lacks the commit " + commit)
-		}
-		run(top, "git", "archive", "-o", filepath.Join(dir, "tar"), commit)
-		run(dir, "tar", "-xf", "tar")
-		if err := os.RemoveAll(filepath.Join(dir, source)); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.CopyFS(filepath.Join(dir, source), os.DirFS(filepath.Join(top, source))); err != nil {
-			t.Fatal(err)
-		}
-		top = dir
-	}
-	program := filepath.Join(dir, "replica")
-	run(filepath.Join(top, source), "go", "build", "-o", program)
+func buildLocalReplica(t *testing.T, source string) string {
+	program := filepath.Join(t.TempDir(), "replica")
+	released.Run(t, source, "go", "build", "-ldflags=-w", "-o", program)
 	return program
 }
 
@@ -160,8 +139,6 @@ func startLocalSite(t *testing.T, program string) *localSite {
 		repeat(func(p *replica) { _ = s.readPrice(p, "", rand.N(localProducts)) }) // a killed replica does not answer
 	}
 	repeat(func(p *replica) {
-		s.steps.RLock()
-		defer s.steps.RUnlock()
 		if p.call("POST", fmt.Sprint("/raise/", 1+rand.N(localProducts-1)), new(any)) == nil {
 			s.changes.Add(1)
 		}
@@ -178,8 +155,6 @@ func startLocalSite(t *testing.T, program string) *localSite {
 func (s *localSite) replica(i int) *replica { return (*s.live.Load())[i] }
 
 func (s *localSite) add(program string, args ...string) {
-	s.steps.Lock()
-	defer s.steps.Unlock()
 	live := *s.live.Load()
 	p := startProgram(s.t, exec.Command(program, args...), s.address, live)
 	p.gossip = strings.TrimPrefix(p.gossip, "gossip=")

@@ -3,25 +3,17 @@
 package outbox_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/peercache/peercache/outbox"
+	"github.com/peercache/peercache/tests/frameworks/released"
 )
-
-var releases = map[string]string{
-	"v0.7.0":  "daa9a544",
-	"v0.8.0":  "614dbeec",
-	"v0.9.0":  "338b518b",
-	"v0.10.0": "904861ce",
-	"v0.11.0": "da0d2a72",
-	"v0.12.0": "a8e857fe",
-	"v0.13.0": "75d93770",
-}
 
 // printsMigration makes the released test program print its migration for a Config.
 const printsMigration = `package outbox_test
@@ -37,63 +29,12 @@ func init() {
 	}
 }`
 
-// hiddenMethods has the methods that a released package outbox calls, by their package.
-var hiddenMethods = map[string]string{
-	"cluster": `package cluster
-import "github.com/peercache/peercache/internal/node"
-func (n *Node) Ring() map[string]int { return node.Of(n).Ring() }`,
-	"local": `package local
-import "github.com/peercache/peercache/internal/node/operations/journal"
-func (t *TextCache) CheckKeys(keys ...string) error { return forOutbox{t.core}.CheckKeys(keys...) }
-func (t *TextCache) KeyFields() []string { return forOutbox{t.core}.KeyFields() }
-func (t *TextCache) KeyKinds() []string { return forOutbox{t.core}.KeyKinds() }
-func (t *TextCache) Removal(keys, tags []string, all bool) journal.Removal { return t.core.removal(keys, tags, all) }`,
-}
-
-// buildReleased returns a replica with the released package outbox. The rest is today's, and so is compiled only once.
-func buildReleased(t testing.TB, released string) string {
-	if exec.Command("git", "cat-file", "-e", released).Run() != nil {
-		t.Skip("this clone lacks the commit " + released)
-	}
-	top, err := filepath.Abs("../../..")
-	must(t, err)
-	old := t.TempDir()
-	run := func(dir string, args ...string) {
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%q: %v\n%s", args, err, out)
-		}
-	}
-	folders := []string{"outbox", "tests/frameworks/outbox", "tests/tools/postgres"}
-	run(top, append([]string{"git", "archive", "-o", filepath.Join(old, "tar"), released}, folders...)...)
-	run(old, "tar", "-xf", "tar")
-	must(t, os.WriteFile(filepath.Join(old, folders[1], "print_test.go"), []byte(printsMigration), 0o644))
-	replaced := make(map[string]string)
-	for _, folder := range folders {
-		present, _ := filepath.Glob(filepath.Join(top, folder, "*.go"))
-		for _, file := range present {
-			replaced[file] = ""
-		}
-		former, _ := filepath.Glob(filepath.Join(old, folder, "*.go"))
-		for _, file := range former {
-			source, err := os.ReadFile(file)
-			must(t, err)
-			source = bytes.ReplaceAll(source, []byte("internal/node/journal"), []byte("internal/node/operations/journal")) // its path up to v0.12.0
-			must(t, os.WriteFile(file, source, 0o644))
-			replaced[filepath.Join(top, folder, filepath.Base(file))] = file
-		}
-	}
-	for folder, source := range hiddenMethods {
-		file := filepath.Join(old, folder+".go")
-		must(t, os.WriteFile(file, []byte(source), 0o644))
-		replaced[filepath.Join(top, folder, "released.go")] = file
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(old, "overlay"), overlay, 0o644))
-	program := filepath.Join(old, "replica")
-	run(".", "go", "test", "-c", "-vet=off", "-overlay", filepath.Join(old, "overlay"), "-o", program)
+// buildReleased returns the replica of a release, without that release's tests.
+func buildReleased(t testing.TB, release released.Release) string {
+	dir := filepath.Join(release.CheckOut(t), "tests/frameworks/outbox")
+	must(t, os.WriteFile(filepath.Join(dir, "print_test.go"), []byte(printsMigration), 0o644))
+	program := filepath.Join(dir, "replica")
+	released.Run(t, dir, "go", "test", "-c", "-vet=off", "-ldflags=-w", "-o", program, "print_test.go", "replica_test.go", "firewall_test.go", "database_test.go")
 	return program
 }
 
@@ -107,29 +48,99 @@ func (d *database) migrateWith(program string, config outbox.Config) {
 	d.run(string(migration))
 }
 
-func TestUpgrade(t *testing.T) {
-	for version, commit := range releases {
-		t.Run(version, func(t *testing.T) { testUpgrade(t, version, buildReleased(t, commit)) })
-	}
-}
-
-func testUpgrade(t *testing.T, version, program string) {
-	db := startDatabase(t)
+// startReleasedDatabase returns a database with the tables of a release, and the address for an application. That
+// has rights only for these tables.
+func startReleasedDatabase(t *testing.T, program string) (db *database, app string) {
+	db = startDatabase(t)
 	db.migrateWith(program, shopConfig)
 	db.run(`CREATE ROLE app LOGIN; GRANT SELECT ON products TO app; GRANT USAGE ON SCHEMA peercache_outbox TO app;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA peercache_outbox TO app`)
-	app := db.Address + " user=app"                        // it gets no rights for a later table
-	isTooOld := version == "v0.7.0" || version == "v0.8.0" // the later ones have the present triggers
+	return db, db.Address + " user=app"
+}
 
+// A deploy does not migrate the database, so the tables may be much older than any follower in the cluster.
+func TestOldTablesOpen(t *testing.T) {
+	for _, old := range []struct {
+		version, commit string
+		oldTriggers     bool
+	}{
+		{"v0.7.0", "daa9a544", true},
+		{"v0.8.0", "614dbeec", true},
+		{"v0.9.0", "338b518b", false},
+		{"v0.10.0", "904861ce", false},
+	} {
+		t.Run(old.version, func(t *testing.T) {
+			program := buildReleased(t, released.Release{Version: old.version, Commit: old.commit})
+			testOldTables(t, program, old.oldTriggers)
+			if old.version == "v0.7.0" {
+				testOldRuleForCitext(t, program)
+			}
+		})
+	}
+}
+
+func testOldTables(t *testing.T, program string, oldTriggers bool) {
+	db, app := startReleasedDatabase(t, program)
+	const raisePrices = `UPDATE products SET price = price + 1`
 	old := startProgram(t, program, app, nil)
-	if isTooOld {
-		t.Log("the present follower asks for the new migration, and does not disturb the released one")
+	db.changeInAllWays(old)
+	must(t, old.leave())
+	db.run(raisePrices)
+
+	if oldTriggers {
+		t.Log("this version asks for the new migration")
 		db.expectRefusal(rowsOnly, "Config.SQL")
-		db.changeInAllWays(old)
-		db.migrate(shopConfig)
+	} else {
+		t.Log("this version follows the tables as the release has left them")
+		present := startReplica(t, app, nil)
+		await(t, "the records are applied", func() bool { return db.records() == "" })
+		db.changeInAllWays(present)
+		must(t, present.leave())
+		db.run(raisePrices)
 	}
 
-	t.Log("both followers work with these tables and triggers")
+	t.Log("the new migration keeps the records")
+	before := strings.Fields(db.records())
+	db.migrate(shopConfig)
+	after := strings.Fields(db.records())
+	if len(before) == 0 || slices.ContainsFunc(before, func(record string) bool { return !slices.Contains(after, record) }) {
+		t.Errorf("the records were %s, and are %s", before, after)
+	}
+	present := startReplica(t, app, nil)
+	await(t, "the records are applied", func() bool { return db.records() == "" })
+	db.changeInAllWays(present)
+	must(t, present.leave())
+	db.expectStart(rowsOnly, "<nil>", "[]")
+
+	if oldTriggers {
+		t.Log("the released migration restores its triggers")
+		db.migrateWith(program, shopConfig)
+		db.expectRefusal(rowsOnly, "v0.8.0 or earlier: run Config.SQL")
+	}
+}
+
+// The new migration turns such a rule into one that clears the cache.
+func testOldRuleForCitext(t *testing.T, program string) {
+	db := startDatabase(t)
+	db.run(`CREATE EXTENSION citext; CREATE TABLE orders (id citext)`)
+	db.migrateWith(program, ordersConfig)
+	db.expectRefusal(ordersConfig, "Config.SQL")
+	db.migrate(ordersConfig)
+	db.expectStart(ordersConfig, "<nil>", "[{orders no_keys}]")
+}
+
+func TestUpgrade(t *testing.T) {
+	for _, release := range released.Compatible {
+		t.Run(release.Version, func(t *testing.T) { testUpgrade(t, buildReleased(t, release)) })
+	}
+}
+
+func testUpgrade(t *testing.T, program string) {
+	db, app := startReleasedDatabase(t, program)
+	db.expectStart(rowsOnly, "<nil>", "[]")
+
+	t.Log("both followers work with the released tables and triggers")
+	old := startProgram(t, program, app, nil)
 	present := startReplica(t, app, nil, old)
 	db.changeInAllWays(old, present)
 
@@ -164,50 +175,12 @@ func testUpgrade(t *testing.T, version, program string) {
 	must(t, old.leave())
 	old = startProgram(t, program, app, nil, present)
 	db.changeInAllWays(old, present)
-	if !isTooOld {
-		db.migrateWith(program, shopConfig)
-		db.changeInAllWays(old, present)
-	}
+	db.migrateWith(program, shopConfig)
+	db.changeInAllWays(old, present)
 
 	t.Log("the released follower works alone after the new migration")
 	db.migrate(shopConfig)
 	must(t, old.leave())
 	must(t, present.leave())
 	db.changeInAllWays(startProgram(t, program, app, nil))
-
-	t.Log("the released migration runs after the new one")
-	db.expectStart(rowsOnly, "<nil>", "[]")
-	db.migrateWith(program, shopConfig)
-	if isTooOld {
-		db.expectRefusal(rowsOnly, "v0.8.0 or earlier: run Config.SQL")
-	} else {
-		db.expectStart(rowsOnly, "<nil>", "[]")
-	}
-
-	if version == "v0.7.0" {
-		t.Log("a released rule for citext is refused until the new migration")
-		db.run(`CREATE EXTENSION citext; CREATE TABLE orders (id citext)`)
-		db.migrateWith(program, ordersConfig)
-		db.expectRefusal(ordersConfig, "run Config.SQL")
-		db.migrate(ordersConfig)
-		db.expectStart(ordersConfig, "<nil>", "[{orders no_keys}]")
-	}
-}
-
-// BenchmarkReleasedBacklog is BenchmarkHeldBacklog for the released followers, with their own triggers and with today's.
-func BenchmarkReleasedBacklog(b *testing.B) {
-	for version, commit := range releases {
-		program := buildReleased(b, commit)
-		for _, triggers := range []string{"own", "today's"} {
-			b.Run(version+" with "+triggers, func(b *testing.B) {
-				db := startDatabase(b)
-				db.run(fillShop)
-				db.migrateWith(program, shopConfig)
-				if triggers != "own" {
-					db.migrate(shopConfig)
-				}
-				db.measureHeldBacklog(startProgram(b, program, db.Address, nil))
-			})
-		}
-	}
 }

@@ -1,7 +1,7 @@
 //go:build unix
 
-// Command localreplica serves prices from a local cache in front of PostgreSQL. The tests build it with this version
-// and with v0.11.0 and later, so it uses only what all have.
+// Command localreplica serves prices from a local cache in front of PostgreSQL. The upgrade test runs it beside the
+// same command of a release.
 package main
 
 import (
