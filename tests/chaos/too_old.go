@@ -16,7 +16,8 @@ import (
 // tooOldTrials returns the trials in which this version meets a release that may not share a cluster with it.
 func tooOldTrials() []trial {
 	all := []trial{
-		{name: "too old for a new node", everyRelease: true, nodes: 2, play: newNodesFail},
+		// An old member that misses the new node's goodbye holds its writes back for up to 5 s.
+		{name: "too old for a new node", args: []string{"-request-timeout", "8s"}, everyRelease: true, nodes: 2, play: newNodesFail},
 		{name: "too old as a member", play: oldNodeNeverServes()},
 		{name: "too old as a client", needs: clientNodes, play: oldNodeNeverServes("-client")},
 		{name: "too old amid an upgrade", later: true, play: oldNodeAmidUpgrade},
