@@ -155,16 +155,19 @@ type Config struct {
 	//
 	// The largest value of all nodes counts, so a lower one takes effect when all have it.
 	Failover time.Duration
-	// Patience is how long a node waits for silent members if the fault may be its own, because less than half of the
-	// members are healthy. While it hears less than half, its calls wait and end with ErrUnavailable, and it keeps its
-	// entries. After that time it goes on without the silent members. Only time in which the node itself runs on time counts,
-	// so an overload may last for any time. For as long, a key whose holders are all silent is unavailable, and not a miss.
+	// Patience is how long silent members are awaited. For as long, a key whose holders are all silent is unavailable, and not a miss.
 	//
-	// Default 15 s, at most an hour, and never less than Failover. Negative: none, so each side of a partition goes on
-	// after about 2 s. Give all nodes the same value.
+	// A node serves only while a majority of the members answer it. Of two equal halves, that with the oldest member goes on.
+	// Without that quorum, a node keeps its entries, and its calls wait and end with ErrUnavailable. After Patience they fail
+	// at once. The node serves again when the others return, or have ended or been replaced:
+	// https://github.com/peercache/peercache/blob/main/docs/operations.md#quorum
+	//
+	// Default 15 s, at most an hour, and never less than Failover. Negative: no quorum is needed, so each side of a
+	// partition goes on after about 2 s, and serves stale values. Give all nodes the same value.
 	Patience time.Duration
-	// Fence sets a quorum, which prevents stale reads in a network partition, or after a process was paused
-	// for long. A node serves only while this many members, itself included, have answered
+	// Fence fixes the size of the quorum, which otherwise follows from the members. That also prevents stale reads if a firewall
+	// rejects connections, or if nodes start during a network partition.
+	// A node serves only while this many members, itself included, have answered
 	// it within the last FenceFor. Otherwise its calls return ErrUnavailable. For a Get
 	// that is an ErrNotFound too. A loader still runs, and its value is not kept. Default 0: off. At most MaxFence.
 	// Rare stale reads remain: https://github.com/peercache/peercache/blob/main/docs/guarantees.md#stale-reads

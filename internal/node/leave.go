@@ -48,7 +48,7 @@ func (n *Node) Leave(ctx context.Context) error {
 
 var errErrands = errors.New("cluster: left before all background saves of sessions were confirmed, so these may end early")
 
-// finishErrands waits for the work of session stores and for failed removals, for half of the time of ctx at most. Below the fence that work
+// finishErrands waits for the work of session stores and for failed removals, for half of the time of ctx at most. Without a quorum that work
 // cannot succeed.
 func (n *Node) finishErrands(ctx context.Context) {
 	end, _ := ctx.Deadline()

@@ -68,11 +68,12 @@ func TestExcusesEndWhereTheGuaranteesDo(t *testing.T) {
 		"a crash during the node's own pause": {0, run{at("a", pause, seconds(10, 13)), splitOf(3, seconds(12, 13)), at("a", crash, seconds(13, 14))}, loss, false},
 		"a crash during another's pause":      {0, run{at("b", pause, seconds(10, 13)), at("a", crash, seconds(11, 14))}, loss, true},
 
-		"a minority serves within Patience":  {0, run{cutOff(partition, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40), 13)}, staleRead, false},
-		"a minority serves after Patience":   {0, run{cutOff(partition, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40), 25)}, staleRead, true},
-		"a minority may serve, and does not": {0, run{cutOff(firewall, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40))}, staleRead, false},
-		"two halves serve":                   {0, run{cutOff(partition, 4, seconds(10, 14), "c", "d"), splitOf(4, seconds(12, 14), 12)}, staleRead, true},
-		"two halves serve despite a quorum":  {3, run{cutOff(partition, 4, seconds(10, 14), "c", "d"), splitOf(4, seconds(12, 14), 12)}, staleRead, false},
+		"a minority serves within Patience":   {0, run{cutOff(partition, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40), 13)}, staleRead, false},
+		"a minority serves after Patience":    {0, run{cutOff(partition, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40), 25)}, staleRead, false},
+		"a minority serves behind a firewall": {0, run{cutOff(firewall, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40), 13)}, staleRead, true},
+		"a minority may serve, and does not":  {0, run{cutOff(firewall, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40))}, staleRead, false},
+		"two halves serve":                    {0, run{cutOff(partition, 4, seconds(10, 14), "c", "d"), splitOf(4, seconds(12, 14), 12)}, staleRead, false},
+		"two halves serve despite a quorum":   {3, run{cutOff(partition, 4, seconds(10, 14), "c", "d"), splitOf(4, seconds(12, 14), 12)}, staleRead, false},
 		"a dropped node serves with a resumed one": {
 			0, run{at("d", pause, seconds(10, 19)), splitOf(4, seconds(12, 20), 19), cutOff(partition, 4, seconds(15, 18), "a")}, staleRead, false,
 		},

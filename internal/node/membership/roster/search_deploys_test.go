@@ -40,9 +40,18 @@ var deploys = []bounds{
 	{name: "five, two leave", founders: 5, backups: 1, conditions: ".pcl", leaves: 2, phases: 2, lengths: []int{8}},
 }
 
+// besideOlder names the searches that also run with the rules of older.go.
+var besideOlder = []string{"two", "three", "three and a joiner", "four, dialed late", "four, lagging"}
+
 // allSearches lists each deploy once for each farewell.
 func allSearches() []bounds {
 	list := slices.Clone(searches)
+	for _, b := range searches {
+		if slices.Contains(besideOlder, b.name) {
+			b.name, b.older = b.name+", older", true
+			list = append(list, b)
+		}
+	}
 	for _, b := range deploys {
 		name := b.name
 		for _, b.farewell = range []farewell{byWord, early, late, vanishing} {
@@ -99,6 +108,9 @@ func (w *world) change(i int, c condition) {
 		c = healthy
 	case leavingCutOff:
 		c = cutOff
+	case vanished, unpowered:
+		w.endInSilence(i, c == vanished)
+		c = crashed
 	case givingUp:
 		w.sayGoodbye(i)
 		c = crashed
@@ -330,9 +342,9 @@ func (w *world) inquire(i int) {
 // closedPorts returns the nodes whose hosts refuse connections.
 func (w *world) closedPorts() nodeSet {
 	if w.farewell == vanishing {
-		return w.those(crashed)
+		return w.those(crashed) &^ w.silentHosts
 	}
-	return w.those(crashed, left)
+	return w.those(crashed, left) &^ w.silentHosts
 }
 
 // hasLeavers reports whether a node is still to leave.

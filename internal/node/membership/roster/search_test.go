@@ -18,6 +18,7 @@ import (
 //
 //	search_world_test.go   the nodes around the rosters: pings, meetings, the quorum lease
 //	search_deploys_test.go nodes that join and leave
+//	search_seats_test.go   processes that end in silence, lookups, and which side must serve
 //	search_returns_test.go returns that must spare no slot
 //	search_slots_test.go   the data
 //	search_checks_test.go  the invariants of the cluster
@@ -36,6 +37,10 @@ const (
 	crashed condition = 'x'
 	unborn  condition = '-'
 
+	// These count as crashed, but nothing refuses connections at their addresses.
+	vanished  condition = 'v' // its kernel has closed the connections, as that of a pod does
+	unpowered condition = 'd'
+
 	// These are for deploys.
 	copying       condition = 'j' // it starts, and is joining until the phase ends
 	leaving       condition = 'l' // it is told to leave, and goes on with that in later phases
@@ -51,6 +56,8 @@ type bounds struct {
 	backups, fence    int
 	wave              bool // the joiners form one, also if some never come
 	hearsay           bool // a node hears of a member from the others before it dials that member
+	older             bool // the nodes speak protocol 5.11, so each half may serve
+	lookups           bool // Join lists the nodes that run, and an ended one for a while
 	lateDials         bool // after a partition, signs of life arrive some beats before a dial finds a dropped member
 	dayAfter          int  // unless it is 0, a day passes in each phase after so many beats
 	conditions        string
@@ -81,6 +88,10 @@ var searches = []bounds{
 	{name: "four, lagging", founders: 4, lateDials: true, backups: 1, conditions: ".pw", phases: 2, lengths: []int{8, 32}},
 	{name: "five, dialed late", founders: 5, lateDials: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{8}},
 	{name: "five", founders: 5, backups: 1, conditions: ".pcx", crashes: 2, phases: 2, lengths: []int{9}},
+	{name: "two pods", founders: 2, lookups: true, backups: 1, conditions: ".pcvd", crashes: 1, phases: 3, lengths: []int{1, 10, 32}},
+	{name: "three pods", founders: 3, lookups: true, backups: 1, conditions: ".pcvd", crashes: 2, phases: 2, lengths: []int{1, 10, 32}},
+	{name: "three pods and a joiner", founders: 3, joiners: 1, lookups: true, backups: 1, conditions: ".cv", crashes: 1, phases: 2, lengths: []int{10, 32}},
+	{name: "three cut for long", founders: 3, backups: 1, conditions: ".c", phases: 4, lengths: []int{1, 21, 22, 32}},
 	{name: "five crash in a pause", founders: 5, backups: 1, conditions: ".px", crashes: 2, phases: 2, lengths: []int{1, 7, 16}},
 }
 
@@ -104,7 +115,7 @@ func (w *world) nextPhases(past []string) []string {
 		list = longer
 	}
 	return slices.DeleteFunc(list, func(p string) bool {
-		crashes := strings.Count(p, "x") + strings.Count(p, "q")
+		crashes := strings.Count(p, "x") + strings.Count(p, "q") + strings.Count(p, "v") + strings.Count(p, "d")
 		exceedsFence := w.fence > 0 && len(p)-crashes-strings.Count(p, "-")-strings.Count(p, "o") >= 2*w.fence
 		return strings.HasPrefix(last, p) || exceedsFence || crashes > w.crashes || countLeavers(append(slices.Clip(past), p)) > w.leaves
 	})

@@ -17,7 +17,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/asks"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
-	"github.com/peercache/peercache/internal/node/state/authority"
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -25,13 +24,12 @@ import (
 
 // Config is what the package needs of the node. cluster.Config explains the settings.
 type Config struct {
-	Authority *authority.Authority
-	Caches    *registry.Registry
-	Gate      *gate.Gate
-	ID        protocol.Member
-	Members   *members.Members
-	Tasks     *tasks.Group
-	Asks      *asks.Services
+	Caches  *registry.Registry
+	Gate    *gate.Gate
+	ID      protocol.Member
+	Members *members.Members
+	Tasks   *tasks.Group
+	Asks    *asks.Services
 }
 
 // Permits serializes the nodes that update one key. All methods may be called from any goroutine.
@@ -72,7 +70,7 @@ type Permit struct {
 // most. It asks another node only if the key is contended, or may be.
 func (ps *Permits) AwaitPermit(ctx context.Context, ns *registry.Namespace, hash uint64) Permit {
 	h := ps.cfg.Members.View().Owner(ring.SlotOf(hash))
-	if h == nil || h.Peer != nil && !ns.Streaks.Due(hash) || ps.cfg.Authority.FencedOff() {
+	if h == nil || h.Peer != nil && !ns.Streaks.Due(hash) || ps.cfg.Gate.Refusal() != nil {
 		return Permit{}
 	}
 	p := Permit{Claim: tasks.Claim{Key: hash, Node: uint64(ps.cfg.ID), Number: rand.Uint64()}, namespace: ns, owner: h.Peer}

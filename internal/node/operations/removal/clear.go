@@ -62,8 +62,8 @@ func (rm *Remover) clearEverywhere(ctx context.Context, scope protocol.Scope, wr
 	joining, cancel := requestctx.WithTimeout(ctx, timeout)
 	defer cancel()
 	for !rm.cfg.Authority.MayAnswer() || rm.cfg.Restarts.OthersMayHaveSaved() { // the node could not confirm the clear yet
-		if rm.cfg.Authority.FencedOff() {
-			return failure.ErrFenced
+		if err := rm.cfg.Gate.Refusal(); err != nil {
+			return err
 		}
 		if rm.cfg.Gate.Await(joining, rm.cfg.Members.View(), gate.FirstRetry); joining.Err() != nil || rm.cfg.Tasks.Context().Err() != nil {
 			return rm.cfg.Gate.Ended(joining)

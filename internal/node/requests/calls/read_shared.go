@@ -130,7 +130,7 @@ func (o *Op) mayLead() bool {
 func (e *Engine) ReadWithOthers(ctx context.Context, o *Op, f *Found) bool {
 	place := e.flights.placeOf(o.Hash)
 	earlier, began := place.follow(o.Ref())
-	if earlier == nil || e.cfg.Authority.FencedOff() { // then the read is refused at once
+	if earlier == nil || e.cfg.Gate.Refusal() != nil { // then the read is refused at once
 		return false
 	}
 	now := e.cfg.Clock.Uptime()

@@ -112,7 +112,19 @@ func (g *Gate) QuorumError() error {
 	if g.cfg.Fence > 0 {
 		return failure.ErrFenced
 	}
+	if missing, voters := g.cfg.Members.CountMissing(); missing > 0 {
+		return fmt.Errorf("%w: it misses %d of %d members", failure.ErrMinority, missing, voters)
+	}
 	return failure.ErrMinority
+}
+
+// Refusal returns QuorumError if calls do not wait for the quorum, and otherwise nil. Without the fence, they wait
+// until the node has lacked it for the patience.
+func (g *Gate) Refusal() error {
+	if g.cfg.Authority.FencedOff() || g.cfg.Members.StaysInMinority() {
+		return g.QuorumError()
+	}
+	return nil
 }
 
 // AwaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
@@ -120,7 +132,7 @@ func (g *Gate) AwaitQuorum(ctx context.Context) error {
 	ctx, cancel := requestctx.WithTimeout(ctx, g.Timeout(ctx))
 	defer cancel()
 	for g.cfg.Authority.LacksQuorum() {
-		if g.cfg.Authority.FencedOff() || ctx.Err() != nil || g.cfg.Tasks.Context().Err() != nil {
+		if g.Refusal() != nil || ctx.Err() != nil || g.cfg.Tasks.Context().Err() != nil {
 			return g.QuorumError()
 		}
 		g.Await(ctx, g.cfg.Members.View(), FirstRetry)
