@@ -44,7 +44,7 @@ func (s *Peers) dialPatiently(ctx context.Context, id protocol.Member, addr stri
 		defer cancel()
 		return connect(ctx, network, addr)
 	}
-	return s.dialWith(ctx, set, id, addr, wire.HandshakeTimeout)
+	return s.dialWith(ctx, set, id, addr, timeout+wire.HandshakeTimeout)
 }
 
 func (s *Peers) dialWith(ctx context.Context, set wire.Config, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error) {
@@ -98,6 +98,15 @@ func (s *Peers) Reach(ctx context.Context, id protocol.Member, addr string, time
 // ReachDirectly returns nil if a member answers directly.
 func (s *Peers) ReachDirectly(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) error {
 	c, err := s.dialMember(ctx, id, addr, timeout)
+	if err == nil {
+		c.Close()
+	}
+	return err
+}
+
+// ReachSlowly is ReachDirectly for a member whose round trips may take seconds.
+func (s *Peers) ReachSlowly(ctx context.Context, id protocol.Member, addr string) error {
+	c, err := s.dialPatiently(ctx, id, addr, slowDialFor)
 	if err == nil {
 		c.Close()
 	}
