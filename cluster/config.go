@@ -160,7 +160,7 @@ type Config struct {
 	// A node serves only while a majority of the members answer it. Of two equal halves, that with the oldest member goes on.
 	// Without that quorum, a node keeps its entries, and its calls wait and end with ErrUnavailable. After Patience they fail
 	// at once. The node serves again when the others return, or have ended or been replaced:
-	// https://github.com/peercache/peercache/blob/main/docs/operations.md#quorum
+	// https://github.com/peercache/peercache/blob/main/docs/operations.md#restoring-a-quorum
 	//
 	// Default 15 s, at most an hour, and never less than Failover. Negative: no quorum is needed, so each side of a
 	// partition goes on after about 2 s, and serves stale values. Give all nodes the same value.

@@ -61,6 +61,13 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"serves-in-minority", "three", "s..10", "the quorum is less than half"},
 	{"unsteady-member-is-witness", "three", "pc.4 p..4", hastyDrop},
 
+	{"waiting-frees-seat", "three", "c..32", twoSides},
+	{"each-half-breaks-tie", "two", ".c32", twoSides},
+	{"nobody-breaks-tie", "two", ".p18", slowFailover},
+	{"hang-up-is-silence", "two pods", "v.10", slowFailover},
+	{"ignores-lookups", "two pods", "d.32", endlessWait},
+	{"any-lookup-delists", "two pods", ".c32", twoSides},
+
 	{"cut-off-node-keeps-copies", "three fenced, two restart", "cc.--11 xp..-11", staleRead},
 	{"lost-quorum-is-no-absence", "three fenced, two restart", "cc.--11 xp..-11", staleRead},
 	{"new-process-is-witness", "three fenced, two restart", "p..--11 .xp.-11", oldValue},
