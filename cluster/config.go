@@ -157,7 +157,7 @@ type Config struct {
 	Failover time.Duration
 	// Patience is how long silent members are awaited. For as long, a key whose holders are all silent is unavailable, and not a miss.
 	//
-	// A node serves only while a majority of the members answer it. Of two equal halves, that with the oldest member goes on.
+	// A node serves only while a majority of the members answer it. Of two equal halves, that with the first Name goes on.
 	// Without that quorum, a node keeps its entries, and its calls wait and end with ErrUnavailable. After Patience they fail
 	// at once. The node serves again when the others return, or have ended or been replaced:
 	// https://github.com/peercache/peercache/blob/main/docs/operations.md#restoring-a-quorum

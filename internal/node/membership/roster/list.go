@@ -97,6 +97,8 @@ func (r *Roster) Name(id protocol.Member) string {
 		return r.Members.others[id].Name
 	case r.Members.gone[id] != nil:
 		return r.Members.gone[id].Name
+	case r.Losses.lost[id] != nil:
+		return r.Losses.lost[id].name
 	}
 	return ""
 }

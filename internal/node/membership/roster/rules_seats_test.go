@@ -100,6 +100,16 @@ var seatRules = map[string]func(*Quorum) bool{
 		after, _ := q.size()
 		return before == 3 && after == 2
 	},
+	"incarnation-breaks-tie": func(q *Quorum) bool {
+		q.members.others['e'].Name = "0"
+		q.outwait('e')
+		return q.firstVoter() == 'e'
+	},
+	"seats-are-not-read": func(*Quorum) bool {
+		sent, got := []Loss{{seat: struck, name: "b", unlisted: true}}, make([]Loss, 1)
+		d := codec.NewDecoder(AppendSeats(nil, sent, 3))
+		return DecodeSeats(&d, got) == 3 && got[0] == sent[0]
+	},
 	"forgets-seated-loss": func(q *Quorum) bool {
 		q.outwait('e')
 		for i := range maxLosses {
