@@ -64,6 +64,7 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"waiting-frees-seat", "three", "c..32", twoSides},
 	{"each-half-breaks-tie", "two", ".c32", twoSides},
 	{"nobody-breaks-tie", "two", ".p18", slowFailover},
+	{"half-is-no-heir", "three pause", "p..10 ...1 px.10", needlessDrop},
 	{"hang-up-is-silence", "two pods", "v.10", slowFailover},
 	{"ignores-lookups", "two pods", "d.32", endlessWait},
 	{"any-lookup-delists", "two pods", ".c32", twoSides},
