@@ -34,7 +34,7 @@ var seatRules = map[string]func(*Quorum) bool{
 		q.losses.lose(fellSilent, 'c', 'd', 'e')
 		return !q.goesOnWith('f', 'g', 'h')
 	},
-	"returned-member-replaces": func(q *Quorum) bool {
+	"voteless-return-is-replacement": func(q *Quorum) bool {
 		q.outwait('c', 'd', 'e')
 		returned := q.members.list('h', Active, nonvoter)
 		returned.watch.begun, returned.wasLost = true, true
