@@ -125,10 +125,6 @@ func unplugOne(ctx context.Context, t *trouble) {
 	duration := seconds(2 + 3*t.rng.Float64())
 	t.notef("%s cut off for %v", t.nodes[0].Name, duration.Round(time.Millisecond))
 	t.admitVisitors(ctx)
-	if len(t.nodes) == 2 { // equal halves both go on
-		t.visitors.allowStale(time.Hour)
-		defer t.visitors.allowStale(recovery)
-	}
 	fleet.Must(t.network.cut(ctx, t.nodes[:1], t.nodes[1:]))
 	fleet.Pause(ctx, duration)
 	fleet.Must(t.network.heal(ctx, t.nodes))

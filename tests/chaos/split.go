@@ -14,7 +14,7 @@ import (
 func splitAt(at int, duration []time.Duration) func(context.Context, *lab) {
 	return func(ctx context.Context, l *lab) {
 		defer l.Stop()
-		l.row.mayFail = true // until the nodes notice the cut, and on a minority until its patience is over
+		l.row.mayFail = true // until the nodes notice the cut, and on a minority until it ends
 		l.notef("cut for %v", duration)
 		for _, d := range duration {
 			l.c.AwaitBackups(ctx, l.nodes)

@@ -16,7 +16,7 @@ func trials(short bool) []trial {
 		many, some, restarts, most = 20_000, 5_000, 3, 3
 		long, cuts = 10*time.Second, cuts[:1]
 	}
-	// One cut ends while the minority is patient and returns errors, and one after it has gone on alone.
+	// One cut ends while the minority is patient, and one after it has dropped the others.
 	minorityCuts := []time.Duration{5 * time.Second, max(long, 20*time.Second)}
 	return []trial{
 		{name: "kill 1 of 7, backups 1", backups: 1, nodes: 7, keys: many, play: killBackups(1)},
@@ -30,7 +30,7 @@ func trials(short bool) []trial {
 		{name: "broken release beside 5", nodes: 5, keys: some, rate: 500, play: brokenRelease},
 		{name: "stop 1 of 5 and wake it", nodes: 5, keys: some, rate: 1000, play: underLoad(freeze(long))},
 		{name: "busy machine, 5 nodes", nodes: 5, keys: some, rate: 500, alone: true, play: underLoad(busy(long))},
-		{name: "split 3:3", nodes: 6, keys: some, rate: 500, split: true, play: splitAt(3, cuts)},
+		{name: "split 3:3", args: []string{"-patience", "off"}, nodes: 6, keys: some, rate: 500, split: true, play: splitAt(3, cuts)},
 		{name: "split 5:1", nodes: 6, keys: some, rate: 500, split: true, play: splitAt(5, minorityCuts)},
 	}
 }

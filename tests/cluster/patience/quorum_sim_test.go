@@ -11,8 +11,6 @@ import (
 	"github.com/peercache/peercache/local"
 )
 
-var two = shape{nodes: 2, backups: 1}
-
 // outwaited is longer than a node needs to lose its quorum and its patience.
 const outwaited = cluster.DefaultPatience + cluster.DefaultFailover
 

@@ -104,7 +104,8 @@ func runReplica(ctx context.Context) error {
 		return err
 	}
 	own := strings.Fields(os.Getenv("REPLICA_ADDRESSES"))
-	config := cluster.Config{Bind: own[0], Peer: own[1], Join: strings.Fields(os.Getenv("REPLICA_JOIN")), Patience: 3 * time.Second, Logger: slog.Default()}
+	// Without patience both sides of a partition cache, so the outbox alone must keep them current.
+	config := cluster.Config{Bind: own[0], Peer: own[1], Join: strings.Fields(os.Getenv("REPLICA_JOIN")), Patience: -1, Logger: slog.Default()}
 	wall := newFirewall(&config)
 	wall.block(strings.Fields(os.Getenv("REPLICA_BLOCK")))
 	node, err := cluster.Start(ctx, config)
