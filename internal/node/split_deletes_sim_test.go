@@ -21,7 +21,7 @@ import (
 func TestSimSplitClearRemovesNewer(t *testing.T) {
 	slow.Long(t)
 	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
-		s.Change, s.Near = harness.Backups(1), -1
+		s.Change, s.Near = harness.EachSideServes(harness.Backups(1)), -1
 		nodes, ctx := s.Cluster(4), context.Background()
 		s.Settled()
 		time.Sleep(2 * roster.RememberAfter) // nodes that start remember deletions for so long

@@ -63,8 +63,6 @@ type visitors struct {
 
 	lastTrouble      time.Time // when the latest call returned that failed or was late
 	lastTroubleCause string
-	// apartSince is set while equal halves may not hear each other. Reads need not see later writes.
-	apartSince, apartUntil time.Time
 }
 
 // fill stores the first values and sessions. It ends the script if a call fails.
@@ -132,7 +130,7 @@ func (v *visitors) write(ctx context.Context, n *fleet.Node, s *subject, op call
 	defer v.mu.Unlock()
 	if s.store != "" && op == call.Delete && r.Found == nil { // the request has found no session to end
 		others := slices.DeleteFunc(slices.Clone(s.history), func(other *write) bool { return other == w })
-		v.count(n, s, others.judge("", v.horizon(w.began)))
+		v.count(n, s, others.judge("", w.began))
 		return nil
 	}
 	w.confirmed = time.Now()
@@ -152,25 +150,7 @@ func (v *visitors) read(ctx context.Context, n *fleet.Node, s *subject) {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.count(n, s, s.history.judge(s.textOf(r), v.horizon(began)))
-}
-
-// horizon returns the time up to which a read must see all writes. The caller holds mu.
-func (v *visitors) horizon(began time.Time) time.Time {
-	if began.After(v.apartSince) && began.Before(v.apartUntil) {
-		return v.apartSince
-	}
-	return began
-}
-
-// allowStale lets the reads of the next time miss the writes of that time.
-func (v *visitors) allowStale(d time.Duration) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.apartSince.IsZero() {
-		v.apartSince = time.Now()
-	}
-	v.apartUntil = time.Now().Add(d)
+	v.count(n, s, s.history.judge(s.textOf(r), began))
 }
 
 // send makes a call, and notes if it has failed or was late.

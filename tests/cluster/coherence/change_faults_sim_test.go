@@ -102,7 +102,7 @@ func TestSimUnseenCommitIsLogged(t *testing.T) {
 	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
-		s.Change = harness.LogTo(&log)
+		s.Change = harness.EachSideServes(harness.LogTo(&log))
 		nodes := s.Cluster(3)
 		rows := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "rows", cluster.Options[int]{ChangeTimeout: changeTimeout})
 		expectWarnings := func(node, want int) {

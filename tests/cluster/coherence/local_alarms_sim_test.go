@@ -24,10 +24,15 @@ type alarms struct {
 }
 
 func withAlarms(t *testing.T, seed uint64, nodes int, story func(*alarms)) {
+	withAlarmsAnd(t, seed, nodes, 0, story)
+}
+
+func withAlarmsAnd(t *testing.T, seed uint64, nodes int, patience time.Duration, story func(*alarms)) {
 	slow.Test(t)
 	harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 		x := &alarms{Simulation: s, rows: make(map[*harness.SimNode]*localCache)}
-		s.Quiet, s.Change = true, harness.LogTo(&x.log)
+		s.Quiet = true
+		s.Change = func(c *cluster.Config) { c.Logger, c.Patience = x.log.Logger(), patience }
 		for i := range nodes {
 			x.nodes = append(x.nodes, x.start(fmt.Sprint("old", i)))
 		}
@@ -56,7 +61,7 @@ func (x *alarms) warningsAfterCommits(nodes []*harness.SimNode) int {
 
 func TestSimReplacedReplicasAreNoPartition(t *testing.T) {
 	for _, withHost := range []bool{false, true} {
-		withAlarms(t, 1, 3, func(x *alarms) {
+		withAlarmsAnd(t, 1, 3, -1, func(x *alarms) {
 			for i := range 6 {
 				x.Crash(withHost, x.nodes[i%3])
 				x.Agreed()
@@ -78,7 +83,7 @@ func TestSimReplacedReplicasAreNoPartition(t *testing.T) {
 
 func TestSimEachReplicaWithoutAMajorityWarns(t *testing.T) {
 	for _, c := range []struct{ nodes, apart, warnings int }{{5, 2, 2}, {4, 2, 4}, {12, 6, 12}} {
-		withAlarms(t, 1, c.nodes, func(x *alarms) {
+		withAlarmsAnd(t, 1, c.nodes, -1, func(x *alarms) {
 			one, other := x.nodes[:c.apart], x.nodes[c.apart:]
 			x.Net.Split(harness.HostsOf(one), harness.HostsOf(other), sim.BlackHole)
 			x.Apart(one, other)

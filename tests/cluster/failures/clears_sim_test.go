@@ -22,7 +22,7 @@ func TestSimSplitClears(t *testing.T) {
 		for _, b := range []int{0, 1} {
 			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 				s.Near = -1
-				s.Change = harness.Backups(b)
+				s.Change = harness.EachSideServes(harness.Backups(b))
 				nodes := s.Cluster(6)
 				s.Settled()
 				ctx := context.Background()

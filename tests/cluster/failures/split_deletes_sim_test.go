@@ -19,7 +19,7 @@ func TestSimSplitWritesAtTheSameTime(t *testing.T) {
 	slow.Long(t)
 	const keys = 100
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		s.Change = harness.Backups(1)
+		s.Change = harness.EachSideServes(harness.Backups(1))
 		nodes := s.Cluster(4)
 		s.Settled()
 		s.Net.Split(harness.HostsOf(nodes[:2]), harness.HostsOf(nodes[2:]), sim.BlackHole)
@@ -115,7 +115,7 @@ func deletedApart(t *testing.T, then func(s *harness.Simulation, a, b []*harness
 	t.Helper()
 	slow.Long(t)
 	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
-		s.Change, s.Near = harness.Backups(0), -1
+		s.Change, s.Near = harness.EachSideServes(harness.Backups(0)), -1
 		nodes, ctx := s.Cluster(4), context.Background()
 		s.Settled()
 		for i := range 60 {

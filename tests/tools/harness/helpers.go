@@ -195,3 +195,13 @@ func KeysWithTag[V any](ctx context.Context, c *cluster.Cache[V], tag string) (k
 	}
 	return keys, nil
 }
+
+// EachSideServes adds a negative Patience to a change of the Config, which may be nil. So no side of a partition needs a quorum.
+func EachSideServes(change func(*cluster.Config)) func(*cluster.Config) {
+	return func(c *cluster.Config) {
+		if change != nil {
+			change(c)
+		}
+		c.Patience = -1
+	}
+}

@@ -61,7 +61,7 @@ func (all *Changes) warnIfCutOff() {
 	}
 	if silent := all.cfg.Members.CountLostTogether(); silent >= max(len(v.Holders), 1) {
 		all.cfg.Log.Warn("cluster: Change commits while this replica may be cut off: the silent members keep their old values, "+
-			"also after it is replaced. Use a quorum or the outbox", "silent", silent, "members", len(v.Holders))
+			"also after it is replaced. Use Patience, Fence or the outbox", "silent", silent, "members", len(v.Holders))
 	}
 }
 
