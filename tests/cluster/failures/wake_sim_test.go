@@ -62,7 +62,7 @@ func TestSimFrozenNodeIsNotMissed(t *testing.T) {
 	harness.Simulate(t, 49, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		s.Near = -1
-		nodes := s.Cluster(4)
+		nodes := s.Cluster(5)
 		s.Settled()
 		keys := s.OwnedBy(nodes[0], "c", 40)
 		nodes[0].Freeze()
@@ -105,6 +105,7 @@ func frozenAlone(t *testing.T, noticesLater time.Duration) {
 	const count = 100
 	harness.Simulate(t, 47, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
+		s.Change = harness.EachSideServes(nil)
 		nodes := s.Cluster(2)
 		s.Settled()
 		nodes[1].Freeze()
