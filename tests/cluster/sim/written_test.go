@@ -178,7 +178,7 @@ func TestSimDemandsCanFail(t *testing.T) {
 	for what, text := range map[string]string{
 		lost:     "demand no-lost-entry; backups 0; kill a",
 		lastWins: "demand last-write-wins; backups 0; kill a",
-		stale:    "demand no-stale-read; partition a; expect settled a; expect settled b; write a; read b",
+		stale:    "demand no-stale-read; partition a rejecting; expect settled a; expect settled b; write a; read b",
 		deployed: "demand deploys-succeed; patience 1m; pause a; leave b; 25s",
 		expected: "partition a; 5s; expect settled within=1s",
 	} {

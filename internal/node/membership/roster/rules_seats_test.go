@@ -34,6 +34,12 @@ var seatRules = map[string]func(*Quorum) bool{
 		q.losses.lose(fellSilent, 'c', 'd', 'e')
 		return !q.goesOnWith('f', 'g', 'h')
 	},
+	"replaces-silent-voter": func(q *Quorum) bool {
+		q.outwait('d', 'e')
+		silent := q.members.others['c']
+		silent.watch.silent, silent.watch.unsteadyFor, silent.lease.answeredAt = time.Second, time.Second, 0
+		return !q.goesOnWith('f', 'g', 'h')
+	},
 	"voteless-return-is-replacement": func(q *Quorum) bool {
 		q.outwait('c', 'd', 'e')
 		returned := q.members.list('h', Active, nonvoter)

@@ -49,7 +49,8 @@ func (w *world) lookUp(i int) {
 	w.nodes[i].Quorum.Listed(listing)
 }
 
-// checkOneSide excepts only a firewall that rejects connections, and the rules of older members.
+// checkOneSide excepts a firewall that rejects connections, the rules of older members, and a side that joiners may have
+// brought to its full size after the patience.
 func (w *world) checkOneSide() {
 	if w.refusedAlive || w.older {
 		return
@@ -63,7 +64,8 @@ func (w *world) checkOneSide() {
 	}
 	for i := range serving.all() {
 		for j := range serving.all() {
-			if w.nodes[i].members&w.nodes[j].members == 0 {
+			mayBeRestored := w.outwaits && (w.nodes[i].members|w.nodes[j].members)>>w.founders != 0
+			if w.nodes[i].members&w.nodes[j].members == 0 && !mayBeRestored {
 				w.fail(twoSides)
 			}
 		}
