@@ -164,7 +164,7 @@ func TestMostMembersAreSilent(t *testing.T) {
 		resume := s.pause("b", "c")
 		defer resume()
 		time.Sleep(10 * time.Second)
-		s.matches(s.expect(health.Red, "no_quorum", "member_silent").Evidence, "a waits for b and c, with a patience of 2m0s")
+		s.matches(s.expect(health.Red, "no_quorum", "member_silent").Evidence, "a misses 2 of 3 members: b and c")
 		s.alerts("critical NoQuorum", "warning MemberSilent")
 		resume()
 		s.expect(health.Green)
@@ -363,13 +363,13 @@ func TestOverloadAlerts(t *testing.T) {
 	})
 }
 
-// The nodes b and c are paused for longer than the patience. The verdict must agree with what the users find afterwards.
+// The nodes b and c are paused, and a goes on without them. The verdict must agree with what the users find afterwards.
 func TestLossEndsOnlyIfTheEntriesAreBack(t *testing.T) {
 	slow.Long(t)
 	for name, pages := range map[string]int{"all are back": 0, "a full node drops them in the merge": 8000} {
 		t.Run(name, func(t *testing.T) {
 			incident(t, func(s *site) {
-				s.Change = func(c *cluster.Config) { c.Patience, c.Memory = 10*time.Second, 5<<20 }
+				s.Change = func(c *cluster.Config) { c.Patience, c.Memory = -1, 5<<20 }
 				s.startFilled()
 				resume := s.pause("b", "c")
 				defer resume()

@@ -157,6 +157,7 @@ var stories = map[string]func(*world){
 		w.expect("clears", w.clears(), 0)
 	},
 	"a partition during a removal": func(w *world) {
+		w.Change = harness.EachSideServes(w.Change)
 		a, _, c := w.three()
 		for _, r := range w.all[1:] {
 			r.db.down.Store(true)

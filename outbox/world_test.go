@@ -146,7 +146,7 @@ func (w *world) three() (a, b, c *replica) {
 	return a, b, c
 }
 
-// cutOff returns when a replica serves on its own.
+// cutOff returns when a replica has dropped the others.
 func (w *world) cutOff(r *replica) {
 	w.Isolate(r.SimNode)
 	time.Sleep(cluster.DefaultPatience + 5*time.Second)

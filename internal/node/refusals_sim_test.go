@@ -62,9 +62,9 @@ func TestSimNoRefusalAfterTrouble(t *testing.T) {
 				s.Change = func(c *cluster.Config) { c.Fence = tt.fence }
 				nodes := s.Cluster(tt.nodes)
 				s.BackedUp(1)
-				c := harness.KeepingDeleted(t, nodes[1], "sessions")
+				c := harness.KeepingDeleted(t, nodes[0], "sessions")
 				deleteKeys(t, c, "before", 50)
-				end := tt.begin(s, nodes[0])
+				end := tt.begin(s, nodes[1])
 				time.Sleep(20 * time.Second)
 				deleteKeys(t, c, "during", 50)
 				end()

@@ -36,6 +36,9 @@ func (x mergeStory) tell(t *testing.T, open kind, expectsErrors bool) (found []s
 		s.Change = func(c *cluster.Config) {
 			harness.Backups(x.backups)(c)
 			c.Fence = x.fence
+			if x.fence == 0 { // both sides serve
+				c.Patience = -1
+			}
 		}
 		p := &partition{site{Simulation: s, t: t, ctx: context.Background(), nodes: s.Cluster(x.nodes)}, open}
 		p.a, p.b = p.storeOn(p.nodes[0]), p.storeOn(p.nodes[x.nodes-1])

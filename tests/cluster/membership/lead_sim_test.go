@@ -23,6 +23,9 @@ func TestSimRightClocksAfterHundredsOfDepartures(t *testing.T) {
 				s.Change = func(c *cluster.Config) {
 					c.Fence, c.Logger = fence, log.Logger()
 					c.Backups = -1 // this halves the test's time
+					if fence == 0 {
+						c.Patience = -1 // hosts lose power so often that the rest would be no quorum
+					}
 				}
 				s.Cluster(3)
 				var most time.Duration

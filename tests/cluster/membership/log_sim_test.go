@@ -67,7 +67,7 @@ level=INFO msg="cluster: member joined" member=n2 members=3
 			`level=WARN msg="cluster: too few members answer`,
 			`level=WARN msg="cluster: no connection to a member: calls that need it fail" member=n2`,
 			`level=WARN msg="cluster: no connection to a member: calls that need it fail" member=n3`,
-			`level=INFO msg="cluster: serving again`,
+			`level=WARN msg="cluster: still no quorum`,
 			`level=WARN msg="cluster: alone: lost n2 and n3 of 3 members"` + "\n",
 		} {
 			if n := bytes.Count([]byte(got), []byte(line)); n != 1 {

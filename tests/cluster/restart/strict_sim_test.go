@@ -42,7 +42,7 @@ func pausedDuringStop(leaveTime time.Duration) func(s *site, m ...*machine) {
 var strictStories = map[string]story{
 	"one is paused while the others stop": {3, nil, pausedDuringStop(10 * time.Second)},
 	"the same, and they have little time": {3, nil, pausedDuringStop(3 * time.Second)},
-	"sessions were ended while it was away": {2, noBackups, func(s *site, m ...*machine) {
+	"sessions were ended while it was away": {2, harness.EachSideServes(noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.tagFirst(m[0], 20, "ada")
 		s.stopCutOff(m)
@@ -60,7 +60,7 @@ var strictStories = map[string]story{
 		s.start(m[:2]...)
 		s.lacks(20, m[0])
 	}},
-	"a node without a folder outlasts both sides": {3, nil, func(s *site, m ...*machine) {
+	"a node without a folder outlasts both sides": {3, harness.EachSideServes(nil), func(s *site, m ...*machine) {
 		m[2].change = noFolder
 		s.filled(m...)
 		s.cutOff(sim.BlackHole, m[:1], m[1:]...)

@@ -56,6 +56,7 @@ func allSearches() []bounds {
 		name := b.name
 		for _, b.farewell = range []farewell{byWord, early, late, vanishing} {
 			b.name = name + ", " + string(b.farewell)
+			b.lookups = b.farewell == vanishing // nothing else tells a node that was away of the end
 			list = append(list, b)
 		}
 	}

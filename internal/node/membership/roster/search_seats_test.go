@@ -52,7 +52,7 @@ func (w *world) lookUp(i int) {
 // checkOneSide excepts a firewall that rejects connections, the rules of older members, and a side that joiners may have
 // brought to its full size after the patience.
 func (w *world) checkOneSide() {
-	if w.refusedAlive || w.older {
+	if w.refusedAlive || w.older || w.shiftsInDeploy() {
 		return
 	}
 	var serving nodeSet

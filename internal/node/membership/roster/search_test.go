@@ -139,9 +139,15 @@ func (w *world) choices(i int) string {
 
 func (w *world) enter(conditions string) {
 	w.enteredAt = w.now
+	var cut nodeSet
 	for i, c := range []condition(conditions) {
 		w.change(i, c)
+		if c == cutOff || c == leavingCutOff {
+			cut.add(i)
+		}
 	}
+	w.shifted = w.shifted || cut != 0 && w.lastCut != 0 && cut != w.lastCut
+	w.lastCut = cut
 }
 
 // search yields each schedule with the invariant that it breaks, or with "".
