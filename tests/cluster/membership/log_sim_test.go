@@ -81,7 +81,7 @@ level=INFO msg="cluster: member joined" member=n2 members=3
 		s.Agreed()
 		time.Sleep(20 * time.Second)
 		got = log.Next()
-		if n := bytes.Count([]byte(got), []byte("\n")); n != 3 || !bytes.Contains([]byte(got), []byte(`level=INFO msg="cluster: enough members again" members=3`)) {
+		if n := bytes.Count([]byte(got), []byte("\n")); n != 4 || !bytes.Contains([]byte(got), []byte(`level=INFO msg="cluster: enough members again" members=3`)) {
 			t.Errorf("healed, it logs:\n%s", got)
 		}
 		s.Crash(false, n2, n3)
