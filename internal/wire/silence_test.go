@@ -78,23 +78,28 @@ func TestStalledPeer(t *testing.T) {
 	})
 }
 
-// The accepting side notices too.
+// The accepting side notices too. It waits longer for the first bytes, which take a whole round trip.
 func TestSilentDialer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		serve(t, p, Config{}, echo)
-		nc, err := p.dial(context.Background(), "", "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer nc.Close()
-		rawOpen(t, nc, opening{maxFrame: DefaultMaxFrame})
-		begin := time.Now()
-		swallow(nc)
-		if took := time.Since(begin); took < MaxSilence || took > MaxSilence+MaxSilence/4 {
-			t.Errorf("ended after %v", took)
-		}
-	})
+	for speaksOnce, limit := range map[bool]time.Duration{true: MaxSilence, false: HandshakeTimeout - MaxSilence/4} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPipes()
+			serve(t, p, Config{}, echo)
+			nc, err := p.dial(context.Background(), "", "")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer nc.Close()
+			rawOpen(t, nc, opening{maxFrame: DefaultMaxFrame})
+			begin := time.Now()
+			if speaksOnce {
+				_, _ = nc.Write([]byte{0}) // a frame begins
+			}
+			swallow(nc)
+			if took := time.Since(begin); took < limit || took > limit+MaxSilence/4 {
+				t.Errorf("ended after %v, want %v", took, limit)
+			}
+		})
+	}
 }
 
 // A peer is not silent if it only has nothing to say, or takes long to answer.

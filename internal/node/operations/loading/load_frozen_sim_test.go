@@ -192,7 +192,7 @@ func TestSimLoadWithoutOwner(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		s.Settled()
-		owner, c := nodes[0], nodes[1].C
+		owner, c := nodes[1], nodes[0].C
 		key := s.OwnedBy(owner, "c", 1)[0]
 		var runs atomic.Int64
 		load := func(context.Context) ([]byte, error) {
