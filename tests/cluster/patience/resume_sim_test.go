@@ -16,13 +16,13 @@ var two = shape{nodes: 2, backups: 1}
 func TestSimWriterDiesDuringThePause(t *testing.T) { eachSeed(t, two, writerDies) }
 
 func writerDies(tr *trial) {
-	tr.pause(0)
-	tr.writeAll(1, "")
-	tr.Kill(tr.nodes[1])
-	tr.resume(0)
+	tr.pause(1)
+	tr.writeAll(0, "")
+	tr.Kill(tr.nodes[0])
+	tr.resume(1)
 	time.Sleep(recovery)
-	tr.readAll(0)
-	if tr.nodes[0].Stats().SlotsLost == 0 {
+	tr.readAll(1)
+	if tr.nodes[1].Stats().SlotsLost == 0 {
 		tr.Errorf("no loss is counted")
 	}
 }
