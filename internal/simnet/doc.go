@@ -6,7 +6,7 @@
 //
 // Between two hosts there are two routes, one for each direction. A [Link] sets the
 // latency, loss, bandwidth and cut of one route. A test can also kill, freeze and thaw a
-// process, take a host's power, and restart it under another address.
+// process, take a host's power, remove it like a pod, and restart it under another address.
 //
 // # What is like a real network
 //

@@ -52,6 +52,21 @@ func (h *Host) Crash() {
 	h.terminate()
 }
 
+// Remove ends the host as a pod ends. The kernel closes the streams of its processes, and then
+// the address answers nothing. So what is lost on its way to a peer is not sent again.
+func (h *Host) Remove() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	for _, p := range h.processes {
+		for _, c := range slices.Clone(p.conns) {
+			c.close()
+		}
+		p.conns = nil // or terminate would take back what they have sent
+	}
+	h.powered = false
+	h.terminate()
+}
+
 // terminate ends all processes without telling their peers.
 func (h *Host) terminate() {
 	for len(h.processes) > 0 {

@@ -3,6 +3,7 @@ package simnet
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"syscall"
@@ -33,6 +34,34 @@ func TestKill(t *testing.T) {
 		}
 		next := b.host.Process()
 		connect(t, a, next)
+	})
+}
+
+func TestRemove(t *testing.T) {
+	simulated(t, Link{Latency: lat}, func(t *testing.T, _ *Network, a, b *Process) {
+		x, y := connect(t, a, b)
+		unread, _ := connect(t, a, b)
+		write(t, unread, "nobody reads this")
+		time.Sleep(2 * lat)
+		write(t, y, "arrives")
+		b.host.Remove()
+		read(t, x, "arrives")
+		fails(t, x, io.EOF)
+		fails(t, unread, syscall.ECONNRESET)
+		if _, err := dialErr(a, addrB, 5*time.Second); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("dialling a removed host: %v", err)
+		}
+	})
+}
+
+func TestRemovedHostSendsNothingAgain(t *testing.T) {
+	simulated(t, Link{Latency: lat}, func(t *testing.T, n *Network, a, b *Process) {
+		x, _ := connect(t, a, b)
+		n.Cut("b", "a", BlackHole)
+		b.host.Remove()
+		time.Sleep(time.Second)
+		n.Heal()
+		fails(t, x, syscall.ETIMEDOUT)
 	})
 }
 

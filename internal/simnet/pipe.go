@@ -115,6 +115,10 @@ func (c *conn) arrive(segments int) {
 // stall stops the pipe for a while. Then it sends the queue again.
 func (c *conn) stall() {
 	p := &c.out
+	if !c.proc.alive { // see Host.Remove
+		p.drop()
+		return
+	}
 	p.resendWait = min(max(2*p.resendWait, firstResend), lastResend)
 	p.stalled, p.unsent = true, 0
 	p.epoch++

@@ -167,6 +167,11 @@ func (c *conn) Close() error {
 	if c.closed {
 		return c.opError("close", net.ErrClosed)
 	}
+	c.close()
+	return nil
+}
+
+func (c *conn) close() {
 	c.closed = true
 	switch {
 	case c.err != nil:
@@ -177,7 +182,6 @@ func (c *conn) Close() error {
 	}
 	c.forgetIfDone()
 	c.notify()
-	return nil
 }
 
 // forgetIfDone removes a closed side from its process when it has nothing left to send.
