@@ -52,19 +52,30 @@ func (w *world) awaitMembers(s step) error {
 	})(w, s)
 }
 
-func (w *world) keepsQuorum(s step) error {
+func (w *world) keepsQuorum(s step) error { return w.holdsThroughout(s, hasQuorum) }
+func (w *world) lacksQuorum(s step) error { return w.holdsThroughout(s, hasNoQuorum) }
+
+// holdsThroughout repeats a check on the step's nodes for its duration.
+func (w *world) holdsThroughout(s step, check func(*world, *process) error) error {
 	var err error
-	isLost := func() bool {
-		err = onEach(hasQuorum)(w, s)
+	fails := func() bool {
+		err = onEach(check)(w, s)
 		return err != nil
 	}
-	await(s.time, isLost)
+	await(s.time, fails)
 	return err
 }
 
 func hasQuorum(_ *world, p *process) error {
 	if !p.parts.Authority.MayAnswer() {
 		return errors.New("it may not answer")
+	}
+	return nil
+}
+
+func hasNoQuorum(_ *world, p *process) error {
+	if p.parts.Authority.MayAnswer() {
+		return errors.New("it may answer")
 	}
 	return nil
 }

@@ -123,7 +123,7 @@ func hasOverlap(p plan) bool {
 	away := 0
 	for _, s := range p {
 		switch s.verb {
-		case "pause", "partition", "kill", "poweroff":
+		case "pause", "partition", "kill", "poweroff", "remove":
 			if away > 0 {
 				return true
 			}

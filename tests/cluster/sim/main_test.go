@@ -20,9 +20,11 @@
 //	written_test.go     plays the plans in testdata
 //	draw_test.go        draws a plan from a seed
 //	draw_usual_test.go  draws what users run, and the faults that the guarantees cover
+//	draw_pods_test.go   adds the ends of pods and wrong lookups to a drawn plan
 //	world_test.go       one run, from its start to its verdict
 //	processes_test.go   starts, pauses and ends the nodes
 //	network_test.go     the faults of links
+//	lookups_test.go     what Discover returns, and its faults
 //	monitor_test.go     notes when the cluster splits, and when it is whole again
 //	exceptions_test.go  says when docs/guarantees.md does not promise something
 //	excuses_test.go     tests that those exceptions end where the guarantees do

@@ -27,8 +27,13 @@ func (w *world) playStep(s step) {
 	}
 }
 
-func killBy(how kind) fault {
-	return onProcesses(func(w *world, p *process) { w.kill(p, how) })
+func killBy(end func(*world, *process)) fault {
+	return func(w *world, s step) {
+		for _, p := range w.runningOn(s.hosts...) {
+			w.locked(func() { p.staysListed = s.has("listed") })
+			end(w, p)
+		}
+	}
 }
 
 func onProcesses(do func(*world, *process)) func(*world, step) {

@@ -77,11 +77,11 @@ func (w *world) doom(p *process, after time.Duration) (spare func()) {
 		steps.Store(1 + r.Int64N(24))
 		return p.watchDisk(func(string) {
 			if steps.Add(-1) == 0 {
-				w.kill(p, crash)
+				w.crash(p)
 			}
 		})
 	case 1:
-		timer := time.AfterFunc(after+harness.Between(r, 100*time.Microsecond, 2*time.Second), func() { w.kill(p, crash) })
+		timer := time.AfterFunc(after+harness.Between(r, 100*time.Microsecond, 2*time.Second), func() { w.crash(p) })
 		return func() { timer.Stop() }
 	}
 	return func() {}
@@ -100,7 +100,7 @@ func (w *world) bootAndKillOthers(s step) error {
 			return
 		}
 		for _, victim := range victims {
-			time.AfterFunc(s.time, func() { w.kill(victim, crash) })
+			time.AfterFunc(s.time, func() { w.crash(victim) })
 		}
 	})()
 	return w.awaitStart(p)

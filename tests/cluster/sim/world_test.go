@@ -39,6 +39,7 @@ type world struct {
 	processes   []*process // all that there ever were
 	addresses   int
 	outsiders   []string // the gossip addresses of misconfigured nodes
+	lookup      lookup   // of the processes that have none of their own; nil: it is right
 	linkFaults  []*linkFault
 	incidents   []*incident
 	split       *incident // the present one, or nil
