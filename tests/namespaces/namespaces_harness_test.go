@@ -28,6 +28,7 @@ type lan struct {
 type namespace struct {
 	*lan
 	name string
+	port string // of a host: its interface on the bridge
 }
 
 var namespaceCount atomic.Int32
@@ -70,7 +71,7 @@ func newLAN(t *testing.T, program string) *lan {
 }
 
 func (l *lan) namespace() *namespace {
-	ns := &namespace{l, fmt.Sprintf("pcaddr%d-%d", os.Getpid(), namespaceCount.Add(1))}
+	ns := &namespace{lan: l, name: fmt.Sprintf("pcaddr%d-%d", os.Getpid(), namespaceCount.Add(1))}
 	mustRun(l.t, "", "ip", "netns", "add", ns.name)
 	l.t.Cleanup(func() { mustRun(l.t, "", "ip", "netns", "del", ns.name) })
 	ns.ip("link set lo up")
@@ -82,9 +83,9 @@ func (l *lan) namespace() *namespace {
 func (l *lan) host(addrs ...string) *namespace {
 	h := l.namespace()
 	h.device("docker0", "172.17.0.1/16")
-	port := fmt.Sprint("port", namespaceCount.Add(1))
-	h.ip("link add eth0 up type veth peer name " + port + " netns " + l.bridge.name)
-	l.bridge.ip("link set " + port + " master lan up")
+	h.port = fmt.Sprint("port", namespaceCount.Add(1))
+	h.ip("link add eth0 up type veth peer name " + h.port + " netns " + l.bridge.name)
+	l.bridge.ip("link set " + h.port + " master lan up")
 	h.addrs("eth0", addrs...)
 	return h
 }
@@ -131,6 +132,7 @@ func (ns *namespace) etc(file, text string) {
 // nodeProcess is a running testdata/node.
 type nodeProcess struct {
 	t       *testing.T
+	process *os.Process
 	input   io.Writer
 	answers *bufio.Scanner
 	log     harness.NodeLog
@@ -163,6 +165,7 @@ func (ns *namespace) launch(program string, settings map[string]any) *nodeProces
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	p.process = cmd.Process
 	t.Cleanup(func() {
 		_ = cmd.Wait() // it was killed
 		if t.Failed() {
