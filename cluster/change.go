@@ -74,7 +74,7 @@ func (c *Cache[V]) ForKeys(keys ...string) Target { return newTarget(c.cache.Cor
 
 // ForTags returns a target for the values that have one of the tags before the commit. Change removes them as
 // [Cache.InvalidateTags] does, so it waits for every member. Only tags from Options.Tags and KeyTags protect a loaded
-// value.
+// value. So Change fails in a loading cache without these options, unless it also names keys of that cache.
 func (c *Cache[V]) ForTags(tags ...string) Target { return newTarget(c.cache.Core().ForTags(tags...)) }
 
 // ForAll returns a target for the whole cache. Change removes its values as [Cache.Clear] does, so it waits for every

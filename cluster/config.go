@@ -141,10 +141,10 @@ type Config struct {
 	// it keeps none. By default a copy stays until its entry changes, for an hour at most. It stays for DefaultNearTTL if
 	// its cache is often written. If a node that has a copy does not answer, a Set waits for Failover at most.
 	NearTTL time.Duration
-	// RequestTimeout limits a call, or each batch of a call with many keys or tags, in addition to its context. Default 1 s.
-	// Update, Edit, Wait, Watch and callers with a loader wait as long as their contexts allow. Change waits for a failover
-	// and for its commit. A local cache's Delete, InvalidateTags and Clear have 8 s, or Failover plus 2 s if that is longer.
-	// A shared cache can give its calls more time: see Options.WriteTimeout and Options.WaitForFailover.
+	// RequestTimeout limits the reads and writes of your shared caches, or each batch of a call with many keys, in addition to
+	// their contexts. By default they wait for a failover: 8 s, or Failover plus 2 s if that is longer. Invalidations, Change, the
+	// session stores, locks and the Redis listener wait for it in any case. Update, Edit, Wait, Watch and callers with a loader
+	// wait as long as their contexts allow. Other requests, such as those of package pubsub, have DefaultRequestTimeout by default.
 	RequestTimeout time.Duration
 	// JoinWait is how long a node that finds no active member waits before it starts
 	// alone, or a Client before it gives up. Default 2 s. Without Join and Discover it does not wait.
@@ -219,7 +219,7 @@ type Config struct {
 	seams
 }
 
-// withDefaults returns c with every default filled in, or what is wrong with
+// withDefaults returns c with every default but RequestTimeout filled in, or what is wrong with
 // it.
 func (c Config) withDefaults() (Config, error) {
 	if c.Name == "" {
@@ -304,7 +304,6 @@ func (c Config) sizes() (Config, error) {
 	}
 	c.Patience = cmp.Or(c.Patience, DefaultPatience)
 	c.Memory = cmp.Or(c.Memory, DefaultMemory)
-	c.RequestTimeout = cmp.Or(c.RequestTimeout, DefaultRequestTimeout)
 	c.JoinWait = cmp.Or(c.JoinWait, DefaultJoinWait)
 	c.MinMembers = cmp.Or(c.MinMembers, 1)
 	c.MaxValue = cmp.Or(c.MaxValue, DefaultMaxValue)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -43,7 +44,8 @@ func (c Config) forNode() node.Config {
 		Memory:         c.Memory,
 		MaxValue:       c.MaxValue,
 		NearTTL:        c.NearTTL,
-		RequestTimeout: c.RequestTimeout,
+		RequestTimeout: cmp.Or(c.RequestTimeout, DefaultRequestTimeout),
+		LimitsCalls:    c.RequestTimeout != 0,
 		JoinWait:       c.JoinWait,
 		Failover:       c.Failover,
 		Patience:       c.Patience,

@@ -35,11 +35,11 @@ func Example() {
 	}()
 
 	type user struct{ Name string }
-	onA, err := cluster.NewCache(a, "users", cluster.Options[user]{TTL: time.Hour, WaitForFailover: true})
+	onA, err := cluster.NewCache(a, "users", cluster.Options[user]{TTL: time.Hour})
 	if err != nil {
 		log.Panic(err)
 	}
-	onB, err := cluster.NewCache(b, "users", cluster.Options[user]{TTL: time.Hour, WaitForFailover: true})
+	onB, err := cluster.NewCache(b, "users", cluster.Options[user]{TTL: time.Hour})
 	if err != nil {
 		log.Panic(err)
 	}
@@ -231,7 +231,7 @@ func ExampleCache_Update() {
 	defer end()
 	for _, article := range []string{"shoes", "hat"} {
 		_, err := carts.Update(ctx, "42", func(old []string, _ bool) ([]string, error) {
-			return append(old[:len(old):len(old)], article), nil // a new slice: the old one is shared
+			return append(old, article), nil
 		})
 		if err != nil {
 			log.Panic(err)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Handle registers f to answer [Node.Ask] for a service on this member. Each request has its own goroutine, and a
@@ -33,6 +34,8 @@ func (n *Node) MaxValue() int {
 // Delete is [Cache.Delete] for tools that have not opened the cache. It may return [ErrNotFound] if the key has no
 // value.
 func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
+	ctx, cancel := requestctx.Outlast(ctx)
+	defer cancel()
 	return node.Of(n).Delete(ctx, cacheName, key)
 }
 

@@ -13,7 +13,7 @@ import (
 
 // Pause stops a node as SIGSTOP or a long garbage collection does. Its connections stay open, and it answers
 // nothing, so the others drop it after a while. Make no calls on it until Resume. It may be closed, or stay paused
-// until the test ends. Set RequestTimeout as the example does, because that of [Start] hides the calls that would fail.
+// until the test ends.
 //
 // The node must come from a Start inside synctest.Test. Pausing a paused node does nothing.
 func Pause(t testing.TB, n *cluster.Node) {

@@ -148,10 +148,10 @@ func TestPauseNeedsABubble(t *testing.T) {
 
 func TestPauseFailsCallsOnlyWithProductionsTimeout(t *testing.T) {
 	slow.Test(t)
-	for _, asInProduction := range []bool{false, true} {
+	for _, isShort := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			nodes := clustertest.Start(t, 3, func(c *cluster.Config) {
-				if asInProduction {
+				if isShort {
 					c.RequestTimeout = cluster.DefaultRequestTimeout
 				}
 			})
@@ -161,8 +161,8 @@ func TestPauseFailsCallsOnlyWithProductionsTimeout(t *testing.T) {
 				key += "k"
 			}
 			clustertest.Pause(t, nodes[2])
-			if err := c.Delete(t.Context(), key); (err != nil) != asInProduction {
-				t.Errorf("with production's timeout %v, Delete returns %v", asInProduction, err)
+			if err := c.Set(t.Context(), key, "v"); (err != nil) != isShort {
+				t.Errorf("with a short timeout %v, Set returns %v", isShort, err)
 			}
 		})
 	}

@@ -27,7 +27,7 @@ import (
 // node serves. The nodes are closed when the test ends.
 //
 // Two settings differ from production's defaults: Memory is 64 MiB, and RequestTimeout is 10 s, so that a busy machine fails
-// no test. That timeout outlasts a failover, so set it as in production to see which calls fail during a [Pause].
+// no test. If production has a shorter RequestTimeout, set that to see which calls fail during a [Pause].
 //
 // Start passes the Config of each node to the change functions before the node starts. To add a node
 // or a client later, call Start again, and set Name and Join there. Inside synctest.Test that is the only way,

@@ -15,12 +15,10 @@ var t *testing.T // stands for the parameter of your test
 // A logout outlasts a replica that hangs, and that replica does not bring the session back.
 func ExamplePause() {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := clustertest.Start(t, 3, func(c *cluster.Config) {
-			c.RequestTimeout = cluster.DefaultRequestTimeout // as in production
-		})
+		nodes := clustertest.Start(t, 3)
 		var sessions []*cluster.Cache[string]
 		for _, node := range nodes {
-			c, err := cluster.NewCache(node, "sessions", cluster.Options[string]{WaitForFailover: true})
+			c, err := cluster.NewCache(node, "sessions", cluster.Options[string]{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -301,3 +301,35 @@ func TestFormats(t *testing.T) {
 		t.Errorf("ID %q, values %v, error %v", id, values, err)
 	}
 }
+
+func TestCookieIsSecureOverHTTPS(t *testing.T) {
+	s := open(t, clustertest.Start(t, 1)[0])
+	for _, c := range []struct {
+		url, header, value string
+		want               bool
+	}{
+		{"http://shop.example", "Accept", "*/*", false},
+		{"https://shop.example", "Accept", "*/*", true},
+		{"http://shop.example", "X-Forwarded-Proto", "http", false},
+		{"http://shop.example", "X-Forwarded-Proto", "HTTPS, http", true},
+		{"http://shop.example", "Forwarded", "for=192.0.2.1;proto=https", true},
+		{"http://shop.example", "Forwarded", "proto=http, proto=https", false},
+	} {
+		r := httptest.NewRequest(http.MethodPost, c.url, nil)
+		r.Header.Set(c.header, c.value)
+		session, err := s.Get(r, "session")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, maxAge := range []int{3600, -1} { // a login and a logout
+			session.Options.MaxAge = maxAge
+			w := httptest.NewRecorder()
+			if err := session.Save(r, w); err != nil {
+				t.Fatal(err)
+			}
+			if got := w.Result().Cookies()[0].Secure; got != c.want {
+				t.Errorf("%+v with MaxAge %d: Secure is %t", c, maxAge, got)
+			}
+		}
+	}
+}

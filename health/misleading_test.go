@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/local"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -24,12 +25,12 @@ func queryUnlessBad(_ context.Context, key string) (string, error) {
 // readers are the ways to read through queryUnlessBad.
 var readers = map[string]func(s *site, n *cluster.Node) (read func(key string)){
 	"Get": func(s *site, n *cluster.Node) func(string) {
-		c, err := cluster.NewCache(n, "rows", cluster.Options[string]{Load: queryUnlessBad})
+		c, err := harness.NewCache(n, "rows", cluster.Options[string]{Load: queryUnlessBad})
 		s.must(err)
 		return func(key string) { _, _ = c.Get(s.T.Context(), key) }
 	},
 	"GetMany": func(s *site, n *cluster.Node) func(string) {
-		c, err := cluster.NewCache(n, "rows", cluster.Options[string]{Load: queryUnlessBad})
+		c, err := harness.NewCache(n, "rows", cluster.Options[string]{Load: queryUnlessBad})
 		s.must(err)
 		return func(key string) { _, _ = c.GetMany(s.T.Context(), []string{key}) }
 	},

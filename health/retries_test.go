@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/scsstore"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -40,16 +41,14 @@ var storiesWithRetries = map[string]func(s *site, n *cluster.Node) func(ctx cont
 		}
 	},
 	"Update": func(s *site, n *cluster.Node) func(context.Context, string) error {
-		c, err := cluster.NewCache(n, "counters", cluster.Options[int]{WriteTimeout: 20 * time.Second})
-		s.must(err)
+		c := harness.Patient(harness.Open(s.T, n, "counters", cluster.Options[int]{}), 20*time.Second)
 		return func(ctx context.Context, key string) error {
 			_, err := c.Update(ctx, key, func(old int, _ bool) (int, error) { return old + 1, nil })
 			return err
 		}
 	},
 	"Edit": func(s *site, n *cluster.Node) func(context.Context, string) error {
-		c, err := cluster.NewCache(n, "counters", cluster.Options[int]{WriteTimeout: 20 * time.Second})
-		s.must(err)
+		c := harness.Patient(harness.Open(s.T, n, "counters", cluster.Options[int]{}), 20*time.Second)
 		return func(ctx context.Context, key string) error {
 			return c.Edit(ctx, key, func(*cluster.Entry[int]) (bool, error) { return false, nil })
 		}
@@ -60,7 +59,7 @@ var storiesWithRetries = map[string]func(s *site, n *cluster.Node) func(ctx cont
 		return store.EndSessions
 	},
 	"a page view that extends a session": func(s *site, n *cluster.Node) func(context.Context, string) error {
-		store, err := scsstore.New(n, scsstore.Options{WriteTimeout: time.Second})
+		store, err := scsstore.New(n, scsstore.Options{})
 		s.must(err)
 		atOnce(func(key string) { s.must(store.Commit(key, []byte("session"), time.Now().Add(time.Hour))) })
 		return func(ctx context.Context, key string) error {

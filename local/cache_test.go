@@ -597,9 +597,8 @@ func TestBadInput(t *testing.T) {
 		if db.version.Load() != 0 {
 			t.Error("a refused Change has run its commit")
 		}
-		_ = c.InvalidateTags(ctx, "a")
-		if log.Count("neither KeyTags nor Tags") != 1 {
-			t.Errorf("the log has:\n%s", &log)
+		if err := c.InvalidateTags(ctx, "a"); err == nil || !strings.Contains(err.Error(), "KeyTags or Tags") {
+			t.Errorf("InvalidateTags without tags returns %v", err)
 		}
 
 		words := open(t, n, local.Options[string, int]{Load: func(ctx context.Context, _ string) (int, error) { return db.load(ctx, 1) }})

@@ -28,11 +28,7 @@ func Example_nightlyJob() {
 	if err != nil {
 		log.Panic(err)
 	}
-	done, err := cluster.NewCache(node, "jobs-done", cluster.Options[bool]{
-		TTL:             48 * time.Hour,
-		NeverEvict:      true,
-		WaitForFailover: true, // outlasts a replica that hangs
-	})
+	done, err := cluster.NewCache(node, "jobs-done", cluster.Options[bool]{TTL: 48 * time.Hour, NeverEvict: true})
 	if err != nil {
 		log.Panic(err)
 	}
@@ -72,5 +68,5 @@ func runOnce(ctx context.Context, locks *lock.Locker, done *cluster.Cache[bool],
 	if err := job(held.Context()); err != nil {
 		return err
 	}
-	return done.Set(context.WithoutCancel(ctx), name, true)
+	return done.Set(held.Context(), name, true)
 }

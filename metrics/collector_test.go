@@ -22,7 +22,8 @@ func gathered(t *testing.T) (*prometheus.Registry, map[string][]string) {
 	ctx := context.Background()
 	nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.Backups = -1 })
 	users, err := cluster.NewCache(nodes[0], "users", cluster.Options[string]{
-		Load: func(context.Context, string) (string, error) { return "v", nil },
+		Load:        func(context.Context, string) (string, error) { return "v", nil },
+		LoadContext: func(context.Context) context.Context { return context.Background() },
 	})
 	if err != nil {
 		t.Fatal(err)

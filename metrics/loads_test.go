@@ -18,6 +18,7 @@ func TestMissesAndLoads(t *testing.T) {
 		n := harness.StartNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 4<<20, 512<<10 })[0]
 		pages, err := cluster.NewCache(n, "pages", cluster.Options[[]byte]{
 			ChangeTimeout: time.Second,
+			LoadContext:   func(context.Context) context.Context { return context.Background() },
 			Load: func(context.Context, string) ([]byte, error) {
 				time.Sleep(time.Second / 4)
 				return make([]byte, 100_000), nil

@@ -67,7 +67,7 @@ func (s *Server) removeOldValues(ctx context.Context, r *layout.Record, own layo
 		d := s.databases[place.DB]()
 		space := d.Find([]byte(place.Prefix))
 		if whole, part := r.Stale(place); whole {
-			err = space.Cache.Clear(ctx)
+			err = space.Core().Clear(ctx)
 		} else if part {
 			err = d.Purge(ctx, space, func(key []byte) bool { return moved.Has(place.DB, key) })
 		}

@@ -257,7 +257,7 @@ func timeToLiveEverywhere(t *testing.T, nodes []*cluster.Node) {
 	}
 }
 
-// On a closed node every call fails. Get and Set log that, and Delete and Clear return it.
+// On a closed node every call fails. Get logs that, and the others return it.
 func failuresOverNodes(t *testing.T, nodes []*cluster.Node) {
 	ctx := context.Background()
 	var log bytes.Buffer
@@ -270,26 +270,20 @@ func failuresOverNodes(t *testing.T, nodes []*cluster.Node) {
 	mustSet(t, c, CachedSession{Token: token})
 	mustFind(t, c, token)
 	big := CachedSession{Token: "big", AuthenticationStrategy: strings.Repeat("x", cluster.DefaultMaxValue)}
-	mustSet(t, c, big)
-	if err := c.Store(ctx, big); !errors.Is(err, cluster.ErrTooLarge) {
-		t.Errorf("Store of a large session: %v", err)
+	if err := c.Set(ctx, big); !errors.Is(err, cluster.ErrTooLarge) {
+		t.Errorf("Set of a large session: %v", err)
 	}
-	if n := strings.Count(log.String(), "level=WARN"); n != 1 {
-		t.Errorf("logged %d failures: %s", n, log.String())
-	}
-	log.Reset()
 	if err := nodes[2].Leave(ctx); err != nil {
 		t.Fatal(err)
 	}
-	mustSet(t, c, CachedSession{Token: token})
 	mustMiss(t, c, token)
-	if n := strings.Count(log.String(), "level=WARN"); n != 2 || strings.Contains(log.String(), token) {
+	if n := strings.Count(log.String(), "level=WARN"); n != 1 || strings.Contains(log.String(), token) {
 		t.Errorf("logged %d failures: %s", n, log.String())
 	}
 	log.Reset()
 	_, _, lookup := c.Lookup(ctx, token)
 	for call, err := range map[string]error{
-		"set": c.Store(ctx, CachedSession{Token: token}), "get": lookup, "delete": c.Delete(ctx, token), "clear": c.Clear(ctx),
+		"set": c.Set(ctx, CachedSession{Token: token}), "get": lookup, "delete": c.Delete(ctx, token), "clear": c.Clear(ctx),
 	} {
 		if !errors.Is(err, cluster.ErrClosed) || !strings.HasPrefix(err.Error(), "session: "+call+": ") {
 			t.Errorf("%s: error %v", call, err)

@@ -11,8 +11,8 @@ import (
 // Strategy keeps sessions by their token. Its methods are safe for concurrent use.
 type Strategy interface {
 	// Set stores the session, and replaces one with the same token. It returns an error
-	// only for an invalid session: one without a token, or with a number or date that JSON
-	// cannot express. It logs a failure of the cache.
+	// if the cache fails, and for an invalid session: one without a token, or with a number
+	// or date that JSON cannot express.
 	Set(ctx context.Context, s CachedSession) error
 
 	// Get returns a copy of the session with this token. The error is ErrNoToken or

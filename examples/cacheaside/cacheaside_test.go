@@ -28,7 +28,7 @@ func (d *database) commitPrice(_ context.Context, id string, price int) error {
 	return nil
 }
 
-func asInProduction(c *cluster.Config) { c.RequestTimeout = cluster.DefaultRequestTimeout }
+func asInProduction(c *cluster.Config) { c.RequestTimeout = 0 }
 
 func must(t *testing.T, err error) {
 	t.Helper()

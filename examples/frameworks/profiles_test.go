@@ -12,7 +12,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-// The Fiber service passes its fiber.Ctx. With NewCache, each page would wait for the refresh.
+// The Fiber service passes its fiber.Ctx. No page may wait for the refresh.
 func TestCachedProfileDoesNotWaitForAHangingDatabase(t *testing.T) {
 	page := fiber.New().AcquireCtx(&fasthttp.RequestCtx{})
 	harness.Virtual(t, func(t *harness.Bubble) {

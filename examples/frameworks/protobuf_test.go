@@ -23,7 +23,7 @@ func TestProtobuf(t *testing.T) {
 		Items   []*opaque.M1
 		Dynamic *dynamicpb.Message
 	}
-	pages, err := cluster.NewCache(node, "pages", cluster.Options[page]{})
+	pages, err := cluster.NewCache(node, "pages", cluster.Options[page]{Codec: cluster.JSON[page]()})
 	must(t, err)
 	for field, p := range map[string]page{"Items[]": {Items: []*opaque.M1{message}}, "Dynamic": {Dynamic: dynamic}} {
 		if err := pages.Set(t.Context(), "k", p); err == nil || !strings.Contains(err.Error(), "field "+field) {

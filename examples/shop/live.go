@@ -19,8 +19,8 @@ var liveScript string
 func channelOf(login string) string { return "user." + login }
 
 // announce tells the user's open pages of a change, on whichever replicas they are.
-func (s *shop) announce(ctx context.Context, login string) {
-	if _, err := s.bus.Publish(context.WithoutCancel(ctx), channelOf(login), ""); err != nil {
+func (s *shop) announce(login string) {
+	if _, err := s.bus.Publish(context.Background(), channelOf(login), ""); err != nil {
 		log.Print(err) // the change is saved, and the pages show it when they connect again
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -26,9 +25,6 @@ func startReplica(ctx context.Context, database string) (*replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	// When a replica crashes, the others need a few seconds to take over its keys. The session store's
-	// writes wait for that anyway. With this, reads do too.
-	config.RequestTimeout = cmp.Or(config.RequestTimeout, 5*time.Second)
 	db, err := openDatabase(database)
 	if err != nil {
 		return nil, err

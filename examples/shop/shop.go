@@ -36,10 +36,7 @@ func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
 	if err != nil {
 		return nil, err
 	}
-	store, err := scsstore.New(node, scsstore.Options{
-		KeepDeleted: time.Minute, // longer than any request
-		User:        scsstore.UserFunc(userOf),
-	})
+	store, err := scsstore.New(node, scsstore.Options{User: scsstore.UserFunc(userOf)})
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +106,7 @@ func (s *shop) profile(w http.ResponseWriter, r *http.Request) {
 			fail(w, err, "Please go back and save again.")
 			return
 		}
-		s.announce(ctx, login)
+		s.announce(login)
 		s.sessions.Put(ctx, "message", "Your profile is saved.")
 	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)

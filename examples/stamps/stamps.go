@@ -73,5 +73,5 @@ func (s *shop) price(ctx context.Context, id int64) (int64, error) {
 func (s *shop) setPrice(ctx context.Context, id, price int64) error {
 	err := s.db.commitPrice(ctx, id, price)
 	// Never inside the transaction. A commit may take effect despite an error.
-	return errors.Join(err, s.stamps.Delete(context.WithoutCancel(ctx), id))
+	return errors.Join(err, s.stamps.Delete(ctx, id))
 }

@@ -70,7 +70,7 @@ func TestSimMissWhileTheBackupHangs(t *testing.T) {
 	for name, call := range callsOnAMiss {
 		t.Run(name, func(t *testing.T) {
 			hang.Simulate(t, nil, func(h *hang.Shop) {
-				c := harness.Open(t, h.Nodes[0].Node, "sessions", cluster.Options[string]{}) // no WriteTimeout
+				c := harness.Open(t, h.Nodes[0].Node, "sessions", cluster.Options[string]{}) // not patient
 				keys := h.HeldBy(1, 2, 2)
 				h.Nodes[2].Freeze()
 				if err := call(c, keys[0]); !errors.Is(err, cluster.ErrNotFound) {

@@ -37,7 +37,9 @@ func loseValidate(h *hang.Shop, key, value string) {
 func loseSet(h *hang.Shop, key, value string) {
 	h.Delay(2, 1, 20*time.Millisecond)
 	time.AfterFunc(5*time.Millisecond, func() { reconnect(h) })
-	if err := h.Caches[2].Set(context.Background(), key, value); !errors.Is(err, cluster.ErrUnavailable) {
+	ctx, cancel := context.WithTimeout(context.Background(), 6*time.Millisecond) // so that it is not sent again
+	defer cancel()
+	if err := h.Caches[2].Set(ctx, key, value); !errors.Is(err, cluster.ErrUnavailable) {
 		h.T.Fatalf("the Set returns %v", err)
 	}
 }

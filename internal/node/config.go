@@ -28,6 +28,7 @@ type Config struct {
 	NearTTL        time.Duration
 	ExtendsNear    bool // near copies may outlive NearTTL, which is the default then
 	RequestTimeout time.Duration
+	LimitsCalls    bool // the program has set RequestTimeout
 	JoinWait       time.Duration
 	Failover       time.Duration
 	Patience       time.Duration

@@ -150,6 +150,7 @@ func TestSimUnresponsiveMember(t *testing.T) {
 					harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 						s.Change = func(c *cluster.Config) { c.Backups, c.Memory = backups, floodMemory }
 						first := s.Join("n1")
+						harness.Patient(first.C, cluster.DefaultRequestTimeout) // it limits Deletes too
 						h, p := s.Host(), atomic.Int32{}
 						stuck := s.StartOn(h, "n2", s.Addrs(), func(c *cluster.Config) {
 							harness.WrapConns(c, func(nc net.Conn) net.Conn { return &stuckConn{Conn: nc, how: &p} })
@@ -204,6 +205,7 @@ func TestSimDeletesOnIsolatedNode(t *testing.T) {
 		}
 		nodes := s.Cluster(3)
 		s.Fill(1000)
+		harness.Patient(nodes[0].C, cluster.DefaultRequestTimeout) // it limits Deletes too
 		for _, n := range nodes[1:] {
 			s.Net.Split([]string{nodes[0].Host.Name()}, []string{n.Host.Name()}, sim.BlackHole)
 		}

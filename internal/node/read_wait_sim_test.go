@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/tests/tools/hang"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,7 +19,7 @@ func TestSimWaitingReadsLeaveRoomForWrites(t *testing.T) {
 	slow.Test(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the limits count processors
 	hang.Simulate(t, nil, func(h *hang.Shop) {
-		h.WaitForFailover(0)
+		h.OpenPatient(0)
 		ctx, c := context.Background(), h.Caches[1]
 		hung, healthy := h.HeldBy(0, 1, 1)[0], h.HeldBy(1, 2, 1)[0]
 		h.Set(healthy, "v")
@@ -39,11 +40,11 @@ func TestSimWaitingReadsLeaveRoomForWrites(t *testing.T) {
 }
 
 // Each of 100 users saves a session while a replica hangs, and reads it meanwhile.
-func TestSimWaitForFailoverLogsNobodyOut(t *testing.T) {
+func TestSimFailoverLogsNobodyOut(t *testing.T) {
 	for _, failover := range []time.Duration{0, time.Second, 15 * time.Second} {
 		t.Run(failover.String(), func(t *testing.T) {
 			hang.Simulate(t, func(c *cluster.Config) { c.Failover = failover }, func(h *hang.Shop) {
-				h.WaitForFailover(0)
+				h.OpenPatient(0)
 				ctx := context.Background()
 				for user := range 100 {
 					h.Set(fmt.Sprint("user", user), "old")
@@ -95,12 +96,11 @@ func readsSucceed(h *hang.Shop, c *cluster.Cache[string], key string) {
 	})
 }
 
-func TestSimWriteTimeoutLimitsTheWaitForAFailover(t *testing.T) {
+func TestSimRequestTimeoutLimitsTheWaitForAFailover(t *testing.T) {
 	const limit = 3 * time.Second
-	hang.Simulate(t, func(c *cluster.Config) { c.Failover = 15 * time.Second }, func(h *hang.Shop) {
-		ctx, key, writesOnly := context.Background(), h.HeldBy(1, 0, 1)[0], h.Caches[2]
-		h.WaitForFailover(limit)
-		c := h.Caches[2]
+	hang.Simulate(t, func(c *cluster.Config) { c.Failover, c.RequestTimeout = 15*time.Second, limit }, func(h *hang.Shop) {
+		ctx, key := context.Background(), h.HeldBy(1, 0, 1)[0]
+		c := harness.Open(t, h.Nodes[2].Node, "sessions", cluster.Options[string]{TTL: time.Hour})
 		h.Set(key, "old")
 		h.Nodes[0].Freeze()
 		defer h.Resume()
@@ -118,10 +118,6 @@ func TestSimWriteTimeoutLimitsTheWaitForAFailover(t *testing.T) {
 		missing := h.HeldBy(0, 1, 1)[0]
 		failsAfter("Read", limit, func() error {
 			_, err := c.Read(ctx, missing)
-			return err
-		})
-		failsAfter("Read with a WriteTimeout alone", time.Second, func() error {
-			_, err := writesOnly.Read(ctx, missing)
 			return err
 		})
 		h.Calls.Wait()

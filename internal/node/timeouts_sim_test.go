@@ -31,7 +31,9 @@ func TestSimDeleteWithSilentHolder(t *testing.T) {
 		}
 		s.Isolate(holder)
 		begin := time.Now()
-		err := other.C.Delete(ctx, key)
+		limited, cancel := context.WithTimeout(ctx, cluster.DefaultRequestTimeout)
+		defer cancel()
+		err := other.C.Delete(limited, key)
 		took := time.Since(begin)
 		var partial *cluster.PartialError
 		if !errors.As(err, &partial) || len(partial.Members) != 1 || partial.Members[0] != holder.Name() {

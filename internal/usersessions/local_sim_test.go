@@ -17,6 +17,7 @@ import (
 	"github.com/peercache/peercache/gorillastore"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/session"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 func digest(token string) string {
@@ -127,7 +128,7 @@ func TestSimLocalTokens(t *testing.T) {
 // If the old session may be left, the login must fail, and the request keeps its token.
 func TestSimRenewLocalTokenReturnsAFailedDeletion(t *testing.T) {
 	simulate(t, openSession, nil, func(s *site) {
-		store, err := scsstore.New(s.nodes[1].Node, scsstore.Options{WriteTimeout: -1})
+		store, err := scsstore.New(s.nodes[1].Node, scsstore.Options{})
 		s.must(err)
 		m := &scs.SessionManager{Store: store, Codec: scs.GobCodec{}, Lifetime: time.Hour}
 		old := s.OwnedBy(s.nodes[2], "scs", 1)[0]
@@ -135,8 +136,10 @@ func TestSimRenewLocalTokenReturnsAFailedDeletion(t *testing.T) {
 		s.must(errors.Join(err, store.Commit(old, b, time.Now().Add(time.Hour))))
 		ctx, err := m.Load(s.ctx, old)
 		s.must(err)
-		s.nodes[2].Freeze()
-		defer s.nodes[2].Thaw()
+		for _, n := range []*harness.SimNode{s.nodes[0], s.nodes[2]} { // so there is no failover
+			n.Freeze()
+			defer n.Thaw()
+		}
 		if err := store.RenewLocalToken(ctx, m); !errors.Is(err, cluster.ErrUnavailable) || m.Token(ctx) != old {
 			t.Errorf("the error is %v, and the token has changed: %v", err, m.Token(ctx) != old)
 		}

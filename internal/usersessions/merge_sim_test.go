@@ -100,7 +100,7 @@ func (p *partition) finds(what, user string, tokens []string) {
 
 // lasting opens a cache whose values do not expire, with a store that takes each value for its user.
 func (p *partition) lasting(n *harness.SimNode) (*cluster.Cache[string], *usersessions.Store[string]) {
-	c := harness.Open(p.T, n.Node, "lasting", cluster.Options[string]{WaitForFailover: true})
+	c := harness.Patient(harness.Open(p.T, n.Node, "lasting", cluster.Options[string]{}), 0)
 	s, err := usersessions.New(c, usersessions.Config[string]{UserOf: func(v string) (string, bool) { return v, true }})
 	p.must(err)
 	return c, s

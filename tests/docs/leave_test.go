@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// People copy examples. A deferred Leave drops its error, and hands nothing over if its context is a signal's.
+// People copy examples. A deferred Leave drops its error.
 // Close, and an exit that skips the deferred Leave, lose as much as a crash.
 func TestExamplesLeaveProperly(t *testing.T) {
 	wrong := regexp.MustCompile(`(?m)^[/\s]*defer \w+\.Leave\(\w.*`)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/internal/node/values/jsonvalue"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -170,25 +169,5 @@ func TestNullDeviceIsNoTerminal(t *testing.T) {
 	defer null.Close()
 	if isTerminal(null) || isTerminal(nil) {
 		t.Error("it is taken for one")
-	}
-}
-
-func TestTerminalGetsALoadedStructAsJSON(t *testing.T) {
-	nodes := clustertest.Start(t, 1)
-	type product struct{ Name string }
-	load := func(_ context.Context, key string) (product, error) { return product{key}, nil }
-	c, err := cluster.NewCache(nodes[0], "c", cluster.Options[product]{Load: load})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &shell{t: t, env: variables("PEERCACHE_JOIN", nodes[0].GossipAddr()), terminal: true}
-	for _, key := range []string{"a", "b", "c"} { // each has other white space
-		if _, err := c.Get(t.Context(), key); err != nil {
-			t.Fatal(err)
-		}
-		s.has(key, `{"Name":"`+key+`"}`+"\n")
-	}
-	if raw := s.run(exitOK, "", "", "get", "-raw", "c", "a"); len(raw) < len(`{"Name":"a"}`)+jsonvalue.TrailerSize {
-		t.Errorf("-raw prints %q", raw)
 	}
 }

@@ -29,7 +29,7 @@ func TestParseConfig(t *testing.T) {
 	defaults := config{
 		Config: cluster.Config{
 			Backups: cluster.DefaultBackups, Bind: "127.0.0.1:7946", Join: []string{}, Memory: 256 << 20,
-			MinMembers: 1, RequestTimeout: time.Second, DataWait: time.Minute, DataMaxAge: 24 * time.Hour,
+			MinMembers: 1, DataWait: time.Minute, DataMaxAge: 24 * time.Hour,
 		},
 		http: "127.0.0.1:8080", leaveTimeout: 10 * time.Second, logLevel: slog.LevelInfo,
 	}

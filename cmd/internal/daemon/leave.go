@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"time"
+
+	"github.com/peercache/peercache/internal/node"
 )
 
 // untilSignals returns a context that ends with the first signal, and one that ends with a later SIGINT.
@@ -32,7 +34,7 @@ func untilSignals(signals <-chan os.Signal) (stop, halt context.Context, end fun
 // leave lets the node leave the cluster, and then stops the servers. It reports whether
 // all went well. When halt ends, it does so at once.
 func (p *process) leave(halt context.Context, cfg config) bool {
-	err := p.leaveAndSave(halt, cfg, p.node.Leave)
+	err := p.leaveAndSave(halt, cfg, node.Of(p.node).Leave) // unlike p.node.Leave, that heeds a halt which came first
 	halted := halt.Err() != nil
 	if halted {
 		p.log.Warn(p.program.says("ending at once"), "signal", context.Cause(halt))

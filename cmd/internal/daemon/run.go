@@ -152,7 +152,7 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 		}
 		leaving, cancel := node.Behind(&cfg.Config).LeaveContext()
 		defer cancel()
-		err = errors.Join(err, p.node.Leave(leaving), p.node.Close()) // it has taken entries over
+		err = errors.Join(err, node.Of(p.node).Leave(leaving), p.node.Close()) // it has taken entries over
 	}
 	p.stopServers(ctx)
 	if 0 < cfg.Memory && cfg.Memory < 1<<20 {

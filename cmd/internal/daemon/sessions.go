@@ -24,7 +24,7 @@ func (a *api) putSession(w http.ResponseWriter, r *request) error {
 	if err := s.UnmarshalJSON(body); err != nil {
 		return err
 	}
-	return done(w, a.sessions.Store(r.Context(), s)) // not Set, which hides failures of the cache
+	return done(w, a.sessions.Store(r.Context(), s)) // not Set, which hides a refusal
 }
 
 // The memory that decoding a session takes, in bytes: for each byte of its JSON, for each member or

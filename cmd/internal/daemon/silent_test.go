@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -8,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/dashboard"
@@ -37,7 +39,9 @@ func testSilentMember(s *harness.Simulation) {
 	}
 	do := func(n *harness.SimNode, method, key, body string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()
-		apis[n].ServeHTTP(w, httptest.NewRequest(method, "http://127.0.0.1/v1/caches/rows/"+key, strings.NewReader(body)))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // less than a failover
+		defer cancel()
+		apis[n].ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, "http://127.0.0.1/v1/caches/rows/"+key, strings.NewReader(body)))
 		return w
 	}
 	mine, theirs := harness.OwnedKey(n1.Node, "rows", true), harness.OwnedKey(n1.Node, "rows", false)

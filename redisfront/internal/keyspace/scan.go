@@ -93,7 +93,7 @@ func (d Database) Purge(ctx context.Context, s *Space, old func(key []byte) bool
 			return d.Find(key) != s || !old(key)
 		})
 		if len(page) > 0 {
-			err = s.Cache.Delete(ctx, page...)
+			err = s.Core().Delete(ctx, page...)
 		}
 		if cursor = next; err != nil || next == 0 {
 			return err

@@ -39,6 +39,9 @@ func NewSpace(s Space) *Space {
 	return &s
 }
 
+// Core returns the cache behind Cache. Its invalidations end with their context, as that of a closed server does.
+func (s *Space) Core() *typedcache.Core { return s.memory }
+
 // Database has its spaces in an order that is the same on all nodes, longer prefixes first. The
 // last prefix is empty.
 type Database []*Space

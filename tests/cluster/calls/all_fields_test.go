@@ -67,7 +67,7 @@ func (r *release[V]) expect(t *harness.Bubble, want V, loadsPerKey int64) {
 func TestAllFieldsSwitchAndRollback(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, row := harness.StartNodes(t, 2, nil), accountV2{"Ada", "hash"}
-		withJSON := deployRelease(t, nodes[0], nil, row)
+		withJSON := deployRelease(t, nodes[0], cluster.JSON[accountV2](), row)
 		withAll := deployRelease(t, nodes[1], cluster.AllFields[accountV2](), row)
 		for range 2 {
 			withJSON.expect(t, accountV2{Name: "Ada"}, 1)

@@ -77,13 +77,13 @@ func publicCalls(ctx context.Context, n *cluster.Node) map[string]reflect.Value 
 	loading := cluster.Options[string]{Fresh: time.Second, Load: loadTenant}
 	detached := loading
 	detached.LoadContext = func(context.Context) context.Context { return context.Background() }
-	counters := must(cluster.NewCache(n, "counters", cluster.Options[int]{}))
+	counters := must(harness.NewCache(n, "counters", cluster.Options[int]{}))
 	scs := must(scsstore.New(n, scsstore.Options{}))
 	calls := map[string]reflect.Value{
 		"Add": reflect.ValueOf(func(ctx context.Context, key string, opts []cluster.SetOption) {
 			_, _ = cluster.Add(ctx, counters, key, 1, opts...)
 		}),
-		"NewCache": reflect.ValueOf(func(name string) any { return must(cluster.NewCache(n, name, loading)) }),
+		"NewCache": reflect.ValueOf(func(name string) any { return must(harness.NewCache(n, name, loading)) }),
 		"a page view": reflect.ValueOf(func(ctx context.Context, token string, b []byte) {
 			_, _, _ = scs.FindCtx(ctx, token)
 			_ = scs.CommitCtx(ctx, token, b, time.Now().Add(time.Minute))
@@ -91,11 +91,11 @@ func publicCalls(ctx context.Context, n *cluster.Node) map[string]reflect.Value 
 	}
 	for name, receiver := range map[string]any{
 		"Node":           n,
-		"plain Cache":    must(cluster.NewCache(n, "plain", cluster.Options[[]byte]{})),
-		"JSON Cache":     must(cluster.NewCache(n, "json", cluster.Options[[]string]{})),
-		"loading Cache":  must(cluster.NewCache(n, "loading", loading)),
-		"detached Cache": must(cluster.NewCache(n, "detached", detached)),
-		"changing Cache": must(cluster.NewCache(n, "changing", cluster.Options[string]{ChangeTimeout: time.Second, Load: loadTenant})),
+		"plain Cache":    must(harness.NewCache(n, "plain", cluster.Options[[]byte]{})),
+		"JSON Cache":     must(harness.NewCache(n, "json", cluster.Options[[]string]{})),
+		"loading Cache":  must(harness.NewCache(n, "loading", loading)),
+		"detached Cache": must(harness.NewCache(n, "detached", detached)),
+		"changing Cache": must(harness.NewCache(n, "changing", cluster.Options[string]{ChangeTimeout: time.Second, Load: loadTenant})),
 		"Fiber's plain":  must(fiberstore.NewPlain(n, fiberstore.PlainOptions{})),
 		"Locker":         must(lock.New(n, lock.Options{Logger: quiet})),
 		"Bus":            pubsub.Open(n),

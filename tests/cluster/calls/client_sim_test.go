@@ -29,7 +29,7 @@ func withClient(t *testing.T, f func(t *harness.Bubble, nodes []*cluster.Node)) 
 func TestSimClientChangesValues(t *testing.T) {
 	withClient(t, func(t *harness.Bubble, nodes []*cluster.Node) {
 		ctx := t.Context()
-		caches := harness.OpenEach(t, nodes, "n", cluster.Options[int64]{WriteTimeout: 8 * time.Second})
+		caches := harness.AllPatient(harness.OpenEach(t, nodes, "n", cluster.Options[int64]{}), 8*time.Second)
 		c := caches[0]
 		var updating sync.WaitGroup
 		for i := range 30 {

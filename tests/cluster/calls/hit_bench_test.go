@@ -24,7 +24,7 @@ const hitKeys = 100_000
 func BenchmarkHit(b *testing.B) {
 	ctx := context.Background()
 	nodes := harness.StartNodes(b, 2, func(c *cluster.Config) { c.NearTTL, c.Backups = cluster.MaxNearTTL, -1 })
-	caches := harness.OpenAll(b, nodes, "c")
+	caches := harness.OpenEach(b, nodes, "c", cluster.Options[[]byte]{Clone: harness.Sharing[[]byte]}) // as golang-lru does
 	bare, err := lru.New[string, []byte](2 * hitKeys)
 	if err != nil {
 		b.Fatal(err)
@@ -84,16 +84,16 @@ func BenchmarkHit(b *testing.B) {
 	}
 }
 
-// A hit allocates nothing, whether it is owned or near.
+// A hit of a value without pointers allocates nothing, whether it is owned or near.
 func TestHitAllocatesNothing(t *testing.T) {
 	ctx := context.Background()
 	nodes := harness.StartNodes(t, 3, func(c *cluster.Config) { c.NearTTL = cluster.MaxNearTTL })
 	harness.BackupsRead(t, nodes...)
-	caches := harness.OpenAll(t, nodes, "c")
+	caches := harness.OpenEach(t, nodes, "c", cluster.Options[string]{})
 	seen := make(map[string]bool)
 	for i := range 40 {
 		key := fmt.Sprint("k", i)
-		if err := caches[0].Set(ctx, key, []byte("v"), cluster.TTL(time.Hour)); err != nil {
+		if err := caches[0].Set(ctx, key, "v", cluster.TTL(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {

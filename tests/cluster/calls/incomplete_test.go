@@ -1,7 +1,6 @@
 package calls
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -130,51 +129,33 @@ func TestAddedFieldIsLoadedOnceForAll(t *testing.T) {
 	})
 }
 
-func TestAddedFieldSparesWrittenValues(t *testing.T) {
-	duringDeploy(t, func(t *harness.Bubble, d deploy) {
-		ctx, raw, written := t.Context(), harness.OpenBytes(t, d.nodes[0], "parcels"), parcelRow[parcelV1](2)
-		_, errUpdate := d.old.Update(ctx, "0", func(parcelV1, bool) (parcelV1, error) { return written, nil })
-		_, errRaw := raw.Update(ctx, "1", func(b []byte, _ bool) ([]byte, error) { return bytes.Replace(b, []byte("1"), []byte("2"), 1), nil })
-		errUnknown := raw.Set(ctx, "2", []byte(`{"Lines":[{"Price":2}]}`+"\n"))
-		if err := errors.Join(errUpdate, errRaw, errUnknown, d.old.Set(ctx, "3", written)); err != nil {
-			t.Fatal(err)
-		}
-		for _, key := range d.keys[:4] {
-			d.next.want(t, key, "{[{2 0}]}", 0)
-		}
-		d.next.during = func() error { return d.old.Set(ctx, "4", written) }
-		d.next.want(t, "4", "{[{1 5}]}", 1)
-		d.next.want(t, "4", "{[{2 0}]}", 1)
-	})
-}
-
-func TestAddedFieldThatCannotBeLoaded(t *testing.T) {
-	duringDeploy(t, func(t *harness.Bubble, d deploy) {
-		for i, err := range []error{errors.New("the database is down"), cluster.ErrNotFound} {
-			d.next.during = func() error { return err }
-			for range 3 {
-				d.next.want(t, d.keys[i], "{[{1 0}]}", int64(i+1))
-				d.old.want(t, d.keys[i], "{[{1}]}", 1)
-			}
-		}
-		d.next.during = nil
-		time.Sleep(6 * time.Second)
-		d.next.want(t, "0", "{[{1 5}]}", 3)
-	})
-}
-
 func TestAddedFieldWithoutLoaderIsCounted(t *testing.T) {
 	duringDeploy(t, func(t *harness.Bubble, d deploy) {
-		plain := &parcels[parcelV2]{Cache: harness.Open(t, d.nodes[1], "parcels", cluster.Options[parcelV2]{MissOnMismatch: true})}
+		plain := &parcels[parcelV2]{Cache: harness.Open(t, d.nodes[1], "parcels", cluster.Options[parcelV2]{})}
 		for range 3 {
 			plain.want(t, "0", "{[{1 0}]}", 0)
 		}
 		if s := plain.Stats(); s.Incomplete != 3 || s.Mismatched != 0 {
 			t.Errorf("%d incomplete and %d mismatched, want 3 and 0", s.Incomplete, s.Mismatched)
 		}
-		d.next.want(t, "0", "{[{1 5}]}", 1) // although the node has decoded it
+		d.next.want(t, "0", "{[{1 5}]}", 1)
 		if unusable := plain.Stats().HitsUnusable; unusable != 1 {
 			t.Errorf("%d hits were unusable, want only the one that was loaded again", unusable)
+		}
+	})
+}
+
+func TestAddedFieldIsNeverServedAsZero(t *testing.T) {
+	duringDeploy(t, func(t *harness.Bubble, d deploy) {
+		if err := d.old.Set(t.Context(), "0", parcelRow[parcelV1](2)); err != nil {
+			t.Fatal(err)
+		}
+		d.next.want(t, "0", "{[{1 5}]}", 1)
+		for i, failure := range []error{errors.New("the database is down"), cluster.ErrNotFound} {
+			d.next.during = func() error { return failure }
+			if v, err := d.next.Get(t.Context(), d.keys[1+i]); !errors.Is(err, failure) {
+				t.Errorf("got %v, %v, want the error %q", v, err, failure)
+			}
 		}
 	})
 }
@@ -182,22 +163,9 @@ func TestAddedFieldWithoutLoaderIsCounted(t *testing.T) {
 func TestAddedFieldsOfTwoVersions(t *testing.T) {
 	duringDeploy(t, func(t *harness.Bubble, d deploy) {
 		rival := openParcels[parcelRival](t, d.nodes[2])
-		for range 5 {
-			d.next.want(t, "0", "{[{1 5}]}", 1)
-			rival.want(t, "0", "{[{1}] 7}", 1)
+		for round := range int64(3) {
+			d.next.want(t, "0", "{[{1 5}]}", round+1)
+			rival.want(t, "0", "{[{1}] 7}", round+1)
 		}
-		_, err := rival.Update(t.Context(), "0", func(v parcelRival, _ bool) (parcelRival, error) {
-			v.Tax++
-			return v, nil
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		rival.want(t, "0", "{[{1}] 8}", 1)
-
-		d.next.want(t, "1", "{[{1 5}]}", 2)
-		time.Sleep(11 * time.Minute) // a later deploy replaces the value for all
-		rival.want(t, "1", "{[{1}] 7}", 2)
-		openParcels[parcelRival](t, d.nodes[2]).want(t, "1", "{[{1}] 7}", 0)
 	})
 }

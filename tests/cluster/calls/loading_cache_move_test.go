@@ -59,7 +59,7 @@ func (s *movingShop) deploy(name string, step moveStep) {
 	}
 	n := harness.StartNode(s.t, name, nodes, nil)
 	harness.WaitAgreed(s.t, append(nodes, n)...)
-	open := cluster.NewCache[int64]
+	open := harness.NewCache[int64]
 	if step.moved {
 		open = cluster.NewLoadingCache[int64]
 	}

@@ -134,28 +134,3 @@ func TestRecipeForANewTypeOrCache(t *testing.T) {
 		})
 	}
 }
-
-func TestForTagsWarnsOnceIfLoadedValuesHaveNoTags(t *testing.T) {
-	harness.Virtual(t, func(t *harness.Bubble) {
-		var log harness.NodeLog
-		n := harness.StartNodes(t, 1, harness.LogTo(&log))[0]
-		load := func(context.Context, string) (int, error) { return 1, nil }
-		for name, o := range map[string]cluster.Options[int]{
-			"untagged": {Load: load},
-			"by-call":  {},
-			"tagged":   {Load: load, Tags: func(string, int) []string { return []string{"t"} }},
-			"writer":   {}, // other programs may load it, with tags
-		} {
-			o.ChangeTimeout = time.Second
-			c := harness.Open(t, n, name, o)
-			if name == "by-call" {
-				_, _ = c.GetOrLoad(t.Context(), "k", func(context.Context) (int, error) { return 1, nil })
-			}
-			c.ForTags("t")
-			c.ForTags("u")
-		}
-		if log.Count("ForTags") != 2 || log.Count("ForTags", "cache=untagged") != 1 || log.Count("ForTags", "cache=by-call") != 1 {
-			t.Errorf("want one warning for each cache that loads without tags:\n%s", &log)
-		}
-	})
-}

@@ -321,9 +321,6 @@ func TestLoadContext(t *testing.T) {
 		c := harness.OpenLoading(t, harness.StartNodes(t, 1, nil), cluster.Options[string]{
 			Fresh: 5 * time.Second, Load: loadTenant,
 			LoadContext: func(ctx context.Context) context.Context {
-				if ctx.Value(tenantKey{}) == "bound" {
-					return nil
-				}
 				return context.WithValue(context.Background(), tenantKey{}, ctx.Value(tenantKey{}))
 			},
 		})[0]
@@ -339,7 +336,6 @@ func TestLoadContext(t *testing.T) {
 			expectAll(t, t.Context(), c, []string{"k"}, step.tenant)
 			time.Sleep(5 * time.Second)
 		}
-		expectAll(t, requestOf("bound"), c, []string{"k"}, "bound")
 	})
 }
 

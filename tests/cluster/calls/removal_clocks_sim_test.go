@@ -83,7 +83,7 @@ func removalMissesADeparture(s *harness.Simulation) {
 	}
 	s.Leave(nodes[2])
 	set("before", "old")
-	_ = caches[1].Delete(endedContext(), "before", "after")
+	_ = coreOf(caches[1]).Delete(endedContext(), "before", "after")
 	time.Sleep(5 * time.Second)
 	set("after", "explicit")
 	s.Net.Heal()
@@ -120,7 +120,7 @@ func removalBesideAFastClock(s *harness.Simulation) {
 		}
 		fast.Freeze()
 		time.Sleep(20 * time.Millisecond)
-		_ = caches[1].Delete(endedContext(), key)
+		_ = coreOf(caches[1]).Delete(endedContext(), key)
 		time.Sleep(600 * time.Millisecond)
 		fast.Thaw()
 		awaitRemovals(s.T, caches[1])
@@ -151,7 +151,7 @@ func removalOfAValueFromTheFuture(s *harness.Simulation) {
 	if err := caches[0].Set(ctx, key, "old"); err != nil {
 		s.T.Fatal(err)
 	}
-	_ = caches[1].Delete(endedContext(), key)
+	_ = coreOf(caches[1]).Delete(endedContext(), key)
 	awaitRemovals(s.T, caches[1])
 	if v, err := caches[0].Get(ctx, key); v != "new" {
 		s.Errorf("the key has %q, %v", v, err)

@@ -26,7 +26,7 @@ func TestSimRemovalsDuringTheGoodbyeEndWithErrClosed(t *testing.T) {
 				var prices priceList
 				nodes := s.FencedCluster(2)
 				leaver := nodes[0]
-				shared := must(cluster.NewCache(leaver.Node, "shared", prices.options()))
+				shared := must(harness.NewCache(leaver.Node, "shared", prices.options()))
 				own := must(local.New(leaver.Node, "own", local.Options[string, string]{Load: prices.options().Load}))
 				remove := map[string]func(key string) error{
 					"local":  func(key string) error { return own.Delete(ctx, key) },
@@ -66,7 +66,7 @@ func TestSimLeaveReportsALateCommitDuringTheGoodbye(t *testing.T) {
 			ctx, nodes := context.Background(), s.FencedCluster(2)
 			leaver, options := nodes[0], prices.options()
 			options.ChangeTimeout = timeout
-			c := must(cluster.NewCache(leaver.Node, "prices", options))
+			c := must(harness.NewCache(leaver.Node, "prices", options))
 			s.MoveAway(nodes[2], 5*time.Millisecond)
 			left := make(chan error, 1)
 			commit := func(context.Context) error {

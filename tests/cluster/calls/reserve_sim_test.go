@@ -97,7 +97,7 @@ func TestValueWithALockIsCharged(t *testing.T) {
 	}
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes := harness.StartNodes(t, 1, nil)
-		c := harness.OpenEach(t, nodes, "c", cluster.Options[*cart]{})[0]
+		c := harness.OpenEach(t, nodes, "c", cluster.Options[*cart]{Clone: harness.Sharing[*cart]})[0]
 		if err := c.Set(context.Background(), "k", &cart{Text: strings.Repeat("x", 100_000)}); err != nil {
 			t.Fatal(err)
 		}

@@ -82,7 +82,7 @@ func decodingsOfSharedAnswers(t *testing.T, readers int, o cluster.Options[*stri
 }
 
 func TestSimLaterReadersOfAnAnswerDoNotDecode(t *testing.T) {
-	if values, requests := decodingsOfSharedAnswers(t, 20, cluster.Options[*string]{}); values > requests {
+	if values, requests := decodingsOfSharedAnswers(t, 20, cluster.Options[*string]{Clone: harness.Sharing[*string]}); values > requests {
 		t.Errorf("%d answers were decoded %d times", requests, values)
 	}
 }
@@ -93,8 +93,9 @@ func TestSimSharedAnswerGivesPrivateValues(t *testing.T) {
 		return &private
 	}
 	for name, o := range map[string]cluster.Options[*string]{
+		"by default":             {},
 		"with Clone":             {Clone: clone},
-		"with a negative weight": {Weigher: func(*string) int64 { return -1 }},
+		"with a negative weight": {Clone: harness.Sharing[*string], Weigher: func(*string) int64 { return -1 }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if values, _ := decodingsOfSharedAnswers(t, 20, o); values != 20 {

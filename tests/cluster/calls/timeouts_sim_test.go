@@ -43,6 +43,9 @@ func TestSimSilentOwner(t *testing.T) {
 			"Clear":    c.Clear,
 		} {
 			for _, own := range []time.Duration{0, 30 * time.Millisecond} {
+				if invalidates := name == "Delete" || name == "Deletes" || name == "Clear"; invalidates && own == 0 {
+					continue // it waits for the failover
+				}
 				ctx, cancel, limit := context.Background(), func() {}, cluster.DefaultRequestTimeout
 				if own > 0 {
 					ctx, cancel = context.WithTimeout(ctx, own)

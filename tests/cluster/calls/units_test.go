@@ -18,7 +18,7 @@ func testOptionsWithoutUnit(t *harness.Bubble) {
 	load := func(context.Context, string) (int, error) { return 1, nil }
 	for name, d := range map[string]time.Duration{"bare": 3600, "right": time.Minute} {
 		o := cluster.Options[int]{TTL: d, KeepDeleted: d, LoadTimeout: d, NegativeTTL: d, Fresh: d, Load: load}
-		if _, err := cluster.NewCache(n, name, o); err != nil {
+		if _, err := harness.NewCache(n, name, o); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -39,25 +39,24 @@ func oldPrices(t *harness.Bubble) (*cluster.Cache[priceV1], *cluster.Node, *harn
 	return old, nodes[1], log, keys
 }
 
-func TestMismatchIsCountedAndLogged(t *testing.T) { harness.Virtual(t, testMismatchIsCountedAndLogged) }
+func TestMismatchIsCounted(t *testing.T) { harness.Virtual(t, testMismatchIsCounted) }
 
-func testMismatchIsCountedAndLogged(t *harness.Bubble) {
+func testMismatchIsCounted(t *harness.Bubble) {
 	_, n, log, keys := oldPrices(t)
 	c := harness.Open(t, n, "prices", cluster.Options[priceV2]{})
 	for _, key := range keys {
 		for range 3 {
-			if v, err := c.Get(t.Context(), key); err != nil || v != (priceV2{Name: "secret"}) {
-				t.Fatalf("got %v, %v, want the fields that match", v, err)
+			if v, err := c.Get(t.Context(), key); !cluster.IsMiss(err) || v != (priceV2{}) {
+				t.Fatalf("got %v, %v, want a miss", v, err)
 			}
 		}
 	}
 	if s := c.Stats(); s.Mismatched != 60 || s.Undecodable != 0 {
 		t.Errorf("%d mismatched and %d undecodable, want 60 and 0", s.Mismatched, s.Undecodable)
 	}
-	if log.Count("WARN", "another version", "cache=prices", "field=PriceCents") != 1 || log.Count("secret") != 0 {
-		t.Errorf("want one warning without keys and values:\n%s", log)
+	if log.Count("secret") != 0 {
+		t.Errorf("the log has a key or a value:\n%s", log)
 	}
-	// The node has decoded the values. A caller with a loader must not get these.
 	for _, key := range keys {
 		v, err := c.GetOrLoad(t.Context(), key, func(context.Context) (priceV2, error) { return priceV2{PriceCents: "5"}, nil })
 		if again, _ := c.Get(t.Context(), key); err != nil || v.PriceCents != "5" || again != v {
@@ -66,28 +65,50 @@ func testMismatchIsCountedAndLogged(t *harness.Bubble) {
 	}
 }
 
-func TestMissOnMismatch(t *testing.T) { harness.Virtual(t, testMissOnMismatch) }
-
-func testMissOnMismatch(t *harness.Bubble) {
-	_, n, _, keys := oldPrices(t)
-	c := harness.Open(t, n, "prices", cluster.Options[priceV2]{MissOnMismatch: true})
-	if got, err := c.GetMany(t.Context(), keys); len(got) != 0 || err != nil {
-		t.Errorf("GetMany: %v, %v", got, err)
-	}
-	for _, key := range keys {
-		if v, err := c.Get(t.Context(), key); !errors.Is(err, cluster.ErrNotFound) || v != (priceV2{}) {
-			t.Fatalf("Get: %v, %v", v, err)
-		}
-		calls := 0
-		_, err := c.Update(t.Context(), key, func(old priceV2, found bool) (priceV2, error) {
-			if calls++; found || old != (priceV2{}) || calls > 1 {
-				return old, fmt.Errorf("call %d gets %v, %v", calls, old, found)
-			}
-			return priceV2{PriceCents: "7"}, nil
+func TestRenamedFieldIsAMissThatUpdateKeeps(t *testing.T) {
+	for name, codecs := range map[string]struct {
+		old  cluster.Codec[priceV1]
+		next cluster.Codec[priceV2]
+	}{
+		"default":   {},
+		"JSON":      {cluster.JSON[priceV1](), cluster.JSON[priceV2]()},
+		"AllFields": {cluster.AllFields[priceV1](), cluster.AllFields[priceV2]()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			harness.Virtual(t, func(t *harness.Bubble) {
+				ctx, nodes := t.Context(), harness.StartNodes(t, 2, nil)
+				old := harness.Open(t, nodes[0], "prices", cluster.Options[priceV1]{Codec: codecs.old})
+				c := harness.Open(t, nodes[1], "prices", cluster.Options[priceV2]{Codec: codecs.next})
+				for _, isOwned := range []bool{true, false} {
+					key, stored := harness.OwnedKey(nodes[1], "prices", isOwned), priceV1{"tea", "1001"}
+					if err := old.Set(ctx, key, stored); err != nil {
+						t.Fatal(err)
+					}
+					if v, err := c.Get(ctx, key); !errors.Is(err, cluster.ErrNotFound) || v != (priceV2{}) {
+						t.Errorf("Get: %v, %v", v, err)
+					}
+					if got, err := c.GetMany(ctx, []string{key}); len(got) != 0 || err != nil {
+						t.Errorf("GetMany: %v, %v", got, err)
+					}
+					_, errUpdate := c.Update(ctx, key, func(old priceV2, _ bool) (priceV2, error) { return old, nil })
+					errEdit := c.Edit(ctx, key, func(*cluster.Entry[priceV2]) (bool, error) { return true, nil })
+					for _, err := range []error{errUpdate, errEdit} {
+						if err == nil || cluster.IsMiss(err) || !strings.Contains(err.Error(), "PriceCents") {
+							t.Errorf("got %v, want an error that names the field", err)
+						}
+					}
+					if v, err := old.Get(ctx, key); v != stored {
+						t.Errorf("the old release reads %v, %v", v, err)
+					}
+					if err := c.Delete(ctx, key); err != nil {
+						t.Fatal(err)
+					}
+					if _, err := c.Update(ctx, key, func(old priceV2, _ bool) (priceV2, error) { return old, nil }); err != nil {
+						t.Errorf("Update after a Delete: %v", err)
+					}
+				}
+			})
 		})
-		if v, _ := c.Get(t.Context(), key); err != nil || v.PriceCents != "7" {
-			t.Fatalf("Update: %v, and then %v", err, v)
-		}
 	}
 }
 
@@ -211,8 +232,8 @@ func testAllReadersGetTheSame(t *harness.Bubble) {
 	ctx, nodes := t.Context(), harness.StartNodes(t, 2, nil)
 	var v any
 	load := func(context.Context) (any, error) { return v, nil }
-	c := harness.Open(t, nodes[0], "c", cluster.Options[any]{Load: func(ctx context.Context, _ string) (any, error) { return load(ctx) }})
-	other := harness.Open(t, nodes[1], "c", cluster.Options[any]{})
+	c := harness.Open(t, nodes[0], "c", cluster.Options[any]{Codec: cluster.JSON[any](), Load: func(ctx context.Context, _ string) (any, error) { return load(ctx) }})
+	other := harness.Open(t, nodes[1], "c", cluster.Options[any]{Codec: cluster.JSON[any]()})
 	for seed := range uint64(100) {
 		v = randomValue(rand.New(rand.NewPCG(seed, 0)), 3)
 		key := func(way string) string { return fmt.Sprint(way, seed) }

@@ -47,6 +47,7 @@ func (plainJSON[V]) Decode(b []byte) (v V, err error) {
 // charged returns how many bytes the first Get of a value adds to a node's memory.
 func charged[V any](t *harness.Bubble, n *cluster.Node, name string, o cluster.Options[V], v V) int64 {
 	t.Helper()
+	o.Clone = harness.Sharing[V]
 	c := harness.OpenEach(t, []*cluster.Node{n}, name, o)[0]
 	if err := c.Set(t.Context(), "k", v); err != nil {
 		t.Fatal(err)
@@ -123,7 +124,7 @@ func TestColdValuesStayDecodedIfTheyAreWeighed(t *testing.T) {
 		n, text := harness.StartNode(t, "solo", nil, nil), []string{strings.Repeat("x", weight/4)}
 		for name, weigher := range map[string]func([]string) int64{"estimated": nil, "weighed": func([]string) int64 { return weight }} {
 			decoded := 0
-			o := cluster.Options[[]string]{Codec: countedJSON{decoded: &decoded}, Weigher: weigher}
+			o := cluster.Options[[]string]{Codec: countedJSON{decoded: &decoded}, Clone: harness.Sharing[[]string], Weigher: weigher}
 			c := harness.OpenEach(t, []*cluster.Node{n}, name, o)[0]
 			for i := range count {
 				if err := c.Set(t.Context(), strconv.Itoa(i), text); err != nil {
@@ -153,7 +154,7 @@ func TestColdValuesStayDecodedIfTheyAreWeighed(t *testing.T) {
 func TestReadAtTheOwnerSharesTheDecodedValue(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		decoded := 0
-		o := cluster.Options[[]string]{Codec: countedJSON{decoded: &decoded}}
+		o := cluster.Options[[]string]{Codec: countedJSON{decoded: &decoded}, Clone: harness.Sharing[[]string]}
 		c := harness.OpenEach(t, []*cluster.Node{harness.StartNode(t, "solo", nil, nil)}, "shared", o)[0]
 		if err := c.Set(t.Context(), "k", []string{"v"}); err != nil {
 			t.Fatal(err)

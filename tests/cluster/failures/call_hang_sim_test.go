@@ -23,7 +23,7 @@ func TestSimClaimsWinOrLoseWhileAReplicaHangs(t *testing.T) {
 // Two replicas claim each of 250 keys with the same value. The first claims begin in the moment of the hang.
 func claimsWinOrLose(s *harness.Simulation) {
 	h := hang.New(s)
-	h.WaitForFailover(hang.WritesWithin)
+	h.OpenPatient(hang.WritesWithin)
 	ctx := context.Background()
 	claims := []func(c *cluster.Cache[string], key string) error{
 		func(c *cluster.Cache[string], key string) error { return c.Set(ctx, key, "mine", cluster.IfAbsent()) },
@@ -68,7 +68,7 @@ func TestSimSentClaimStaysInDoubt(t *testing.T) {
 // The owner executes a claim, and hangs before it has answered. The value that the caller then finds may be anybody's.
 func sentClaimStaysInDoubt(s *harness.Simulation) {
 	h := hang.New(s)
-	h.WaitForFailover(0)
+	h.OpenPatient(0)
 	ctx, key := context.Background(), h.HeldBy(0, 2, 1)[0]
 	h.Net.SetLink(h.Nodes[1].Host.Name(), h.Nodes[0].Host.Name(), sim.Link{Latency: 50 * time.Millisecond})
 	h.Net.SetLink(h.Nodes[0].Host.Name(), h.Nodes[2].Host.Name(), sim.Link{Latency: 20 * time.Millisecond})
@@ -88,8 +88,8 @@ func sentClaimStaysInDoubt(s *harness.Simulation) {
 
 func TestSimOnlyAClaimReadsFirst(t *testing.T) {
 	hang.Simulate(t, nil, func(h *hang.Shop) {
-		ctx, keys, released := context.Background(), h.HeldBy(0, 2, 3), h.Caches[1]
-		h.WaitForFailover(0)
+		ctx, keys := context.Background(), h.HeldBy(0, 2, 2)
+		h.OpenPatient(0)
 		c := h.Caches[1]
 		count := func() (reads, writes uint64) {
 			sent := h.Nodes[1].Stats().Traffic.Latency
@@ -107,7 +107,6 @@ func TestSimOnlyAClaimReadsFirst(t *testing.T) {
 		expect("IfPresent", 0, 1, nil, func() error { return c.Set(ctx, keys[0], "v", cluster.IfPresent()) })
 		expect("a claim that wins", 1, 1, nil, func() error { return c.Set(ctx, keys[1], "v", cluster.IfAbsent()) })
 		expect("a claim that loses", 1, 0, cluster.ErrChanged, func() error { return c.Set(ctx, keys[1], "v", cluster.IfAbsent()) })
-		expect("a claim without the option", 0, 1, nil, func() error { return released.Set(ctx, keys[2], "v", cluster.IfAbsent()) })
 	})
 }
 
@@ -122,7 +121,7 @@ func writesWaitForAnOverdueOwner(s *harness.Simulation) {
 	ctx, keys := context.Background(), h.OwnedBy(h.Nodes[0], "counts", 20)
 	callers := []*cluster.Node{h.Nodes[1].Node, s.StartClient("client", s.Addrs()).Node}
 	defer callers[1].Close()
-	caches := harness.OpenEach(s.T, callers, "counts", cluster.Options[int]{WaitForFailover: true})
+	caches := harness.AllPatient(harness.OpenEach(s.T, callers, "counts", cluster.Options[int]{}), 0)
 	write := func() {
 		for _, c := range caches {
 			for _, key := range keys {

@@ -42,9 +42,9 @@ func TestSimClearsOverBrokenLinks(t *testing.T) {
 func clearOverBrokenLinks(s *harness.Simulation, links string, after time.Duration) {
 	const keys = 40
 	ctx, nodes := context.Background(), s.Cluster(4)
-	options := cluster.Options[string]{WriteTimeout: 10 * time.Second}
-	cleared := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "cleared", options)
-	tagged := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "tagged", options)
+	options := cluster.Options[string]{}
+	cleared := harness.AllPatient(harness.OpenEach(s.T, harness.OnlyNodes(nodes), "cleared", options), 10*time.Second)
+	tagged := harness.AllPatient(harness.OpenEach(s.T, harness.OnlyNodes(nodes), "tagged", options), 10*time.Second)
 	for i := range keys {
 		key := fmt.Sprint(i)
 		if err := errors.Join(cleared[0].Set(ctx, key, "old"), tagged[0].Set(ctx, key, "old", cluster.Tags("tag"))); err != nil {

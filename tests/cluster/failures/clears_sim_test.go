@@ -118,7 +118,9 @@ func TestSimClearNamesSilentMember(t *testing.T) {
 		s.Settled()
 		nodes[1].Freeze()
 		var partial *cluster.PartialError
-		if err := nodes[0].C.Clear(context.Background()); !errors.As(err, &partial) || !slices.Equal(partial.Members, []string{"n2"}) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second) // less than a failover
+		defer cancel()
+		if err := nodes[0].C.Clear(ctx); !errors.As(err, &partial) || !slices.Equal(partial.Members, []string{"n2"}) {
 			t.Errorf("got %v, want a PartialError with n2", err)
 		}
 		nodes[1].Thaw()

@@ -55,7 +55,7 @@ func (h hangWithData) start(s *harness.Simulation) (nodes []*harness.SimNode, ca
 	nodes = s.Cluster(len(h.zones))
 	s.BackedUp(h.backups)
 	harness.BackupsRead(s.T, harness.OnlyNodes(nodes)...)
-	caches = harness.OpenEach(s.T, harness.OnlyNodes(nodes), "data", cluster.Options[[]byte]{WriteTimeout: timing.LeastWriteTimeout})
+	caches = harness.AllPatient(harness.OpenEach(s.T, harness.OnlyNodes(nodes), "data", cluster.Options[[]byte]{}), timing.LeastWriteTimeout)
 	value := make([]byte, copiedSize)
 	for i := range copiedValues {
 		if err := caches[i%len(caches)].Set(s.T.Context(), fmt.Sprint(i), value); err != nil {

@@ -15,7 +15,11 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-var patient = cluster.Options[string]{WriteTimeout: 10 * time.Second}
+const patientFor = 10 * time.Second
+
+func openTexts(t *testing.T, n *harness.SimNode, name string) *cluster.Cache[string] {
+	return harness.Patient(harness.Open(t, n.Node, name, cluster.Options[string]{}), patientFor)
+}
 
 // A process that goes on after a pause has lost its quorum, and gets it back in a moment. Its calls wait for that.
 func TestSimFenceCallsWaitAfterPause(t *testing.T) {
@@ -25,10 +29,7 @@ func TestSimFenceCallsWaitAfterPause(t *testing.T) {
 			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 				s.Near, s.Change = -1, fenceOfTwo
 				ctx, n := context.Background(), s.Cluster(3)[0]
-				open := func(name string) *cluster.Cache[string] {
-					return harness.OpenEach(s.T, []*cluster.Node{n.Node}, name, patient)[0]
-				}
-				c, cleared := open("patient"), open("cleared")
+				c, cleared := openTexts(s.T, n, "patient"), openTexts(s.T, n, "cleared")
 				own, other := harness.OwnedKey(n.Node, "patient", true), harness.OwnedKey(n.Node, "patient", false)
 				if err := errors.Join(c.Set(ctx, "read", "v"), cleared.Set(ctx, "k", "v")); err != nil {
 					s.T.Fatal(err)
@@ -66,13 +67,13 @@ func TestSimFencePausedIntoPartition(t *testing.T) {
 	harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = fenceOfTwo
 		ctx, n := context.Background(), s.Cluster(3)[0]
-		c := harness.OpenEach(s.T, []*cluster.Node{n.Node}, "patient", patient)[0]
+		c := openTexts(s.T, n, "patient")
 		own := harness.OwnedKey(n.Node, "patient", true)
 		n.Freeze()
 		s.Isolate(n)
 		time.Sleep(5 * time.Second)
 		n.Thaw()
-		for _, within := range []time.Duration{patient.WriteTimeout, 0} {
+		for _, within := range []time.Duration{patientFor, 0} {
 			begin := time.Now()
 			if err := c.Set(ctx, own, "v"); !errors.Is(err, cluster.ErrUnavailable) || time.Since(begin) > within {
 				s.Errorf("after %v: %v", time.Since(begin), err)
@@ -86,7 +87,7 @@ func TestSimFenceWaitEndsAfterPause(t *testing.T) {
 	harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = fenceOfTwo
 		n := s.Cluster(3)[0]
-		c := harness.OpenEach(s.T, []*cluster.Node{n.Node}, "patient", patient)[0]
+		c := openTexts(s.T, n, "patient")
 		own := harness.OwnedKey(n.Node, "patient", true)
 		ctx, cancel := context.WithTimeout(s.T.Context(), 3200*time.Millisecond)
 		defer cancel()

@@ -99,7 +99,7 @@ func clientIsAhead(s *harness.Simulation, ahead time.Duration) {
 	h.SetClock(ahead, 0)
 	client := startClient(s, h)
 	defer client.Close()
-	c := harness.OpenEach(s.T, []*cluster.Node{client.Node}, "stamped", cluster.Options[string]{WriteTimeout: 5 * time.Second})[0]
+	c := harness.AllPatient(harness.OpenEach(s.T, []*cluster.Node{client.Node}, "stamped", cluster.Options[string]{}), 5*time.Second)[0]
 	const warmUp = 30 // the first stamps are news to the members
 	for i := range 150 {
 		begin := time.Now()

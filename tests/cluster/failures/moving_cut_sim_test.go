@@ -33,7 +33,7 @@ func cutMovesToTheOwner(s *harness.Simulation, fence int, after time.Duration) (
 	s.Change = func(c *cluster.Config) { c.Fence, c.Backups = fence, 1 }
 	nodes := s.Cluster(3)
 	a, b, c := nodes[0], nodes[1], nodes[2]
-	sessions := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "sessions", cluster.Options[string]{WaitForFailover: true})
+	sessions := harness.AllPatient(harness.OpenEach(s.T, harness.OnlyNodes(nodes), "sessions", cluster.Options[string]{}), 0)
 	keys := s.OwnedBy(b, "sessions", 30)
 	ctx := context.Background()
 	for _, key := range keys {

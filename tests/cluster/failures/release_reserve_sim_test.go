@@ -24,8 +24,8 @@ func TestSimEndOfExtraBackupsEvictsNoSession(t *testing.T) {
 func extrasEndOnAFullNode(s *harness.Simulation) {
 	const count, size = 650, 8 << 10
 	old := s.JoinWith(s.Host(), "old", func(c *cluster.Config) { c.Memory = 8 << 20 })
-	sessions, errSessions := cluster.NewCache(old.Node, "sessions", cluster.Options[[]byte]{Reserve: 0.5})
-	pages, errPages := cluster.NewCache(old.Node, "pages", cluster.Options[[]byte]{
+	sessions, errSessions := harness.NewCache(old.Node, "sessions", cluster.Options[[]byte]{Reserve: 0.5})
+	pages, errPages := harness.NewCache(old.Node, "pages", cluster.Options[[]byte]{
 		Load: func(context.Context, string) ([]byte, error) { return make([]byte, 4*size), nil },
 	})
 	if errSessions != nil || errPages != nil {

@@ -93,7 +93,7 @@ func TestSimSetsOutlastAPauseInZones(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = threeZones
 		nodes := s.Cluster(6)
-		c := harness.Open(t, nodes[1].Node, "sessions", cluster.Options[string]{WriteTimeout: 8 * time.Second})
+		c := harness.Patient(harness.Open(t, nodes[1].Node, "sessions", cluster.Options[string]{}), 8*time.Second)
 		time.Sleep(6 * time.Second) // the leases of earlier owners end
 		nodes[0].Freeze()
 		var logins sync.WaitGroup

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // wantSelfWait checks that a read fails at once, and says what to do.
@@ -117,48 +116,6 @@ func TestSimRefreshReadsTheLoaderThatStartedIt(t *testing.T) {
 		time.Sleep(slowQuery)
 		if row, err := c.Get(context.Background(), "old"); row != 7 {
 			db.Errorf("got %v, %v", row, err)
-		}
-	})
-}
-
-// A loader that adds a new field to a stored value gets that value as it is, as after any failure to load the field.
-func TestLoaderReadsTheValueThatItCompletes(t *testing.T) {
-	type oldRow struct{ ID int }
-	type newRow struct{ ID, Parent int }
-	harness.Virtual(t, func(t *harness.Bubble) {
-		nodes := harness.StartNodes(t, 2, nil)
-		loadOld := func(context.Context, string) (oldRow, error) { return oldRow{7}, nil }
-		_, _ = harness.OpenEach(t, nodes[:1], "rows", cluster.Options[oldRow]{Load: loadOld})[0].Get(context.Background(), "root")
-		var c *cluster.Cache[newRow]
-		c = harness.OpenEach(t, nodes[1:], "rows", cluster.Options[newRow]{Load: func(ctx context.Context, key string) (newRow, error) {
-			parent, err := c.Get(ctx, key)
-			return newRow{7, parent.ID}, err
-		}})[0]
-		begun := time.Now()
-		if row, err := c.Get(context.Background(), "root"); row.Parent != 7 || time.Since(begun) > time.Second {
-			t.Errorf("got %v, %v after %v", row, err, time.Since(begun))
-		}
-	})
-}
-
-func TestFreshWithoutAnEndIsLogged(t *testing.T) {
-	harness.Virtual(t, func(t *harness.Bubble) {
-		var log harness.NodeLog
-		n := harness.StartNodes(t, 1, harness.LogTo(&log))[0]
-		for name, o := range map[string]cluster.Options[int]{
-			"endless": {Fresh: time.Minute},
-			"ttl":     {Fresh: time.Minute, TTL: time.Hour},
-			"off":     {Fresh: time.Minute, TTL: -1},
-			"ttlof":   {Fresh: time.Minute, TTLOf: func(string, int) time.Duration { return time.Hour }},
-			"plain":   {},
-		} {
-			o.Load = func(context.Context, string) (int, error) { return 0, nil }
-			if _, err := cluster.NewLoadingCache(n, name, o); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if log.Count("Fresh but no TTL") != 1 || log.Count("endless") != 1 {
-			t.Errorf("the log has:\n%s", &log)
 		}
 	})
 }

@@ -231,7 +231,7 @@ type (
 )
 
 // The stored value lacks a field, so the hit queries.
-func TestSimCompletionEndsBeforeItsCall(t *testing.T) {
+func TestSimReloadEndsBeforeItsCall(t *testing.T) {
 	slow.NotShort(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
@@ -248,7 +248,7 @@ func TestSimCompletionEndsBeforeItsCall(t *testing.T) {
 			_, err := queryOf(2 * time.Second)(ctx)
 			return newRow{1, 2}, err
 		})
-		if row.A != 1 || !hasEnded.Load() {
+		if err == nil || !hasEnded.Load() {
 			s.Errorf("the call has returned %v and %v, and its function has ended: %v", row, err, hasEnded.Load())
 		}
 	})

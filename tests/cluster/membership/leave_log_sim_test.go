@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	caches "github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -42,7 +43,7 @@ func TestSimLeaveLogsWhatItGivesUp(t *testing.T) {
 						t.Errorf("%s the log has:\n%s", when, &log)
 					}
 				}
-				if err := n.Leave(ctx); err != nil && !c.ended {
+				if err := node.Of(n).Leave(ctx); err != nil && !c.ended { // n.Leave would ignore an ended context
 					t.Error(err)
 				}
 				check("after Leave")

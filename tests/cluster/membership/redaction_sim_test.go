@@ -67,9 +67,9 @@ func TestSimErrorsAndLogsHideEntries(t *testing.T) {
 		fail := func() {
 			var wg sync.WaitGroup
 			for i, n := range nodes {
-				plain, _ := cluster.NewCache(nodes[(i+1)%len(nodes)].Node, fmt.Sprint("cache ", i), cluster.Options[string]{})
-				typed, _ := cluster.NewCache(n.Node, fmt.Sprint("cache ", i), cluster.Options[unreadable]{})
-				loaded, _ := cluster.NewCache(n.Node, "loaded", cluster.Options[string]{Load: load})
+				plain, _ := harness.NewCache(nodes[(i+1)%len(nodes)].Node, fmt.Sprint("cache ", i), cluster.Options[string]{})
+				typed, _ := harness.NewCache(n.Node, fmt.Sprint("cache ", i), cluster.Options[unreadable]{Codec: cluster.JSON[unreadable]()})
+				loaded, _ := harness.NewCache(n.Node, "loaded", cluster.Options[string]{Load: load})
 				keys := []string{}
 				for i := range 8 {
 					keys = append(keys, key(i)+strings.Repeat("x", i))

@@ -312,7 +312,6 @@ func (m *model) unchanged(key string, read seen) outcomes {
 type reader struct {
 	loads     bool
 	inCall    bool // it waits for a refresh
-	noRefresh bool
 	versioned bool // it needs a Version, for which it may load again if nothing was kept
 }
 
@@ -328,7 +327,7 @@ func (m *model) beginLoad(key string, by reader) (_ load, starts bool) {
 	e := m.entry(key)
 	starts = !e.forgotten.ahead()
 	if e.found() {
-		starts = e.stale.passed() && !by.noRefresh
+		starts = e.stale.passed()
 	}
 	return load{key, m.events, e.found()}, starts && by.loads
 }

@@ -24,10 +24,7 @@ var choices = map[string][]any{
 	"TTL":             {5 * time.Second, 20 * time.Second},
 	"TTLOf":           {lifeOf},
 	"Codec":           {hexCodec{}, cluster.AllFields[int64]()},
-	"MissOnMismatch":  {true},
 	"KeepDeleted":     {2 * time.Second, 7 * time.Second},
-	"WriteTimeout":    {8 * time.Second},
-	"WaitForFailover": {true},
 	"Reserve":         {0.25},
 	"NeverEvict":      {true},
 	"Load":            {func(context.Context, string) (int64, error) { return 0, nil }},
@@ -124,10 +121,13 @@ func (c constructor) String() string {
 
 // options returns what the constructor is given, and the options of NewCache that must behave in the same way.
 func (c constructor) options(d drawn) (given, meant options) {
-	if c == newCache {
-		return d.options(), d.options()
-	}
 	given = d.options()
+	if c == newCache {
+		if given.LoadContext == nil && (given.Load != nil || given.LoadMany != nil || given.DetachGetOrLoad) {
+			given.LoadContext = emptyContext
+		}
+		return given, given
+	}
 	given.NeverEvict = false
 	if given.LoadMany == nil {
 		given.Load = choices["Load"][0].(func(context.Context, string) (int64, error))
@@ -136,16 +136,15 @@ func (c constructor) options(d drawn) (given, meant options) {
 	if meant.Codec == nil {
 		meant.Codec = cluster.AllFields[int64]()
 	}
-	meant.LoadContext = emptyContext // also in place of noContext
 	if c == turnedOff {
-		for _, name := range []string{"TTL", "NegativeTTL", "ChangeTimeout", "Fresh", "SourceLag", "KeepDeleted", "WriteTimeout"} {
+		for _, name := range []string{"TTL", "NegativeTTL", "ChangeTimeout", "Fresh", "SourceLag", "KeepDeleted"} {
 			if field := reflect.ValueOf(&given).Elem().FieldByName(name); field.IsZero() {
 				field.SetInt(-1)
 			}
 		}
 		return given, meant
 	}
-	if given.TTL == 0 && given.TTLOf == nil && given.Fresh == 0 {
+	if given.TTL == 0 && given.TTLOf == nil {
 		meant.TTL = local.DefaultTTL
 	}
 	meant.NegativeTTL = cmp.Or(given.NegativeTTL, min(local.DefaultNegativeTTL, cmp.Or(given.TTL, local.DefaultTTL), cmp.Or(given.Fresh, local.DefaultTTL)))

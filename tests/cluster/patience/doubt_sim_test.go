@@ -100,9 +100,8 @@ func TestSimCounterOutlastsSilentHolders(t *testing.T) {
 	slow.Test(t)
 	eachSeed(t, five, func(tr *trial) {
 		ctx, key := context.Background(), tr.keysOfFirstTwo("counters", 1)[0]
-		counter, err := cluster.NewCache(tr.nodes[2].Node, "counters", cluster.Options[int64]{WriteTimeout: 8 * time.Second})
-		tr.must(err)
-		_, err = cluster.Add(ctx, counter, key, 1000)
+		counter := harness.Patient(harness.Open(tr.T, tr.nodes[2].Node, "counters", cluster.Options[int64]{}), 8*time.Second)
+		_, err := cluster.Add(ctx, counter, key, 1000)
 		tr.must(err)
 		tr.loseFirstTwo()
 		time.AfterFunc(3*time.Second, tr.resumeAll)
@@ -146,10 +145,14 @@ func doubtPassesToAJoiner(tr *trial) {
 	defer tr.Use(tr.nodes[0])
 	defer tr.Use(tr.nodes[1])
 	joiner := tr.Join("joiner")
+	var reads sync.WaitGroup // each waits for as long as it may
 	for _, key := range keys {
-		_, err := joiner.Keep.Get(context.Background(), key)
-		tr.wantUnavailable("Get", err, "silent")
+		reads.Go(func() {
+			_, err := joiner.Keep.Get(context.Background(), key)
+			tr.wantUnavailable("Get", err, "silent")
+		})
 	}
+	reads.Wait()
 	time.Sleep(cluster.DefaultPatience)
 	for _, key := range keys {
 		if _, err := joiner.Keep.Get(context.Background(), key); !miss.Is(err) {

@@ -71,7 +71,7 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 			}
 		}
 		tr.nodes = s.Cluster(sh.nodes)
-		tr.caches = harness.OpenEach(s.T, harness.OnlyNodes(tr.nodes), "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second})
+		tr.caches = harness.AllPatient(harness.OpenEach(s.T, harness.OnlyNodes(tr.nodes), "ledger", cluster.Options[string]{}), 8*time.Second)
 		s.BackedUp(sh.backups)
 		time.Sleep(time.Second + time.Duration(seed%250)*ms) // the faults begin anywhere between two beats
 		for c := range tr.accounts {

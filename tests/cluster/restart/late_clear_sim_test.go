@@ -14,10 +14,10 @@ import (
 // save their files meanwhile, these would miss a clear that it confirms.
 func TestSimNoClearAfterOthersHaveSaved(t *testing.T) {
 	slow.Test(t)
-	for name, remove := range map[string]func(member, client *machine) error{
-		"Clear":             func(m, _ *machine) error { return m.cache().Clear(ctx) },
-		"InvalidateTags":    func(m, _ *machine) error { return m.cache().InvalidateTags(ctx, "user") },
-		"Clear of a client": func(_, m *machine) error { return m.cache().Clear(ctx) },
+	for name, remove := range map[string]func(ctx context.Context, member, client *machine) error{
+		"Clear":             func(ctx context.Context, m, _ *machine) error { return m.cache().Clear(ctx) },
+		"InvalidateTags":    func(ctx context.Context, m, _ *machine) error { return m.cache().InvalidateTags(ctx, "user") },
+		"Clear of a client": func(ctx context.Context, _, m *machine) error { return m.cache().Clear(ctx) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 4, func(s *site, m ...*machine) {
@@ -30,8 +30,10 @@ func TestSimNoClearAfterOthersHaveSaved(t *testing.T) {
 				removed := make(chan error, 1)
 				m[0].node().OnLeave(func(context.Context) {
 					s.stop(members[1:]...)
-					time.Sleep(time.Second) // for the goodbyes
-					removed <- remove(m[0], client)
+					time.Sleep(time.Second)                                  // for the goodbyes
+					limited, cancel := context.WithTimeout(ctx, time.Second) // so that the call ends before its node
+					defer cancel()
+					removed <- remove(limited, m[0], client)
 					_ = m[0].run.Load().die()
 				})
 				_ = m[0].leave() // it dies before it saves

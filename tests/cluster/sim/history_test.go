@@ -48,8 +48,13 @@ func (c *loggedCall) record(k harness.CallKind) harness.CallRecord {
 // end adds a call to the history, and claims that it has succeeded in time.
 func (c *loggedCall) end(key string, d harness.CallRecord, err error) {
 	name := fmt.Sprint("a ", d.Kind, " in the cache ", c.cache)
-	c.claimInTime(name, d.Call, c.limit)
 	_, hurried := c.ctx.Deadline()
+	limit := c.limit
+	invalidates := d.Kind == harness.CallDelete || d.Kind == harness.CallClear || d.Kind == harness.CallInvalidate
+	if invalidates && !hurried { // it waits for a failover in any cache
+		limit = max(limit, c.p.parts.Members.View().Times.WriteTimeout())
+	}
+	c.claimInTime(name, d.Call, limit)
 	if !hurried && (err == nil || d.Failed(err) || errors.Is(err, cluster.ErrUnavailable)) && !d.MayFail(err) {
 		c.failed(name, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // marked is what Change needs for a shared cache: its marks must not be lost.
@@ -35,14 +36,14 @@ func (x *changes) open(p *process) {
 	if x.w.with("fresh") {
 		o.NegativeTTL, o.Fresh = 0, 100*time.Millisecond
 	}
-	a := &changeApp{rows: must(cluster.NewCache(p.Node, "rows", o))}
+	a := &changeApp{rows: must(harness.NewCache(p.Node, "rows", o))}
 	o.LoadMany, o.ChangeTimeout = x.lists.loadMany, time.Minute // the shorter one counts
 	if x.w.with("keytags") {
 		o.KeyTags = func(key string) []string { return []string{tagOf(key)} }
 	} else {
 		o.Tags = func(key string, _ int) []string { return []string{tagOf(key)} }
 	}
-	a.lists = must(cluster.NewCache(p.Node, "lists", o))
+	a.lists = must(harness.NewCache(p.Node, "lists", o))
 	x.put(p, a)
 	x.w.whenStarted(p, func() { a.watch(x.w.life) })
 }

@@ -80,10 +80,10 @@ func (x *invalidations) open(p *process) {
 			l.put(p, must(local.New(p.Node, l.name, local.Options[string, int]{Load: x.db.load, Fresh: l.fresh, KeyTags: keyTags, Tags: tags})))
 			continue
 		}
-		l.put(p, must(cluster.NewCache(p.Node, l.name, cluster.Options[int]{
+		l.put(p, harness.Patient(must(harness.NewCache(p.Node, l.name, cluster.Options[int]{
 			Load: x.db.load, Fresh: l.fresh, KeyTags: keyTags, Tags: tags,
-			NegativeTTL: time.Hour, ChangeTimeout: local.DefaultChangeTimeout, WaitForFailover: true,
-		})))
+			NegativeTTL: time.Hour, ChangeTimeout: local.DefaultChangeTimeout,
+		})), 0))
 	}
 }
 

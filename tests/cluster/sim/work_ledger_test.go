@@ -47,13 +47,13 @@ func newLedger(w *world) workload {
 }
 
 func (x *ledger) open(p *process) {
-	o := cluster.Options[[]byte]{WriteTimeout: writeTimeout}
-	a := &ledgerApp{cleared: openBytes(p, "cleared", o), tagged: openBytes(p, "tagged", o)}
+	o := cluster.Options[[]byte]{}
+	a := &ledgerApp{cleared: harness.Patient(openBytes(p, "cleared", o), writeTimeout), tagged: harness.Patient(openBytes(p, "tagged", o), writeTimeout)}
 	o.Reserve = x.w.Reserve() * 2 / 3
 	if x.w.with("keep-deleted") {
 		o.KeepDeleted = 10 * time.Minute
 	}
-	a.kept = openBytes(p, "ledger", o)
+	a.kept = harness.Patient(openBytes(p, "ledger", o), writeTimeout)
 	x.put(p, a)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/local"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // locals reads and changes a source through local caches.
@@ -55,7 +56,7 @@ func (x *locals) open(p *process) {
 		o.Tags = func(key string, _ int) []string { return []string{tagOf(key)} }
 	}
 	a.lists = must(local.New(p.Node, "local-lists", o))
-	a.shared = must(cluster.NewCache(p.Node, "viewed", cluster.Options[int]{Load: x.db.load, ChangeTimeout: x.w.changeTimeout(), SourceLag: x.db.lag}))
+	a.shared = must(harness.NewCache(p.Node, "viewed", cluster.Options[int]{Load: x.db.load, ChangeTimeout: x.w.changeTimeout(), SourceLag: x.db.lag}))
 	a.views = must(local.New(p.Node, "local-views", local.Options[string, int]{Load: a.shared.Get}))
 	x.put(p, a)
 }

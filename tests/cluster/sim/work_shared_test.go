@@ -22,7 +22,7 @@ type shared struct {
 
 type sharedApp struct {
 	mixed   *cluster.Cache[[]byte] // gets all calls, with tags and clears
-	patient *cluster.Cache[[]byte] // the same, and its writes are sent again
+	patient *cluster.Cache[[]byte] // the same, and all its calls wait for a failover
 	steady  *cluster.Cache[[]byte] // is never cleared, so its values outlive faults
 }
 
@@ -39,7 +39,7 @@ func (x *shared) open(p *process) {
 	x.old.open(p)
 	x.put(p, &sharedApp{
 		mixed:   openBytes(p, "mixed", cluster.Options[[]byte]{}),
-		patient: openBytes(p, "patient", cluster.Options[[]byte]{WriteTimeout: writeTimeout}),
+		patient: harness.Patient(openBytes(p, "patient", cluster.Options[[]byte]{}), writeTimeout),
 		steady:  openBytes(p, "steady", cluster.Options[[]byte]{}),
 	})
 }

@@ -288,5 +288,5 @@ func (w *world) whenStarted(p *process, run func()) {
 }
 
 func openBytes(p *process, name string, o cluster.Options[[]byte]) *cluster.Cache[[]byte] {
-	return must(cluster.NewCache(p.Node, name, o))
+	return must(harness.NewCache(p.Node, name, o))
 }

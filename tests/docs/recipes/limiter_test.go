@@ -36,7 +36,7 @@ func TestGuideHasThisLimiter(t *testing.T) {
 func TestLimiterHoldsWhileAReplicaHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := clustertest.Start(t, 3, asInProduction)
-		attempts, err := cluster.NewCache(nodes[0], "attempts", cluster.Options[int]{TTL: time.Minute, WaitForFailover: true})
+		attempts, err := cluster.NewCache(nodes[0], "attempts", cluster.Options[int]{TTL: time.Minute})
 		must(t, err)
 		var passed atomic.Int64
 		try := func(address string) {

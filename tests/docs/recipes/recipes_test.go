@@ -9,7 +9,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-func asInProduction(c *cluster.Config) { c.RequestTimeout = cluster.DefaultRequestTimeout }
+func asInProduction(c *cluster.Config) { c.RequestTimeout = 0 }
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -26,3 +26,5 @@ func forKeys(f func(key string)) {
 	}
 	calls.Wait()
 }
+
+func errorOf[V any](_ V, err error) error { return err }

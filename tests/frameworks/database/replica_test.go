@@ -93,6 +93,7 @@ func runReplica(address string, join []string) error {
 	}
 	defer node.Close()
 	prices, err := cluster.NewCache(node, "prices", cluster.Options[int]{
+		LoadContext:   noValues,
 		TTL:           24 * time.Hour,
 		ChangeTimeout: changeTimeout,
 		Load:          func(ctx context.Context, id string) (int, error) { return queryPrice(ctx, db, id) },
@@ -105,6 +106,7 @@ func runReplica(address string, join []string) error {
 		return err
 	}
 	lists, err := cluster.NewCache(node, "lists", cluster.Options[[]int]{
+		LoadContext:   noValues,
 		ChangeTimeout: changeTimeout,
 		Load:          func(ctx context.Context, key string) ([]int, error) { return queryList(ctx, db, key) },
 		Tags:          func(key string, _ []int) []string { return []string{categoryOf(key)} },
@@ -113,6 +115,7 @@ func runReplica(address string, join []string) error {
 		return err
 	}
 	totals, err := cluster.NewCache(node, "totals", cluster.Options[int]{
+		LoadContext:   noValues,
 		ChangeTimeout: changeTimeout,
 		Load:          func(ctx context.Context, _ string) (int, error) { return queryTotal(ctx, db) },
 	})
@@ -279,3 +282,6 @@ func (p *replica) call(method, path string, result any) error {
 	}
 	return json.Unmarshal(body, result)
 }
+
+// noValues is a LoadContext for loaders that need nothing of their callers.
+func noValues(context.Context) context.Context { return context.Background() }

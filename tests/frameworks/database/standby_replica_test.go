@@ -61,7 +61,7 @@ func (s *quoteService) openCaches() error {
 	keyTags := func(key string) []string { return []string{categoryOf(key)} }
 	tags := func(key string, _ quote) []string { return keyTags(key) }
 	for _, kind := range []string{"keys", "KeyTags", "Tags"} {
-		o, list := cluster.Options[quote]{Load: s.load, ChangeTimeout: quoteTimeout, SourceLag: sourceLag}, &s.byTag
+		o, list := cluster.Options[quote]{Load: s.load, LoadContext: noValues, ChangeTimeout: quoteTimeout, SourceLag: sourceLag}, &s.byTag
 		switch kind {
 		case "keys":
 			list = &s.byKey

@@ -116,7 +116,8 @@ func TestSavingACachedModelErasesNothing(t *testing.T) {
 	var loads uint64
 	for _, node := range clustertest.Start(t, 2) {
 		users, err := cluster.NewCache(node, "users", cluster.Options[user]{
-			Codec: cluster.AllFields[user](),
+			Codec:       cluster.AllFields[user](),
+			LoadContext: noValues,
 			Load: func(ctx context.Context, id string) (user, error) {
 				return gorm.G[user](db).Where("id = ?", id).First(ctx)
 			},
@@ -140,7 +141,7 @@ type offer struct {
 // loadsOf lets two replicas read a value twice, and returns how often they have loaded it.
 func loadsOf[V any](t *testing.T, want string, load func(context.Context, string) (V, error)) (loads uint64) {
 	for _, node := range clustertest.Start(t, 2) {
-		c, err := cluster.NewCache(node, "rows", cluster.Options[V]{Codec: cluster.AllFields[V](), Load: load})
+		c, err := cluster.NewCache(node, "rows", cluster.Options[V]{Codec: cluster.AllFields[V](), Load: load, LoadContext: noValues})
 		check(t, err)
 		for range 2 {
 			v, err := c.Get(t.Context(), "1")
@@ -173,3 +174,6 @@ func TestJSONTypeAndNumericInAnAnyAreCached(t *testing.T) {
 		t.Errorf("numeric: %d loads, want one for each replica", loads)
 	}
 }
+
+// noValues is a LoadContext for loaders that need nothing of their callers.
+func noValues(context.Context) context.Context { return context.Background() }

@@ -64,7 +64,7 @@ func testLocalCaches(db *database) {
 	var follower *outbox.Follower
 	reads := make(map[string]func() (string, uint64))
 	for i, node := range clustertest.Start(db.t, 2) {
-		shared, err := cluster.NewCache(node, "shared", cluster.Options[string]{Load: db.loadPrice})
+		shared, err := cluster.NewCache(node, "shared", cluster.Options[string]{Load: db.loadPrice, LoadContext: noValues})
 		must(db.t, err)
 		caches := []outbox.Cache{shared}
 		add := func(cache outbox.Cache, read func() (string, uint64)) {

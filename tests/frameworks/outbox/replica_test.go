@@ -112,9 +112,9 @@ func runReplica(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rows, rowsErr := cluster.NewCache(node, "rows", cluster.Options[string]{TTL: time.Hour, NegativeTTL: time.Hour, Load: loader(db, rowQuery)})
+	rows, rowsErr := cluster.NewCache(node, "rows", cluster.Options[string]{TTL: time.Hour, NegativeTTL: time.Hour, Load: loader(db, rowQuery), LoadContext: noValues})
 	lists, listsErr := cluster.NewCache(node, "lists", cluster.Options[string]{
-		TTL: time.Hour, Load: loader(db, listQuery),
+		TTL: time.Hour, Load: loader(db, listQuery), LoadContext: noValues,
 		Tags: func(id, _ string) []string { return []string{"category:" + id} },
 	})
 	copies, copiesErr := local.New(node, "copies", local.Options[string, string]{TTL: time.Hour, NegativeTTL: time.Hour, Load: rows.Get})
@@ -223,3 +223,6 @@ func startProgram(t testing.TB, self, database string, blocked []string, others 
 	r.call(request{})
 	return r
 }
+
+// noValues is a LoadContext for loaders that need nothing of their callers.
+func noValues(context.Context) context.Context { return context.Background() }

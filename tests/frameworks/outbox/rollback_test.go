@@ -35,7 +35,7 @@ func TestRollbacksOfOtherLibraries(t *testing.T) {
 			failures = append(failures, err)
 		}
 	}
-	cache, err := cluster.NewCache(clustertest.Start(t, 1)[0], "rows", cluster.Options[string]{ChangeTimeout: time.Minute, Load: loader(db.DB, rowQuery)})
+	cache, err := cluster.NewCache(clustertest.Start(t, 1)[0], "rows", cluster.Options[string]{ChangeTimeout: time.Minute, Load: loader(db.DB, rowQuery), LoadContext: noValues})
 	must(t, err)
 	for _, failure := range failures {
 		_ = cache.Change(t.Context(), func(context.Context) error { return failure }, "1") // it returns the failure

@@ -15,6 +15,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -58,12 +59,42 @@ func OpenEach[V any](t testing.TB, nodes []*cluster.Node, name string, o cluster
 // Open opens a cache, or ends the test.
 func Open[V any](t testing.TB, n *cluster.Node, name string, o cluster.Options[V]) *cluster.Cache[V] {
 	t.Helper()
-	c, err := cluster.NewCache(n, name, o)
+	c, err := NewCache(n, name, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
+
+// NewCache is cluster.NewCache. Without a LoadContext, it gives a loader all of its caller's values.
+func NewCache[V any](n *cluster.Node, name string, o cluster.Options[V]) (*cluster.Cache[V], error) {
+	if o.LoadContext == nil && (o.Load != nil || o.LoadMany != nil || o.DetachGetOrLoad) {
+		o.LoadContext = func(ctx context.Context) context.Context { return ctx }
+	}
+	return cluster.NewCache(n, name, o)
+}
+
+// Patient gives all calls of a cache so much time, although its node has a RequestTimeout. With 0 they wait for a failover,
+// as on a node without one.
+func Patient[V any](c *cluster.Cache[V], wait time.Duration) *cluster.Cache[V] {
+	if core := node.Behind(c).Core(); wait == 0 {
+		core.AlwaysWait()
+	} else {
+		core.FixWait(wait)
+	}
+	return c
+}
+
+// AllPatient is Patient for the handles of several nodes.
+func AllPatient[V any](caches []*cluster.Cache[V], wait time.Duration) []*cluster.Cache[V] {
+	for _, c := range caches {
+		Patient(c, wait)
+	}
+	return caches
+}
+
+// Sharing is a Clone with which all callers share a decoded value.
+func Sharing[V any](v V) V { return v }
 
 // Heap returns the bytes of live heap.
 func Heap() int64 {

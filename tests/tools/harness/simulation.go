@@ -187,6 +187,7 @@ func (s *Simulation) Host() *sim.Host {
 func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []string) cluster.Config {
 	cfg := cluster.Config{
 		Name: name, Bind: h.Addr() + SimPort, Join: join, NearTTL: s.Near, Secret: s.Secret, Memory: 64 << 20, Logger: testLogger(name),
+		RequestTimeout: cluster.DefaultRequestTimeout, // so that a fault shows as a failed call; see Patient
 	}
 	if s.Full {
 		cfg.Memory, cfg.MaxValue = FullMemory, 32<<10

@@ -11,7 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// A GetMany, a refresh and a completion each load several keys, which share one run of Options.LoadMany.
+// A GetMany and a refresh each load several keys, which share one run of Options.LoadMany.
 
 // Load is one key of such a batch. Its key is a copy.
 type Load struct {

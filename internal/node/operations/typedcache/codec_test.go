@@ -90,7 +90,7 @@ func testDecodedOnce(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, nil)
 	for i, n := range nodes {
 		var decoded atomic.Int64
-		c := harness.Open(t, n, "users", cluster.Options[user]{Codec: countingCodec{decoded: &decoded}})
+		c := harness.Open(t, n, "users", cluster.Options[user]{Codec: countingCodec{decoded: &decoded}, Clone: harness.Sharing[user]})
 		for _, key := range []string{"a", "b", "c", "d", "e", "f"} {
 			if i == 0 {
 				if err := c.Set(ctx, key, user{Name: key}); err != nil {

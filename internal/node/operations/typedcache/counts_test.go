@@ -59,7 +59,6 @@ func testEarlyFailuresAreCounted(t *harness.Bubble) {
 		"empty key":      {func(c *cluster.Cache[any]) error { return c.Set(ctx, "", "v") }, failed},
 		"time to live":   {func(c *cluster.Cache[any]) error { return c.Touch(ctx, "k", -time.Second) }, failed},
 		"late Set":       {func(c *cluster.Cache[any]) error { return c.Set(late, "k", "v") }, failed},
-		"late Delete":    {func(c *cluster.Cache[any]) error { return c.Delete(late, "k") }, failed},
 		"late DeleteIf":  {func(c *cluster.Cache[any]) error { return c.DeleteIf(late, "k", cluster.Version{}) }, failed},
 		"late Get":       {func(c *cluster.Cache[any]) error { _, err := c.Get(late, "k"); return err }, cluster.CacheStats{FailedReads: 1}},
 		"late GetMany":   {func(c *cluster.Cache[any]) error { _, err := c.GetMany(late, []string{"k"}); return err }, cluster.CacheStats{FailedReads: 1}},

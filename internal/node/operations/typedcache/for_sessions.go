@@ -34,7 +34,7 @@ func UpdateFrom(ctx context.Context, c *Cache[[]byte], key string, known *Item[[
 
 // WriteTimeout returns how long a write may take.
 func (c *Core) WriteTimeout() time.Duration {
-	return max(c.parts.RequestTimeout, c.WriteWait())
+	return max(c.parts.RequestTimeout, c.callWait())
 }
 
 // ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a

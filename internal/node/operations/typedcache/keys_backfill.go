@@ -47,7 +47,7 @@ func (c *Core) backfill(ctx context.Context, keys []string, tag uint64) ([]strin
 // If the owner has no value, another member may still have a copy. Nothing tells which
 // tags that should have, so it is deleted.
 func (c *Core) backfillKey(ctx context.Context, key string) ([]uint64, error) {
-	ctx, cancel := requestctx.WithTimeout(ctx, c.parts.RequestTimeout+c.parts.Gate.TimeoutWith(ctx, c.WriteWait()))
+	ctx, cancel := requestctx.WithTimeout(ctx, c.parts.RequestTimeout+c.parts.Gate.TimeoutWith(ctx, c.callWait()))
 	defer cancel()
 	for { // a write of the key has come in between
 		var f calls.Found

@@ -23,7 +23,7 @@ func TestSimRenewedCopyIsNotDecodedAgain(t *testing.T) {
 		key := s.OwnedBy(nodes[0], "users", 1)[0]
 		var decoded atomic.Int64
 		open := func(n *harness.SimNode) *cluster.Cache[user] {
-			return harness.Open(t, n.Node, "users", cluster.Options[user]{Codec: countingCodec{decoded: &decoded}, TTL: time.Hour})
+			return harness.Open(t, n.Node, "users", cluster.Options[user]{Codec: countingCodec{decoded: &decoded}, Clone: harness.Sharing[user], TTL: time.Hour})
 		}
 		owner, reader := open(nodes[0]), open(nodes[1])
 		for round, name := range []string{"Ada", "Grace"} {

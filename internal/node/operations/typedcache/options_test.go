@@ -42,8 +42,8 @@ func (verbatim) Decode(b []byte) ([]byte, error)      { return slices.Clone(b), 
 // The node keeps one decoded form of a value for all handles, also if the value was written for another version of its type.
 func TestBytesIgnoreTheDecodedFormOfAnotherType(t *testing.T) {
 	n := harness.StartNode(t, "n1", nil, nil)
-	users := harness.Open(t, n, "c", cluster.Options[user]{})
-	encoded := harness.Open(t, n, "c", cluster.Options[[]byte]{Codec: verbatim{}})
+	users := harness.Open(t, n, "c", cluster.Options[user]{Clone: harness.Sharing[user]})
+	encoded := harness.Open(t, n, "c", cluster.Options[[]byte]{Codec: verbatim{}, Clone: harness.Sharing[[]byte]})
 	for key, stored := range map[string]string{
 		"fitting":    `{"Name":"Ann","Roles":null}`,
 		"mismatched": `{"Name":"Ann","Groups":["admin"]}`,
@@ -53,7 +53,7 @@ func TestBytesIgnoreTheDecodedFormOfAnotherType(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 3 {
-			if u, err := users.Get(t.Context(), key); u.Name != "Ann" {
+			if u, err := users.Get(t.Context(), key); (u.Name == "Ann") == (key == "mismatched") {
 				t.Errorf("%s: got %v, %v", key, u, err)
 			}
 		}

@@ -59,7 +59,7 @@ func TestWaitRunsNoLoaderAndSleepsOnUndecodable(t *testing.T) {
 		n := harness.StartNodes(t, 1, nil)[0]
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		c, err := cluster.NewCache(n, "c", cluster.Options[int]{Load: func(context.Context, string) (int, error) { return 1, nil }})
+		c, err := harness.NewCache(n, "c", cluster.Options[int]{Load: func(context.Context, string) (int, error) { return 1, nil }})
 		if err = errors.Join(err, harness.OpenBytes(t, n, "c").Set(ctx, "key", []byte("no number"), cluster.TTL(time.Second))); err != nil {
 			t.Fatal(err)
 		}

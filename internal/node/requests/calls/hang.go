@@ -15,7 +15,7 @@ import (
 // that was not sent can go to the owner's successor. So a write that may wait is held back while its owner is overdue.
 //
 // It takes a while to notice that. A claim, which is a Set with IfAbsent, is of no use if it ends in doubt. So
-// with Options.WaitForFailover it first reads the key, and is only sent to an owner that has just answered.
+// it first reads the key, and is only sent to an owner that has just answered.
 
 var errOwnerSilent = fmt.Errorf("cluster: the key's owner seems to hang: %w", wire.ErrNotSent)
 

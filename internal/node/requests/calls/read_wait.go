@@ -12,7 +12,7 @@ import (
 )
 
 // While a member hangs, no backup may answer some reads: uncertain misses, and keys in the middle of a write.
-// These fail after RequestTimeout, unless the cache has Options.WaitForFailover.
+// These wait for the failover.
 //
 // A read that may wait begins like any other. Only once that has timed out does it count among the reads that
 // outlast a member that hangs. These have their own limit, and so leave room for other reads and for writes.

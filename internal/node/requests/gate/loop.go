@@ -35,7 +35,7 @@ func (g *Gate) TimingFromNow(ctx context.Context, writeTimeout time.Duration) Ti
 // Timeout is how long a call may take.
 func (g *Gate) Timeout(ctx context.Context) time.Duration { return g.TimeoutWith(ctx, 0) }
 
-// TimeoutWith is how long a call may take that has a WriteTimeout, or 0 for none.
+// TimeoutWith is how long a call may take that waits so long for a failover, or 0 if it does not.
 func (g *Gate) TimeoutWith(ctx context.Context, writeTimeout time.Duration) time.Duration {
 	t := max(g.cfg.RequestTimeout, writeTimeout)
 	if d, ok := ctx.Deadline(); ok {

@@ -28,7 +28,7 @@ type Namespace struct {
 	// The rest is about the calls of this node's application.
 	Counts    Counts
 	Waiting   *Waiting
-	Lasting   Waiting      // writes with a WriteTimeout, which would leave no room for reads while a member hangs
+	Lasting   Waiting      // writes that may wait for a failover, which would leave no room for reads while a member hangs
 	LongReads Waiting      // reads that wait as long, which would leave no room for those writes
 	Turns     tasks.Shared // requests for the turn to load a key
 	Alone     tasks.Shared // loaders without a turn

@@ -77,23 +77,13 @@ func TestIncomplete(t *testing.T) {
 	}
 }
 
-// Releases without trailers read with encoding/json, or with the quick decoder.
+// Up to v0.13.0, a loader has appended eight bytes of white space to a struct.
 func TestValueWithTrailerStaysReadable(t *testing.T) {
 	type row struct{ N int }
-	typ := For(reflect.TypeFor[row]())
-	for _, origin := range []Origin{Loaded, Reloaded} {
-		text := typ.AppendOrigin([]byte(`{"N":1}`), origin)
-		var standard, quick row
-		err := json.Unmarshal(text, &standard)
-		typ.decodeQuickly(text, reflect.ValueOf(&quick).Elem())
-		if OriginOf(text) != origin || err != nil || standard.N != 1 || quick.N != 1 {
-			t.Errorf("%q has the origin %d, and reads as %v and %v, error %v", text, OriginOf(text), standard, quick, err)
-		}
-	}
-	for _, text := range []string{"", "{}", `{"N":1}        `} {
-		if OriginOf([]byte(text)) != Unknown {
-			t.Errorf("%q has an origin", text)
-		}
+	var got row
+	fit, err := For(reflect.TypeFor[row]()).Read([]byte(`{"N":1}`+"\t\r \n\n \r\t"), &got)
+	if got.N != 1 || fit != (Fit{}) || err != nil {
+		t.Errorf("got %v, %+v, %v", got, fit, err)
 	}
 }
 
