@@ -183,12 +183,21 @@ func (q *quick) object(v reflect.Value, s *shape) bool {
 	return ok
 }
 
+// A slice of small elements begins with room for several, which saves a short list two allocations.
+const (
+	firstElements   = 4
+	maxSmallElement = 64
+)
+
 func (q *quick) slice(v reflect.Value, s *shape) bool {
 	if s.hasStrings() && q.plainStrings(v) {
 		return true
 	}
 	n := 0
 	ok := q.List('[', ']', func() bool {
+		if n == 0 && s.elem.t.Size() <= maxSmallElement {
+			v.Grow(firstElements)
+		}
 		v.Grow(1)
 		n++
 		v.SetLen(n)
