@@ -11,6 +11,7 @@ import (
 	"github.com/go-chi/httprate"
 	"github.com/go-co-op/gocron/v2"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -74,6 +75,7 @@ func TestRateLimitsCountApart(t *testing.T) {
 // The timers of the three schedulers fire 0, 1 and 2 s after the minute. At the second tick the last replica hangs.
 func TestJobRunsOnce(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.RequestTimeout = 0 } // as in production
 		nodes := s.Cluster(3)
 		s.BackedUp(1)
 		time.Sleep(5 * time.Second)

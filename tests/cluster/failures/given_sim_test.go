@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -21,9 +22,11 @@ func TestSimJoinerKnowsTags(t *testing.T)   { harness.Simulate(t, 1, sim.LAN(), 
 // A Set is read and overwritten before its caller has the answer. Its value must not come back.
 func setLosesItsAnswer(s *harness.Simulation) {
 	ctx := context.Background()
-	afterLostAnswer(s, 2, func(c *cluster.Cache[int], key string) error { return c.Set(ctx, key, 1) }, func(c *cluster.Cache[int], key string) error {
-		return c.Set(ctx, key, 2)
-	})
+	withoutStamp := func(c *cluster.Cache[int], key string) error {
+		node.Behind(c).Core().FixWait(0)
+		return c.Set(ctx, key, 1)
+	}
+	afterLostAnswer(s, 2, withoutStamp, func(c *cluster.Cache[int], key string) error { return c.Set(ctx, key, 2) })
 }
 
 func addLosesItsAnswer(s *harness.Simulation) {
