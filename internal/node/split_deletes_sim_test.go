@@ -66,7 +66,7 @@ func TestSimSplitClearRemovesNewer(t *testing.T) {
 func TestSimSplitClearedBeforeNoticed(t *testing.T) {
 	slow.Long(t)
 	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
-		s.Change, s.Near = func(c *cluster.Config) { c.Backups, c.RequestTimeout = -1, time.Minute }, -1
+		s.Change, s.Near = harness.EachSideServes(func(c *cluster.Config) { c.Backups, c.RequestTimeout = -1, time.Minute }), -1
 		nodes, ctx := s.Cluster(4), context.Background()
 		s.Settled()
 		time.Sleep(2 * roster.RememberAfter) // nodes that start remember deletions for so long

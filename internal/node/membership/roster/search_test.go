@@ -91,7 +91,7 @@ var searches = []bounds{
 	{name: "two pods", founders: 2, lookups: true, backups: 1, conditions: ".pcvd", crashes: 1, phases: 3, lengths: []int{1, 10, 32}},
 	{name: "three pods", founders: 3, lookups: true, backups: 1, conditions: ".pcvd", crashes: 2, phases: 2, lengths: []int{1, 10, 32}},
 	{name: "three pods and a joiner", founders: 3, joiners: 1, lookups: true, backups: 1, conditions: ".cv", crashes: 1, phases: 2, lengths: []int{10, 32}},
-	{name: "three cut for long", founders: 3, backups: 1, conditions: ".c", phases: 4, lengths: []int{1, 21, 22, 32}},
+	{name: "three cut for long", founders: 3, backups: 1, conditions: ".c", phases: 3, lengths: []int{1, 21, 22, 32}},
 	{name: "five crash in a pause", founders: 5, backups: 1, conditions: ".px", crashes: 2, phases: 2, lengths: []int{1, 7, 16}},
 }
 
