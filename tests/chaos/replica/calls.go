@@ -32,6 +32,9 @@ func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.R
 	if c.Keep {
 		o.KeepDeleted = call.KeepDeleted
 	}
+	if c.Op == call.Invalidate { // only values from Set and Update have tags
+		o.Tags = func(string, call.Value) []string { return nil }
+	}
 	if c.AllFields {
 		o.Codec = newer.allFields
 	}

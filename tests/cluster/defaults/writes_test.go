@@ -141,6 +141,7 @@ type targets interface {
 	ForKeys(...string) cluster.Target
 	ForTags(...string) cluster.Target
 	ForAll() cluster.Target
+	InvalidateTags(context.Context, ...string) error
 	GetOrLoad(context.Context, string, func(context.Context) (int, error)) (int, error)
 }
 
@@ -181,9 +182,26 @@ func TestChangeRefusesTagsThatNameNothing(t *testing.T) {
 				change, err := n.BeginChange(ctx, c.ForKeys("k"))
 				must(t, err)
 				must(t, change.Commit(ctx, commit, c.ForTags("t")))
+				if err := c.InvalidateTags(ctx, "t"); (err != nil) != row.isRefused {
+					t.Errorf("%T, %s: InvalidateTags returns %v", c, name, err)
+				}
+				must(t, c.InvalidateTags(ctx))
 			}
-			if err := own.InvalidateTags(ctx, "t"); (err != nil) != row.isRefused {
-				t.Errorf("%s: InvalidateTags of a local cache returns %v", name, err)
+		}
+	})
+}
+
+func TestTagsOfSetAreInvalidatedInALoadingCache(t *testing.T) {
+	onNode(t, func(t *harness.Bubble, n *cluster.Node) {
+		ctx, load := t.Context(), func(context.Context, string) (int, error) { return 1, nil }
+		for name, tags := range map[string]func(string, int) []string{"refused": nil, "accepted": func(string, int) []string { return nil }} {
+			c := harness.Open(t, n, name, cluster.Options[int]{Load: load, Tags: tags})
+			must(t, c.Set(ctx, "k", 2, cluster.Tags("t")))
+			if err := c.InvalidateTags(ctx, "t"); (err != nil) != (tags == nil) || (c.Stats().FailedWrites > 0) != (tags == nil) {
+				t.Errorf("%s: InvalidateTags returns %v, and %d writes have failed", name, err, c.Stats().FailedWrites)
+			}
+			if got, err := c.Get(ctx, "k"); got != 1 {
+				t.Errorf("%s: Get returns %d, %v", name, got, err)
 			}
 		}
 	})

@@ -16,7 +16,8 @@ import (
 // of a key look alike, so a node must not remember the miss of one for the readers of the next.
 func TestSimWaitersShareNoMissOfAnEarlierLoad(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		caches := harness.OpenEach(s.T, harness.OnlyNodes(s.Cluster(3)), "rows", cluster.Options[string]{})
+		o := cluster.Options[string]{Tags: func(string, string) []string { return nil }}
+		caches := harness.OpenEach(s.T, harness.OnlyNodes(s.Cluster(3)), "rows", o)
 		s.Settled()
 		ctx := context.Background()
 		// The first node's query finds no row, and is slow to say so. The other nodes begin to read meanwhile.

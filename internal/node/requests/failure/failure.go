@@ -26,6 +26,10 @@ var (
 	ErrCommitNotRun       = errors.New("cluster: Change has not run its commit")
 )
 
+// ErrNoTags says that tags were invalidated in a cache whose loaded values have none. It is never joined with a failure
+// of the invalidation itself, so a retry cannot help.
+var ErrNoTags = errors.New("its loaded values have no tags")
+
 type maybeDeleted struct{}
 
 func (maybeDeleted) Error() string {
