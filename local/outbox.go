@@ -5,6 +5,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/operations/journal"
+	"github.com/peercache/peercache/internal/node/requests/failure"
 )
 
 // outboxRef lets node.Behind find the forOutbox of a TextCache. Its name keeps it out of the API.
@@ -21,6 +22,14 @@ func (o forOutbox) CheckKeys(keys ...string) error {
 		}
 	}
 	return nil
+}
+
+// CheckTags returns failure.ErrNoTags if these tags can name no value of this replica.
+func (o forOutbox) CheckTags(tags ...string) error {
+	if len(tags) == 0 || !o.core.lacksTags() {
+		return nil
+	}
+	return fmt.Errorf("local: cache %q: %w: set Options.KeyTags or Tags, or use Delete or Clear", o.core.name, failure.ErrNoTags)
 }
 
 // KeyFields returns a key's field names, in lower case and without underscores, in the order of its text.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/requests/failure"
 )
 
 // consume applies records, and deletes those that no follower needs any more. A shared cache that fails does not
@@ -116,9 +117,10 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 		f.noteRemoved(records, isFinal)
 		return nil
 	}
+	hasKeys := namesKeys(records)
 	for batch := range slices.Chunk(records, maxRemoval) {
-		err := removeNamed(ctx, f.caches[name], batch)
-		if f.noteOddKey(err) { // the application has wrapped a local cache
+		err := removeNamed(ctx, f.caches[name], batch, hasKeys)
+		if f.noteMisfit(err) {
 			err = f.clearCache(ctx, name)
 		}
 		if err != nil {
@@ -149,15 +151,24 @@ func needsClear(records []record) bool {
 	return len(records) > maxBacklog
 }
 
-func removeNamed(ctx context.Context, cache Cache, records []record) (err error) {
+// namesKeys reports whether a cache's records name a key. The cache then needs no tags, as in a Change.
+func namesKeys(records []record) bool {
+	return slices.ContainsFunc(records, func(r record) bool { return r.Kind == kindKey })
+}
+
+func removeNamed(ctx context.Context, cache Cache, records []record, needsNoTags bool) (err error) {
 	keys, tags := namesOf(records)
 	if len(keys) > 0 {
 		err = cache.Delete(ctx, keys...)
 	}
-	if len(tags) > 0 {
-		err = errors.Join(err, cache.InvalidateTags(ctx, tags...))
+	if len(tags) == 0 {
+		return err
 	}
-	return err
+	errTags := cache.InvalidateTags(ctx, tags...)
+	if needsNoTags && errors.Is(errTags, failure.ErrNoTags) {
+		return err
+	}
+	return errors.Join(err, errTags)
 }
 
 // namesOf returns each possible key and tag once.

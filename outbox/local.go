@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/operations/journal"
+	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/local"
 )
 
@@ -19,6 +20,7 @@ type localCache interface {
 	KeyFields() []string
 	KeyKinds() []string
 	CheckKeys(keys ...string) error
+	CheckTags(tags ...string) error
 }
 
 // localOf returns nil for a shared cache.
@@ -82,13 +84,17 @@ func checkKeyKinds(rule Rule, cache Cache, types []columnType) error {
 	return nil
 }
 
-// noteOddKey reports whether err says that no key can have a record's text. The caller must then clear the cache, because
-// the row may be there under another text. The round is reported as a failure, but need not be repeated.
-func (f *Follower) noteOddKey(err error) bool {
-	if !errors.Is(err, local.ErrKeyText) {
+// noteMisfit reports whether err says that no key can have a record's text, or that no loaded value has tags. The caller
+// must then clear the cache, because the row may still be there. The round is reported as a failure, but need not be repeated.
+func (f *Follower) noteMisfit(err error) bool {
+	switch {
+	case errors.Is(err, local.ErrKeyText):
+		f.loop.misfit = fmt.Errorf("outbox: clearing a cache, because its keys do not fit the rule's column: %w", err)
+	case errors.Is(err, failure.ErrNoTags):
+		f.loop.misfit = fmt.Errorf("outbox: clearing a cache, because a rule names only tags: %w", err)
+	default:
 		return false
 	}
-	f.loop.oddKey = fmt.Errorf("outbox: clearing a cache, because its keys do not fit the rule's column: %w", err)
 	return true
 }
 
@@ -101,7 +107,11 @@ func (f *Follower) removeLocal(ctx context.Context, records map[string][]record)
 	for name, list := range records {
 		cache := localOf(f.caches[name])
 		keys, tags := namesOf(list)
-		if needsClear(list) || f.noteOddKey(cache.CheckKeys(keys...)) || len(keys)+len(tags) > journal.MaxNames {
+		misfit := cache.CheckKeys(keys...)
+		if !namesKeys(list) {
+			misfit = cache.CheckTags(tags...)
+		}
+		if needsClear(list) || f.noteMisfit(misfit) || len(keys)+len(tags) > journal.MaxNames {
 			clears++
 			removals = append(removals, cache.Removal(nil, nil, true))
 		} else if len(keys)+len(tags) > 0 {

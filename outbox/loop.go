@@ -14,7 +14,7 @@ type loopState struct {
 	restored  bool       // the entries are from a data folder, and no registration was confirmed since
 	found     inspection // the last one
 	unapplied error      // why the records of the last read were not all applied and deleted
-	oddKey    error      // of the present round, see noteOddKey
+	misfit    error      // of the present round, see noteMisfit
 	pace      pace
 	stats     Stats
 
@@ -121,7 +121,7 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 	}
 	f.loop.isIdle = f.loop.isIdle && epoch == f.loop.epoch
 	f.loop.epoch = epoch
-	f.loop.oddKey = nil
+	f.loop.misfit = nil
 	f.loop.wasAwaited = f.loop.wasAwaited || awaited != nil
 	err := f.inspect(ctx) // first, because it may add a record
 	err = errors.Join(err, f.runRound(ctx, renew, awaited != nil))
@@ -130,7 +130,7 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 		f.loop.isIdle = false
 	}
 	if ctx.Err() == nil {
-		f.report(errors.Join(err, f.loop.found.unsound, f.loop.oddKey))
+		f.report(errors.Join(err, f.loop.found.unsound, f.loop.misfit))
 	}
 	if awaited != nil {
 		awaited.err, awaited.unsound = err, f.loop.found.unsound
