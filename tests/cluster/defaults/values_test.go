@@ -168,6 +168,44 @@ func TestUnsavedEditReachesNoOtherReader(t *testing.T) {
 	})
 }
 
+func TestWaitersShareNoValueThatCannotBeEncoded(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		const query = 100 * time.Millisecond
+		ctx, nodes := t.Context(), harness.StartNodes(t, 2, nil)
+		load := func(context.Context, string) ([]string, error) {
+			time.Sleep(query)
+			return []string{"tea\xff"}, nil
+		}
+		for name, o := range map[string]cluster.Options[[]string]{"plain": {Load: load}, "changing": {Load: load, ChangeTimeout: time.Second}} {
+			var callers sync.WaitGroup
+			var seen sync.Map
+			use := func(v []string, err error) {
+				if err != nil || !slices.Equal(v, []string{"tea\xff"}) {
+					t.Errorf("%s: got %q, %v", name, v, err)
+				} else if _, isShared := seen.LoadOrStore(&v[0], true); isShared {
+					t.Errorf("%s: two callers have the same slice", name)
+				}
+			}
+			caches := harness.OpenEach(t, nodes, name, o)
+			begun := time.Now()
+			for _, c := range slices.Repeat(caches, 10) {
+				callers.Go(func() { use(c.Get(ctx, "k")) })
+				callers.Go(func() {
+					use(c.GetOrLoad(ctx, "k", func(ctx context.Context) ([]string, error) { return load(ctx, "k") }))
+				})
+				callers.Go(func() {
+					values, err := c.GetMany(ctx, []string{"k"})
+					use(values["k"], err)
+				})
+			}
+			callers.Wait()
+			if took := time.Since(begun); took > 6*query {
+				t.Errorf("%s: the callers have queried one after the other, for %v", name, took)
+			}
+		}
+	})
+}
+
 func TestHitThatNeedsNoCopyAllocatesNothing(t *testing.T) {
 	type row struct {
 		Name    string
