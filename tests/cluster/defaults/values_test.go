@@ -206,6 +206,33 @@ func TestWaitersShareNoValueThatCannotBeEncoded(t *testing.T) {
 	})
 }
 
+func TestRenamedFieldThatMayBeOmitted(t *testing.T) {
+	type before struct {
+		Name     string
+		Disabled bool `json:",omitempty"`
+	}
+	type after struct {
+		Name    string
+		Blocked bool `json:",omitempty"`
+	}
+	harness.Virtual(t, func(t *harness.Bubble) {
+		ctx, nodes := t.Context(), harness.StartNodes(t, 2, nil)
+		old, c := harness.Open(t, nodes[0], "users", cluster.Options[before]{}), harness.Open(t, nodes[1], "users", cluster.Options[after]{})
+		load := func(context.Context) (after, error) { return after{"loaded", true}, nil }
+		for stored, want := range map[before]after{{"ada", true}: {"loaded", true}, {"ada", false}: {"ada", false}} {
+			must(t, old.Set(ctx, "k", stored))
+			if got, err := c.GetOrLoad(ctx, "k", load); got != want {
+				t.Errorf("%+v is read as %+v, %v", stored, got, err)
+			}
+		}
+		// Without a loader, the same bytes may only have a field that was removed.
+		must(t, old.Set(ctx, "k", before{"ada", true}))
+		if got, err := c.Update(ctx, "k", func(v after, _ bool) (after, error) { return v, nil }); got.Name != "ada" {
+			t.Errorf("Update returns %+v, %v", got, err)
+		}
+	})
+}
+
 func TestHitThatNeedsNoCopyAllocatesNothing(t *testing.T) {
 	type row struct {
 		Name    string

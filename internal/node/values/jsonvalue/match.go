@@ -11,9 +11,10 @@ import (
 
 // Fit says how JSON that was written for another version of a type differs from it.
 type Fit struct {
-	// Incomplete says that an object lacks a field that its struct always writes.
+	// Incomplete says that an object lacks a field that its struct always writes. In an object with an unknown field,
+	// any absent field counts, because that may be its old name.
 	Incomplete bool
-	// Renamed is the path of such a field, if its object also has one that the struct lacks.
+	// Renamed is the path of an absent field that the struct always writes, if its object also has an unknown one.
 	Renamed string
 }
 
@@ -97,9 +98,9 @@ func (s *matcher) matchObject(of *shape, addressable bool) (r *refusal) {
 		return r
 	}
 	for i := range of.fields {
-		if f := &of.fields[i]; !seen[i] && f.always() {
+		if f := &of.fields[i]; !seen[i] && (unknown || f.always()) {
 			s.incomplete = true
-			if unknown {
+			if unknown && f.always() {
 				return &refusal{path: "." + f.declared.Name}
 			}
 		}

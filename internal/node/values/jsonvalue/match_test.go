@@ -66,7 +66,10 @@ func TestIncomplete(t *testing.T) {
 		Standard map[int]line
 	}
 	for text, want := range map[string]bool{
-		`{"Quick":[null,{"n":0,"Old":1}],"Standard":null}`: false,
+		`{"Quick":[null,{"n":0}],"Standard":null}`:               false,
+		`{"Quick":[{"N":0,"Note":"a","Old":1}],"Standard":null}`: false,
+		`{"Quick":[{"N":0,"Old":1}],"Standard":null}`:            true,
+		`{"Quick":null,"Standard":{"1":{"N":0,"Old":1}}}`:        true,
 		`{"Quick":null}`:                               true,
 		`{"Quick":[{"N":1},{}],"Standard":null}`:       true,
 		`{"Quick":null,"Standard":{"1":{"Note":"a"}}}`: true,

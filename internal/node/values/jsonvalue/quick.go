@@ -72,7 +72,7 @@ func (s *shape) foldsAcrossLevels(f *field) bool {
 // settable. They return false to give up.
 type quick struct {
 	jsonscan.Scanner
-	// unchecked says that an object may lack a field that its struct always writes.
+	// unchecked says that an object may be incomplete, see Fit.
 	unchecked bool
 }
 
@@ -160,7 +160,7 @@ func (q *quick) unquoted() (string, bool) {
 
 func (q *quick) object(v reflect.Value, s *shape) bool {
 	var seen uint64
-	next := 0
+	required, next := s.required, 0
 	ok := q.List('{', '}', func() bool {
 		name, _ := q.Str()
 		if name == nil || !q.Take(':') {
@@ -168,6 +168,7 @@ func (q *quick) object(v reflect.Value, s *shape) bool {
 		}
 		i := s.fieldNamed(name, next)
 		if i < 0 {
+			required = 1<<len(s.fields) - 1
 			return q.Value() != nil
 		}
 		if seen&(1<<i) != 0 { // encoding/json merges the two values
@@ -177,7 +178,7 @@ func (q *quick) object(v reflect.Value, s *shape) bool {
 		f := &s.fields[i]
 		return q.decode(v.FieldByIndex(f.declared.Index), f.shape)
 	})
-	if seen&s.required != s.required {
+	if seen&required != required {
 		q.unchecked = true
 	}
 	return ok

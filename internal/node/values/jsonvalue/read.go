@@ -16,7 +16,7 @@ func (t *Type) Read(b []byte, p any) (Fit, error) {
 	return t.fit(b), nil
 }
 
-// decode is Read without the Fit. If unchecked is false, no object lacks a field that its struct always writes.
+// decode is Read without the Fit. If unchecked is false, no object is incomplete.
 func (t *Type) decode(b []byte, p any) (unchecked bool, err error) {
 	v := reflect.ValueOf(p).Elem()
 	exactly := t.root.has&interfaces != 0 && hasExactNumber(b)
