@@ -59,6 +59,11 @@ func (s *writer) mayRepeat(c *WriteCall, e *cache.Entry) bool {
 		sh.Memory.InvalidatedIn(c.Ref.Cache, c.Tags, t.Version)
 }
 
+// isOnlyAttempt reports whether mayRepeat is false for a write with a stamp, whatever the key's entry is.
+func (s *writer) isOnlyAttempt(c *WriteCall) bool {
+	return c.Stamp.Version > s.repeatedUpTo && !s.mayRepeat(c, &cache.Entry{})
+}
+
 // stored returns the version of the key's entry if a repeated Set would only store the same again, or 0.
 // That does not prove who has created the key, because two callers may store the same value.
 func (s *writer) stored(c *WriteCall, now time.Duration) uint64 {

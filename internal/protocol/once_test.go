@@ -61,6 +61,21 @@ func onceCases() []scenario {
 			faults: budget{expiries: 1},
 		},
 		{
+			name:   "repeated set behind two sets, backup",
+			tables: []tableSpec{abAB}, tableOrder: [4][]int{{0}, {0}},
+			calls: workload{writes: ops{doSet, doSet, doStampedSet}, writers: inB},
+		},
+		{
+			name:   "repeated set between a set and a delete, backup",
+			tables: []tableSpec{abAB}, tableOrder: [4][]int{{0}, {0}},
+			calls: workload{writes: ops{doSet, doStampedSet, doDelete}, writers: inB},
+		},
+		{
+			name:   "repeated set combined with a set, clear, backup",
+			tables: []tableSpec{abAB}, tableOrder: [4][]int{{0}, {0}},
+			calls: workload{writes: ops{doSet, doSet, doStampedSet, doClear}, writers: inB},
+		},
+		{
 			name:   "repeated set, clear",
 			tables: []tableSpec{abA}, tableOrder: [4][]int{{0}, {0}},
 			calls: workload{writes: ops{doStampedSet, doClear}, writers: inB},

@@ -13,7 +13,7 @@ func (s *writer) prepare(k *key, w *write, now time.Duration) bool {
 		w.kind, w.entry = loadResult, old // the backups get the entry as it is
 		return true
 	}
-	count, buries := k.combinable()
+	count, buries := s.combinable(k)
 	version, ok := s.version(w, &old, buries, now)
 	if !ok {
 		return false
