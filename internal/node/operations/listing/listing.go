@@ -1,5 +1,5 @@
 // Package listing has the calls that ask all members: pages of keys, counts of keys, the names and kinds of caches, and the audit
-// of copies. It keeps nothing between calls, except in an auditor. It may call gate, callback and asks, read the local slots and
+// of copies. It keeps only the claims of names, and what an auditor needs. It may call gate, callback and asks, read the local slots and
 // the store, and send requests to the peers. It writes no key, and uses package calls only to count a failure.
 package listing
 
@@ -53,11 +53,12 @@ type Config struct {
 type Lister struct {
 	cfg      Config
 	allSlots func() []int // in order; requests share it, so nobody may change it
+	claims   claims
 }
 
 // New returns a Lister, and lets it answer the other members.
 func New(cfg Config) *Lister {
-	ls := &Lister{cfg, sync.OnceValue(slotNumbers)}
+	ls := &Lister{cfg: cfg, allSlots: sync.OnceValue(slotNumbers), claims: claims{byName: make(map[string]*claim)}}
 	cfg.Asks.Handle(namesService, ls.serveNames(cfg.Caches.HasEntries))
 	cfg.Asks.Handle(localNamesService, ls.serveNames((*registry.Namespace).IsLocal))
 	cfg.Asks.Handle(kindService, ls.onKind)
