@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -22,7 +21,7 @@ func connectAsInTheManual(t *testing.T, node *cluster.Node) *redis.Client {
 		Logger:   slog.Default(),
 		Patterns: []redisfront.Pattern{{Match: "sess:*", Cache: "logins", Reserve: 0.5}},
 	})
-	client := redis.NewClient(&redis.Options{Dialer: front.Dial, ReadTimeout: 10 * time.Second})
+	client := redis.NewClient(&redis.Options{Dialer: front.Dial, ReadTimeout: -1})
 	check(t, err)
 	t.Cleanup(func() {
 		_ = client.Close()

@@ -91,6 +91,8 @@ func (r *runner) writeCall(id uint8, call Call, basis uint16, repeated bool) Wri
 	c := r.sc.callOf(id, call)
 	if r.sc.write(id).stamped {
 		c.Stamp = stampOf(r.store.basis(basis), repeated)
+	} else if r.sc.write(id).waited {
+		c.Since = r.store.basis(basis).Newest
 	} else if basis != 0 {
 		c.If = UnchangedSince(r.store.basis(basis))
 	}
@@ -244,6 +246,9 @@ func (r *runner) hearWrite(w *world, id uint8, status Status, known uint8) {
 	case Changed, Deleted:
 		if status == Deleted && !r.mayRefuse(w) {
 			w.why = refused
+		}
+		if r.sc.write(id).waited && o.spared {
+			w.why = overtaken
 		}
 		if r.refusedAgain(w, o) {
 			w.why = loops

@@ -92,6 +92,9 @@ func (r *runner) starts(w *world, x, id uint8) {
 	if r.sc.write(id).stamped {
 		r.stamp(w, x, id)
 	}
+	if r.sc.write(id).waited {
+		r.beginWait(w, id)
+	}
 	for u := range w.ops {
 		o.doomed = o.doomed || w.ops[u].state == acked && r.forbids(w, uint8(u), id)
 	}

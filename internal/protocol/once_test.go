@@ -9,9 +9,9 @@ import (
 // doStampedSet is a Set with a Stamp. Its caller may give up waiting and send it again, as
 // often as calls.retries says. Each earlier attempt may still arrive at any time.
 
-// stamps reports whether the scenario has such writes.
+// stamps reports whether the scenario has such writes, or ones with a Since.
 func (sc *scenario) stamps() bool {
-	return slices.ContainsFunc(sc.calls.writes, func(kind *operation) bool { return kind.stamped })
+	return slices.ContainsFunc(sc.calls.writes, func(kind *operation) bool { return kind.stamped || kind.waited })
 }
 
 // stamp gives a write of x its stamp. The store keeps it as a Basis.

@@ -13,6 +13,7 @@ type operation struct {
 	byTag    bool // with clears: only those with the tag
 	blind    bool // it needs no old value, so an owner that is in doubt about that must execute it
 	stamped  bool // it has a Stamp, so its caller may send it again
+	waited   bool // it has a Since
 	byLoader bool // it is the result of a loader, which a read starts
 }
 
@@ -26,6 +27,7 @@ var (
 	doRemove       = &operation{name: "remove", call: WriteCall{Op: OpDelete, Reports: true}, deletes: true}            // report_test.go
 	doSetIf        = &operation{name: "set-if"}                                                                         // condition_test.go
 	doStampedSet   = &operation{name: "stamped set", stamped: true}                                                     // once_test.go
+	doWaitedSet    = &operation{name: "waited set", waited: true}                                                       // order_test.go
 	doSetIfPresent = &operation{name: "set-if-present", call: WriteCall{If: Condition{Kind: IfPresent}}, stamped: true} // presence_test.go
 	doSetIfAbsent  = &operation{name: "set-if-absent", call: WriteCall{If: Condition{Kind: IfAbsent}}, stamped: true}   // presence_test.go
 	doAdd          = &operation{name: "add", call: WriteCall{Op: OpAdd}}                                                // adds_test.go

@@ -47,6 +47,7 @@ const (
 	kept      = "a copy is never freed"
 	revived   = "a write has taken effect that must be refused"
 	refused   = "a Set is refused although nothing was deleted"
+	overtaken = "a Set is refused for a Delete that had returned before it began"
 	miscount  = "not exactly one Delete has reported the value"
 	undeleted = "a deletion that was answered Partial is never done"
 )

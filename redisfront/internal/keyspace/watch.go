@@ -78,10 +78,11 @@ func (u unit) createIf(ctx context.Context, w *Watch) error {
 	switch {
 	case err != nil:
 		return err
+	case r.Exists && space.KeepDeleted: // as in edit
+		return u.create(ctx, r, now, false)
+	case r.Exists && r.HasFixedEnd():
+		return space.Cache.EditIf(ctx, key, version, func(e *cluster.Entry[[]byte]) (bool, error) { return u.store(e, r, now), nil })
 	case r.Exists:
-		if space.KeepDeleted {
-			version = cluster.Version{} // as in edit
-		}
 		opts := expiry(r, now)
 		return space.Cache.SetIf(ctx, key, r.Stored, version, opts[:]...)
 	case space.KeepDeleted && !r.Changed && !u.has(Removes):
