@@ -76,7 +76,7 @@ func TestSimTotalLoss(t *testing.T) {
 		if holder == owner {
 			holder = nodes[1]
 		}
-		owner.Host.SetClock(10*time.Minute, 0)
+		harness.Drift(owner.Host, owner.Node, 10*time.Minute)
 		l := open(s.T, holder.Node, 0)
 		first := take(s.T, l, "a")
 		s.Crash(false, owner)

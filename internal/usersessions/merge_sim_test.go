@@ -252,10 +252,11 @@ var cacheStories = map[string]mergeStory{
 		p.Net.Split([]string{host.Name()}, harness.HostsOf(p.nodes[1:]), sim.BlackHole)
 		client := p.StartOn(host, "client", p.Addrs()[:1], func(c *cluster.Config) {
 			c.Client, c.Bind, c.Peer, c.Advertise, c.Backups = true, "", "", "", 0
-			harness.Env(c).Wall = func() time.Time { return time.Now().Add(time.Minute) }
 		})
 		defer client.Close()
 		_, store := p.lasting(client)
+		<-harness.Joined(client.Node)
+		harness.Drift(host, client.Node, time.Minute)
 		p.must(store.EndOthers(p.ctx, "ada"))
 		p.must(store.EndOthers(p.ctx, "bob"))
 		p.fill(c, "bob", tagOf("bob"))

@@ -1,7 +1,6 @@
 package calls
 
 import (
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -134,20 +133,16 @@ func TestSimRemovalOfAValueFromTheFuture(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), removalOfAValueFromTheFuture)
 }
 
-// The owner's clock jumps ahead just before the Set, so nobody has heard of that.
+// The owner's clock gets ahead just before the Set, so nobody has heard of that.
 func removalOfAValueFromTheFuture(s *harness.Simulation) {
-	var ahead atomic.Int64
 	s.Change = harness.Backups(0)
-	owner := s.JoinWith(s.Host(), "owner", func(c *cluster.Config) {
-		wall := harness.Env(c).Wall
-		harness.Env(c).Wall = func() time.Time { return wall().Add(time.Duration(ahead.Load())) }
-	})
+	owner := s.Join("owner")
 	var prices priceList
 	prices.changed.Store(true)
 	caches := harness.OpenEach(s.T, []*cluster.Node{owner.Node, s.Join("member").Node}, "prices", prices.options())
 	ctx, key := s.T.Context(), s.OwnedBy(owner, "prices", 1)[0]
 	time.Sleep(6 * time.Second)
-	ahead.Store(int64(time.Minute))
+	harness.Drift(owner.Host, owner.Node, time.Minute)
 	if err := caches[0].Set(ctx, key, "old"); err != nil {
 		s.T.Fatal(err)
 	}

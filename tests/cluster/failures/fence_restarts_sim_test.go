@@ -96,9 +96,10 @@ func clientIsAhead(s *harness.Simulation, ahead time.Duration) {
 	s.Near, s.Change = -1, fenceOfTwo
 	s.Cluster(3)
 	h := s.Host()
-	h.SetClock(ahead, 0)
 	client := startClient(s, h)
 	defer client.Close()
+	harness.Drift(h, client.Node, ahead)
+	time.Sleep(time.Second) // its next request for the table tells its time
 	c := harness.AllPatient(harness.OpenEach(s.T, []*cluster.Node{client.Node}, "stamped", cluster.Options[string]{}), 5*time.Second)[0]
 	const warmUp = 30 // the first stamps are news to the members
 	for i := range 150 {

@@ -25,7 +25,7 @@ func TestSimFenceDelaysNoWrite(t *testing.T) {
 				s.Near = -1
 				s.Change = func(c *cluster.Config) { c.Fence, c.Backups = 2, 1 }
 				nodes := s.Cluster(3)
-				nodes[0].Host.SetClock(ahead, 0)
+				harness.Drift(nodes[0].Host, nodes[0].Node, ahead)
 				time.Sleep(2 * cluster.FenceFor)
 				ctx, cancel := context.WithCancel(context.Background())
 				var longest atomic.Int64

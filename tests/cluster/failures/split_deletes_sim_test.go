@@ -73,7 +73,7 @@ func deletesWhatWasKnown(t *testing.T, read bool) {
 		nodes, ctx := s.Cluster(4), context.Background()
 		s.Settled()
 		one, others := nodes[0], nodes[1:]
-		one.Host.SetClock(10*time.Minute, 0)
+		harness.Drift(one.Host, one.Node, 10*time.Minute)
 		keys := s.OwnedBy(one, "c", 20)
 		for i, key := range keys {
 			setter := others[i%3]

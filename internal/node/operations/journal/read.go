@@ -8,13 +8,13 @@ import (
 // View is what a read knows after Sync.
 type View struct {
 	Tick Tick          // values of this tick or a later one are current. 0: no value counts, and none may be stored.
-	Now  time.Duration // on the node's clock
+	Now  time.Duration // a glance at the node's clock: nothing may be stored with an end that counts from it
 }
 
 // Sync begins every read. Its view has a tick if the node knows of all changes that began before the call.
 // On a member it never waits.
 func (j *Journal) Sync(ctx context.Context) View {
-	now := j.cfg.Clock.Uptime()
+	now := j.cfg.Clock.Glance()
 	if j.isClient() && j.awaitNews(ctx) || j.isCurrentAt(now) {
 		return View{Tick(j.tick.Load()), now}
 	}

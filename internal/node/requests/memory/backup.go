@@ -23,7 +23,7 @@ func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, acce
 		return false
 	}
 	if hit.At == 0 {
-		hit.At = r.cfg.Clock.Uptime()
+		hit.At = r.cfg.Clock.Glance()
 	}
 	slot := ring.SlotOf(hash)
 	lasts := hit.Expires == 0 || hit.At+r.lastStretch() < hit.Expires
