@@ -153,10 +153,3 @@ func (w *world) starve(s step) {
 		})
 	}
 }
-
-func (w *world) jumpClock(s step) {
-	for _, p := range w.runningOn(s.hosts...) {
-		w.begin(incident{kind: wrongClock})
-		p.host.JumpClock(s.time)
-	}
-}

@@ -56,8 +56,10 @@ func (x *shared) callers() []caller {
 	}
 }
 
-// hasNode also admits a process that joins.
-func hasNode(p *process) bool { return p.runs() && !p.frozen }
+// hasNode also admits a process that joins, unless its clock is ahead: Start returns only when a node has adopted the members' time.
+func hasNode(p *process) bool {
+	return p.runs() && !p.frozen && (p.state != joining || p.host.jumped <= 0)
+}
 
 func (x *shared) mix(s *story) {
 	p := s.pickAmong(hasNode)
@@ -177,6 +179,9 @@ func (x *shared) probe(p *process) error { return x.w.probeOwners(p, x.on(p).mix
 // check claims that all processes have the same values, and none that was overwritten.
 func (x *shared) check(s *story) {
 	x.old.check(s)
+	for _, name := range []string{"mixed", "patient", "steady"} {
+		claimOrder(s, name)
+	}
 	for _, e := range x.expired {
 		s := s.since(e.begun)
 		_, err := x.on(s.pick()).steady.Get(context.Background(), e.key)
