@@ -9,6 +9,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/local"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // outwaited is longer than a node needs to lose its quorum and its patience.
@@ -79,5 +81,49 @@ func TestSimCallsWaitAfterALongPause(t *testing.T) {
 		time.Sleep(2 * outwaited)
 		tr.resume(0)
 		tr.writeAll(0, "second")
+	})
+}
+
+func TestSimClientOfAMinorityFailsAtOnceAfterThePatience(t *testing.T) {
+	eachSeed(t, three, func(tr *trial) {
+		ctx, client := context.Background(), tr.StartClient("client", tr.Addrs())
+		c, err := cluster.NewCache(client.Node, "ledger", cluster.Options[string]{})
+		tr.must(err)
+		tr.pause(1, 2)
+		time.Sleep(outwaited + time.Second) // a member reports to its clients twice a second
+
+		begin := time.Now()
+		const cause = "misses 2 of 3 members"
+		_, err = c.Get(ctx, "key")
+		tr.wantUnavailable("Get", err, cause)
+		if errors.Is(err, cluster.ErrNotFound) {
+			tr.Errorf("Get reports a miss: %v", err)
+		}
+		tr.wantUnavailable("Set", c.Set(ctx, "key", "value"), cause)
+		tr.wantUnavailable("Delete", c.Delete(ctx, "deleted"), cause)
+		tr.wantUnavailable("Clear", c.Clear(ctx), cause)
+		_, err = c.GetOrLoad(ctx, "key", func(context.Context) (string, error) { return "loaded", nil })
+		tr.must(err)
+		if took := time.Since(begin); took > 10*ms {
+			tr.Errorf("the calls take %v", took)
+		}
+
+		tr.resume(1, 2)
+		time.Sleep(recovery)
+		tr.must(c.Set(ctx, "key", "value"))
+	})
+}
+
+func TestSimClientOfBothSidesUsesTheMajority(t *testing.T) {
+	eachSeed(t, three, func(tr *trial) {
+		client := tr.StartClient("client", tr.Addrs())
+		c, err := cluster.NewCache(client.Node, "ledger", cluster.Options[string]{})
+		tr.must(err)
+		tr.Net.Split(harness.HostsOf(tr.nodes[:1]), harness.HostsOf(tr.nodes[1:]), sim.BlackHole)
+		time.Sleep(2 * outwaited)
+		if !tr.nodes[0].Stats().InMinority {
+			tr.Errorf("the first node has a quorum")
+		}
+		tr.must(c.Set(context.Background(), "key", "value"))
 	})
 }

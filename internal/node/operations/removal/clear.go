@@ -92,7 +92,7 @@ func (rm *Remover) clearAtMember(ctx context.Context, ns *registry.Namespace, ta
 	when := rm.cfg.Gate.TimingFromNow(ctx, writeTimeout)
 	var result error // of the last attempt
 	gaveUp := rm.cfg.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
-		result = rm.cfg.Gate.Check(ctx)
+		result = cmp.Or(rm.cfg.Gate.Check(ctx), rm.cfg.Gate.Refusal())
 		if result != nil {
 			return gate.Outcome{}
 		}

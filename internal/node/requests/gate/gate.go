@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node/base/hlc"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
+	"github.com/peercache/peercache/internal/node/membership/client"
 	"github.com/peercache/peercache/internal/node/membership/members"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/state/authority"
@@ -26,6 +27,7 @@ type Config struct {
 
 	Authority *authority.Authority
 	Clock     *hlc.Clock
+	Follower  *client.Follower // nil on a member
 	Members   *members.Members
 	Tasks     *tasks.Group
 }
@@ -119,8 +121,11 @@ func (g *Gate) QuorumError() error {
 }
 
 // Refusal returns QuorumError if calls do not wait for the quorum, and otherwise nil. Without the fence, they wait
-// until the node has lacked it for the patience.
+// until the node has lacked it for the patience. A client refuses its calls when its members refuse theirs for that reason.
 func (g *Gate) Refusal() error {
+	if short := g.cfg.Follower.Minority(); short != nil {
+		return fmt.Errorf("%w: the member that this client reaches misses %d of %d members", failure.ErrUnavailable, short.Missing, short.Voters)
+	}
 	if g.cfg.Authority.FencedOff() || g.cfg.Members.StaysInMinority() {
 		return g.QuorumError()
 	}
