@@ -1,8 +1,10 @@
 package gossip
 
 import (
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -93,5 +95,31 @@ func TestSeedsOneself(t *testing.T) {
 	until(t, "it has looked", func() bool { return p.Seeds()[0].Tried })
 	if s := p.Seeds()[0]; !s.Self || s.MayRun || s.Err != nil {
 		t.Errorf("%+v", s)
+	}
+}
+
+// Dual-stack DNS has two addresses for each node, and a node advertises only one.
+func TestListingHasOnlyTheOwnFamily(t *testing.T) {
+	const own4, other4, own6, other6 = "192.0.2.1:7946", "192.0.2.2:7946", "[2001:db8::1]:7946", "[2001:db8::2]:7946"
+	both := []Seed{{Addr: own4, Self: true}, {Addr: other4}, {Addr: own6, Self: true}, {Addr: other6}}
+	for name, c := range map[string]struct {
+		addr        string
+		found       []Seed
+		now, lately []string
+		whole       bool
+	}{
+		"IPv4":                      {own4, both, []string{other4}, []string{own4, other4}, true},
+		"IPv6":                      {own6, both, []string{other6}, []string{own6, other6}, true},
+		"the A records are missing": {own4, both[2:], nil, nil, false},
+	} {
+		s := &seed{outcomes: c.found}
+		s.noteListed()
+		g := &Gossip{seeds: []*seed{s}}
+		g.addr.Store(&c.addr)
+		l := g.Listing()
+		now, lately := slices.Sorted(maps.Keys(l.Now)), slices.Sorted(maps.Keys(l.Lately))
+		if !slices.Equal(now, c.now) || !slices.Equal(lately, c.lately) || l.Whole != c.whole {
+			t.Errorf("%s: the listing is %+v", name, l)
+		}
 	}
 }
