@@ -33,6 +33,7 @@ func TestModulesOfApplications(t *testing.T) {
 		"golang.org/x/net",
 		"golang.org/x/sync",
 		"golang.org/x/sys",
+		"golang.org/x/text",
 	}
 	top, err := filepath.Abs("../..")
 	if err != nil {

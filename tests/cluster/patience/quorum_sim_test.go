@@ -24,7 +24,7 @@ func TestSimMinorityFailsAtOnceAfterThePatience(t *testing.T) {
 			loads++
 			return "loaded", nil
 		}
-		rows, err := cluster.NewCache(survivor.Node, "rows", cluster.Options[string]{Load: load})
+		rows, err := harness.NewCache(survivor.Node, "rows", cluster.Options[string]{Load: load})
 		tr.must(err)
 		lists, err := local.New(survivor.Node, "lists", local.Options[string, string]{Load: load})
 		tr.must(err)

@@ -14,7 +14,7 @@ func TestPingHasTheHostsClockAtItsEnd(t *testing.T) {
 	newer := older
 	newer.Host = 1 << 60
 	without := Append(nil, older)
-	without = without[:len(without)-1]
+	without = without[:len(without)-8-1] // Table and Host
 	with := Append(nil, newer)
 	if !bytes.HasPrefix(with, without) {
 		t.Errorf("the ping %x does not begin with %x", with, without)

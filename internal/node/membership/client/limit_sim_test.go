@@ -39,7 +39,7 @@ func TestSimTooManyClients(t *testing.T) {
 		var last *wire.Conn
 		for i := range 512 {
 			last = connect(i + 1)
-			if _, _, err := last.Call(ctx, codec.KindTable, make([]byte, 16), time.Second); err != nil {
+			if _, _, err := last.Call(ctx, codec.KindTable, make([]byte, 17), time.Second); err != nil {
 				s.T.Fatal(err)
 			}
 		}
