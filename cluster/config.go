@@ -193,13 +193,8 @@ type Config struct {
 	// The manual has the rules: https://github.com/peercache/peercache/blob/main/docs/restart.md
 	DataDir string
 	// DataWait is how long Start waits for the nodes that stopped with this one, in addition to its 30 s. After that
-	// the node serves without its file, unless DataTrust allows it. Default 1 min.
+	// the node serves without its file, unless Fence is set and a majority of the last members is back. Default 1 min.
 	DataWait time.Duration
-	// DataTrust is for how long after a stop the nodes serve with their files although one that stopped with them is
-	// missing after DataWait, or has an empty directory. That node merges its file when it comes. The risk: if it has
-	// served elsewhere meanwhile, the others serve what it has deleted until they meet it. Give all nodes the same
-	// value. Default 0: off.
-	DataTrust time.Duration
 	// DataMaxAge is how old a file may be, also one that is set aside. Default 24 h.
 	DataMaxAge time.Duration
 	// DataOverride names a file as the log does. If that file was set aside, its entries are added to those that the

@@ -35,7 +35,7 @@ func (c Config) withDataDefaults() (Config, error) {
 	if c.Client {
 		c.DataDir = ""
 	}
-	if err := cmp.Or(notNegative("DataWait", c.DataWait), notNegative("DataMaxAge", c.DataMaxAge), notNegative("DataTrust", c.DataTrust)); err != nil {
+	if err := cmp.Or(notNegative("DataWait", c.DataWait), notNegative("DataMaxAge", c.DataMaxAge)); err != nil {
 		return c, err
 	}
 	c.DataWait, c.DataMaxAge = cmp.Or(c.DataWait, DefaultDataWait), cmp.Or(c.DataMaxAge, DefaultDataMaxAge)

@@ -53,7 +53,6 @@ func (c Config) forNode() node.Config {
 		MinMembers:     c.MinMembers,
 		DataDir:        c.DataDir,
 		DataWait:       c.DataWait,
-		DataTrust:      c.DataTrust,
 		DataMaxAge:     c.DataMaxAge,
 		DataOverride:   c.DataOverride,
 		Logger:         c.Logger,

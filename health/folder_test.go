@@ -66,12 +66,17 @@ func (s *site) allAreBack() {
 	}
 }
 
+// afterEmptyStart are the conditions of a node that has waited for the two others in vain.
+var afterEmptyStart = []string{"restore_failed", "entries_unavailable", "node_missing", "node_alone", "entries_without_backup"}
+
 func TestKeptFilesOutlastARollingRestart(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
 		s.saveAll()
 		s.start("a")
-		s.matches(s.expect(health.Red, "restore_failed", "node_missing", "node_alone", "entries_without_backup").Next, `^Start b and c\. `)
+		s.matches(s.expect(health.Red, afterEmptyStart...).Next, `^Start b and c\. `)
+		s.kill("a") // so that the other files cannot be merged
+		s.start("a")
 		s.start("b", "c")
 		s.restartInTurn("a", "b", "c")
 		s.alerts("critical RestoreFailed")
@@ -291,15 +296,13 @@ func TestAdviceOfAWaitingNodeBringsTheEntriesBack(t *testing.T) {
 	})
 }
 
-func (s *site) withTrustedFolder(c *cluster.Config) {
-	s.withFolder(c)
-	c.DataTrust = time.Hour
-}
-
 func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
-		s.Change = s.withTrustedFolder
+		s.Change = func(c *cluster.Config) {
+			s.withFolder(c)
+			c.Fence = 2
+		}
 		s.startFilled()
 		s.stop("a", "b", "c")
 		s.start("a", "b")
@@ -319,13 +322,14 @@ func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
 func TestLateNodesBringTheirEntries(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
-		s.Change = s.withTrustedFolder
+		s.Change = s.withFolder
 		s.startFilled()
 		s.stop("a", "b", "c")
 		s.start("a")
-		s.matches(s.expect(health.Red, "entries_unavailable", "node_alone", "entries_without_backup").Next, `^Start b and c\. `)
+		s.matches(s.expect(health.Red, afterEmptyStart...).Next, `^Start b and c\. `)
 		s.start("b", "c")
-		s.expect(health.Green)
 		s.NoneLost(entries)
+		time.Sleep(5 * time.Minute)
+		s.expect(health.Amber, "file_kept") // that of a
 	})
 }

@@ -83,7 +83,6 @@ func testMissingFile(t *testing.T) {
 	folders := t.TempDir()
 	withFolder := func(c *cluster.Config) {
 		c.DataDir = filepath.Join(folders, c.Name)
-		c.DataTrust = time.Hour
 		c.DataWait = time.Second
 	}
 	nodes := clustertest.Start(t, 2, withFolder)

@@ -36,7 +36,6 @@ type Config struct {
 	MinMembers     int
 	DataDir        string
 	DataWait       time.Duration
-	DataTrust      time.Duration
 	DataMaxAge     time.Duration
 	DataOverride   string
 	OnDataWait     func(DataWaiting)

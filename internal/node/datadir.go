@@ -62,7 +62,6 @@ func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
 	}
 	timing.WarnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
 	timing.WarnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
-	timing.WarnOfUnit(c.Logger, "Config.DataTrust", c.DataTrust)
 	if err := folder.Unlocked(); err != nil {
 		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this directory", "err", err)
 	}

@@ -14,13 +14,11 @@ import (
 // an entry nor bring a deleted one back.
 func returnTrials() []trial {
 	const keys = 3000
-	trust := []string{"-data-trust", "15m", "-data-wait", "1s"}
 	return []trial{
 		{name: "return after 2 crashes in turn", backups: 1, nodes: 5, keys: keys, play: duringPause(crashInTurn)},
 		{name: "return after one crashes twice", backups: 1, nodes: 5, keys: keys, play: duringPause(crashTwice)},
 		{name: "return after 2 new ones crash", backups: 1, nodes: 3, keys: keys, play: newOnesCrashInPause},
-		{name: "return beside a node without folder", args: trust, backups: 1, nodes: 2, keys: keys, saves: true, play: returnAfterLostDeletions},
-		{name: "return after an empty start", args: trust, backups: 1, nodes: 2, keys: keys, saves: true, play: returnAfterEmptyStart},
+		{name: "return after an empty start", args: []string{"-data-wait", "1s"}, backups: 1, nodes: 2, keys: keys, saves: true, play: returnAfterEmptyStart},
 	}
 }
 
@@ -84,27 +82,8 @@ func newOnesCrashInPause(ctx context.Context, l *lab) {
 	l.checkSettled(ctx)
 }
 
-// returnAfterLostDeletions lets a node crash with the only record of its deletions. When it returns, every member has
-// to drop the entries from before the stop.
-func returnAfterLostDeletions(ctx context.Context, l *lab) {
-	l.c.AwaitBackups(ctx, l.nodes)
-	fleet.Must(l.f.StopAll(ctx, l.pick(2), 0))
-	l.join(ctx, "n1")
-	l.DeleteFirst(ctx, l.rng, l.trial.keys/10)
-	l.f.Kill(l.pick(1)[0])
-
-	l.join(ctx, "n2")
-	l.f.UseFolders(false)
-	l.join(ctx, "folderless")
-	l.f.UseFolders(true)
-	l.join(ctx, "n1")
-	l.ExpectNone()
-	l.checkAll(ctx)
-	l.Fill(ctx, l.rng)
-	l.checkSettled(ctx)
-}
-
-// returnAfterEmptyStart lets a node hand all its entries over, and later serve alone without them.
+// returnAfterEmptyStart lets a node hand all its entries over, and later serve alone without them. The other
+// then merges its file.
 func returnAfterEmptyStart(ctx context.Context, l *lab) {
 	for _, n := range l.nodes {
 		fleet.Must(l.f.Stop(ctx, n))
@@ -112,10 +91,7 @@ func returnAfterEmptyStart(ctx context.Context, l *lab) {
 	l.nodes = nil
 	l.join(ctx, "n1")
 	l.DeleteFirst(ctx, l.rng, l.trial.keys/10)
-	fleet.Must(l.f.Stop(ctx, l.pick(1)[0]))
-
 	l.join(ctx, "n2")
-	l.join(ctx, "n1")
 	l.checkSettled(ctx)
 }
 

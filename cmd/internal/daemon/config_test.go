@@ -37,7 +37,6 @@ func TestParseConfig(t *testing.T) {
 		Config: cluster.Config{
 			Name: "n1", Cluster: "shop", Bind: "10.0.0.1:1", Peer: "[::1]:2", Join: []string{"a", "b:4", "[::1]:5", "::1"},
 			Backups: -1, Memory: 1 << 30, NearTTL: -1, MinMembers: 2, RequestTimeout: 5 * time.Second, DataDir: "d", DataWait: time.Second, DataMaxAge: time.Hour, DataOverride: "1f",
-			DataTrust: 15 * time.Minute,
 		},
 		http: ":3", secretFile: "s", leaveTimeout: time.Minute, logLevel: slog.LevelDebug, logJSON: true,
 	}
@@ -56,11 +55,11 @@ func TestParseConfig(t *testing.T) {
 		"flags": {[]string{
 			"-name", "n1", "-cluster", "shop", "-bind=10.0.0.1:1", "--peer", "[::1]:2", "-http", ":3", "-join", "a, b:4,,[::1]:5,::1,", "-secret-file", "s", "-backups", "0",
 			"-memory", "1GiB", "-near-ttl", "0", "-min-members", "2", "-request-timeout", "5s", "-leave-timeout", "1m", "-log-level", "DEBUG", "-log-format", "json",
-			"-data-dir", "d", "-data-wait", "1s", "-data-max-age", "1h", "-data-override", "1f", "-data-trust", "15m",
+			"-data-dir", "d", "-data-wait", "1s", "-data-max-age", "1h", "-data-override", "1f",
 		}, variables(), all},
 		"environment": {nil, variables("PEERCACHE_NAME", "n1", "PEERCACHE_CLUSTER", "shop", "PEERCACHE_BIND", "10.0.0.1:1", "PEERCACHE_PEER", "[::1]:2", "PEERCACHE_HTTP", ":3",
 			"PEERCACHE_JOIN", "a,b:4,[::1]:5,::1", "PEERCACHE_SECRET_FILE", "s", "PEERCACHE_BACKUPS", "0", "PEERCACHE_MEMORY", "1GiB",
-			"PEERCACHE_DATA_DIR", "d", "PEERCACHE_DATA_WAIT", "1s", "PEERCACHE_DATA_MAX_AGE", "1h", "PEERCACHE_DATA_OVERRIDE", "1f", "PEERCACHE_DATA_TRUST", "15min",
+			"PEERCACHE_DATA_DIR", "d", "PEERCACHE_DATA_WAIT", "1s", "PEERCACHE_DATA_MAX_AGE", "1h", "PEERCACHE_DATA_OVERRIDE", "1f",
 			"PEERCACHE_NEAR_TTL", "0s", "PEERCACHE_MIN_MEMBERS", "2", "PEERCACHE_REQUEST_TIMEOUT", "5000ms", "PEERCACHE_LEAVE_TIMEOUT", "60s", "PEERCACHE_LOG_LEVEL", "debug", "PEERCACHE_LOG_FORMAT", "json"), all},
 		"a flag wins": {
 			[]string{"-bind", "127.0.0.1:7946", "-join", "", "-near-ttl", ""},
@@ -68,7 +67,6 @@ func TestParseConfig(t *testing.T) {
 		},
 		"patience":                  {[]string{"-patience", "1min"}, variables(), patient},
 		"no patience":               {nil, variables("PEERCACHE_PATIENCE", "off"), impatient},
-		"no trust":                  {[]string{"-data-trust", "off"}, variables("PEERCACHE_DATA_TRUST", "15m"), defaults},
 		"secret":                    {nil, variables("PEERCACHE_SECRET", "from the environment"), withSecret},
 		"a file wins over a secret": {[]string{"-secret-file", "f"}, variables("PEERCACHE_SECRET", "x", "PEERCACHE_SECRET_FILE", "y"), withFile},
 	} {

@@ -53,8 +53,8 @@ func TestManifests(t *testing.T) {
 				t.Errorf("ending takes up to %v, and the pod has %v", needs, has)
 			}
 			if c.hasFolder() {
-				if left := seconds(manifestGrace) - seconds(manifestSleep) - c.leaveTimeout; left < time.Minute || c.DataTrust != 15*time.Minute {
-					t.Errorf("%v are left for saving, and -data-trust is %v", left, c.DataTrust)
+				if left := seconds(manifestGrace) - seconds(manifestSleep) - c.leaveTimeout; left < time.Minute {
+					t.Errorf("%v are left for saving", left)
 				}
 			}
 			buffers := int64(maxInFlight)

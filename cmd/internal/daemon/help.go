@@ -96,6 +96,9 @@ var redisFlags = map[string]string{
 // unknownFlag returns the error for what package flag has refused.
 func (prog Program) unknownFlag(err error, options []settings.Option) error {
 	name, unknown := strings.CutPrefix(err.Error(), undefinedFlag)
+	if unknown && name == settings.Removed.Flag {
+		return fmt.Errorf("-%s %s", name, settings.Removed.Help)
+	}
 	for names, hint := range redisFlags {
 		if unknown && prog == Peercache && slices.Contains(strings.Fields(names), name) {
 			return fmt.Errorf("-%s is a flag of Redis: %s; -h lists the flags", name, hint)

@@ -26,15 +26,8 @@ func (c config) warnOfSlips(log *slog.Logger) {
 	if settings.FromHome(c.DataDir) {
 		warn("a folder named ~ exists in the working directory, so it is used and not the home folder", "-data-dir")
 	}
-	if c.DataDir != "" {
-		return
-	}
-	const noFolder = "a setting has no effect without -data-dir, and a stop of all nodes loses the entries"
-	if c.DataTrust > 0 {
-		warn(noFolder, "-data-trust")
-	}
-	if c.DataOverride != "" {
-		warn(noFolder, "-data-override")
+	if c.DataDir == "" && c.DataOverride != "" {
+		warn("a setting has no effect without -data-dir, and a stop of all nodes loses the entries", "-data-override")
 	}
 }
 

@@ -81,16 +81,32 @@ func TestLoneQuoteGetsAWarning(t *testing.T) {
 }
 
 func TestDataSettingsWithoutAFolder(t *testing.T) {
-	p := startRun(t, "-data-trust", "15m", "-data-override", "5f0c1e77a2b94d30")
+	p := startRun(t, "-data-override", "5f0c1e77a2b94d30")
 	p.signals <- syscall.SIGTERM
 	<-p.status
-	for _, want := range []string{"no effect without -data-dir", "setting=-data-trust", "setting=-data-override"} {
+	for _, want := range []string{"no effect without -data-dir", "setting=-data-override"} {
 		if !strings.Contains(p.log.String(), want) {
 			t.Errorf("want %q in:\n%s", want, p.log.String())
 		}
 	}
-	if _, log := slipsOf(t, "PEERCACHE_DATA_TRUST", "15m", "PEERCACHE_DATA_DIR", "data"); log != "" {
+	if _, log := slipsOf(t, "PEERCACHE_DATA_OVERRIDE", "5f0c1e77a2b94d30", "PEERCACHE_DATA_DIR", "data"); log != "" {
 		t.Errorf("with a folder the log is %q", log)
+	}
+}
+
+// An upgrade of the Debian package keeps the installed settings, which have the variable.
+func TestDataTrustIsRemoved(t *testing.T) {
+	env := variables("PEERCACHE_DATA_TRUST", "15m")
+	if _, err := Peercache.parseConfig(nil, env); err != nil {
+		t.Errorf("with the variable: %v", err)
+	}
+	var log bytes.Buffer
+	Peercache.warnOfVariables(slog.New(slog.NewTextHandler(&log, nil)), []string{"PEERCACHE_DATA_TRUST=15m"}, env)
+	if !strings.Contains(log.String(), "delete it") || !strings.Contains(log.String(), "variable=PEERCACHE_DATA_TRUST") {
+		t.Errorf("the log is %q", &log)
+	}
+	if _, err := Peercache.parseConfig([]string{"-data-trust=15m"}, variables()); err == nil || !strings.Contains(err.Error(), "delete it") {
+		t.Errorf("with the flag: %v", err)
 	}
 }
 

@@ -169,6 +169,8 @@ var fileStories = map[string]story{
 		s.filled(m...)
 		s.stop(m...)
 		s.start(m[0])
+		kill(m[0]) // so that nobody expects the other file
+		s.start(m[0])
 		s.start(m[1])
 		m[1].change = overriding(s.aside(m[1]))
 		s.stop(m[1])

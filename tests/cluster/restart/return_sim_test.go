@@ -9,9 +9,9 @@ import (
 
 func TestSimTrustedNodeReturns(t *testing.T) { tellAll(t, returnStories) }
 
-// With DataTrust, the others resume without the first node. That has served alone in between, and deleted 20 keys.
+// With an override, the others resume without the first node. That has served alone in between, and deleted 20 keys.
 var returnStories = map[string]story{
-	"it has crashed, and a member has no folder": {3, trusting, func(s *site, m ...*machine) {
+	"it has crashed, and a member has no folder": {3, nil, func(s *site, m ...*machine) {
 		s.loseDeletions(m...)
 		s.start(m[0])
 		s.has(0, m...)
@@ -26,7 +26,7 @@ var returnStories = map[string]story{
 		s.fill(m[2])
 		s.has(keys, m...)
 	}},
-	"the member without a folder is cut off meanwhile": {3, trusting, func(s *site, m ...*machine) {
+	"the member without a folder is cut off meanwhile": {3, nil, func(s *site, m ...*machine) {
 		s.loseDeletions(m...)
 		s.Net.Split([]string{m[0].host.Name(), m[1].host.Name()}, []string{m[2].host.Name()}, sim.BlackHole)
 		s.agreed(m[1])
@@ -41,12 +41,25 @@ var returnStories = map[string]story{
 // loseDeletions lets a crash with its deletions. Then b and c serve all entries, and c has no folder.
 func (s *site) loseDeletions(m ...*machine) {
 	m[2].change = noFolder
-	s.filled(m[:2]...)
-	s.stop(m[:2]...)
+	s.stopAndOverride(m[0], m[1])
 	s.start(m[0])
 	s.remove(m[0], 20)
 	kill(m[0])
 	s.start(m[1])
 	s.start(m[2])
-	s.has(keys, m[1:]...) // the risk of DataTrust
+	s.has(keys, m[1:]...) // the risk of an override
+}
+
+// stopAndOverride fills two nodes and stops them in turn. The second has an older file aside, and gets the override for it. So it
+// will also load its last file without the first.
+func (s *site) stopAndOverride(first, second *machine) {
+	s.filled(first, second)
+	s.stop(first, second)
+	s.start(second)
+	file := s.aside(second)
+	s.start(first)
+	s.has(keys, first, second)
+	s.tagFirst(first, 20, "ada")
+	s.stopApart(inTurn, first, second)
+	second.change = overriding(file)
 }

@@ -12,17 +12,12 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// trust is the DataTrust of the packages.
-const trust = 15 * time.Minute
-
 // A story is a mishap and its right result. It reports through site.Errorf, so that it can also find a deliberate mistake.
 type story struct {
 	nodes  int
 	change func(*cluster.Config)
 	play   func(s *site, m ...*machine)
 }
-
-func trusting(c *cluster.Config) { c.DataTrust = trust }
 
 func fenced(c *cluster.Config) { c.Fence = 2 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-func TestSimFilesWithoutTrust(t *testing.T) { tellAll(t, strictStories) }
+func TestSimFilesAfterAMishap(t *testing.T) { tellAll(t, strictStories) }
 
 // pausedDuringStop plays a node that wakes up when the others have saved. It drops its copies, and then saves too.
 func pausedDuringStop(leaveTime time.Duration) func(s *site, m ...*machine) {

@@ -15,39 +15,34 @@ const (
 	oldValueBack  = "the old value is back"
 	copiesUnsaved = "all were told to leave in time, but a node does not save its own copies"
 	lostInOrder   = "the value is lost after orderly stops and starts"
-	lostWithTrust = "the value is lost although all are back with DataTrust, and none has crashed"
 	waitsForEver  = "a node waits for ever"
 )
 
 // shownBy names a case of TestSearch and its violation for each mistake in the machine, or in the rules that it calls.
 var shownBy = map[string]struct{ search, violation string }{
 	"counts-any-file":           {"three fenced cut", oldValueBack},
-	"expects-after-crash":       {"three trust wiped", oldValueBack},
+	"expects-after-crash":       {"three wiped", oldValueBack},
 	"expects-after-lost-run":    {"three refuse", oldValueBack},
-	"expects-beside-folderless": {"three trust folderless", oldValueBack},
-	"forgets-listings":          {"two trust late", oldValueBack},
+	"expects-beside-folderless": {"three folderless", oldValueBack},
+	"forgets-listings":          {"two listed late", oldValueBack},
 	"hands-over-at-once":        {"two stop", copiesUnsaved},
-	"ignores-late-listings":     {"two trust", oldValueBack},
-	"ignores-lost-run":          {"two trust", oldValueBack},
-	"keeps-doubted-entries":     {"two trust late", oldValueBack},
+	"ignores-lost-run":          {"two listed", oldValueBack},
 	"keeps-image-file":          {"two images", oldValueBack},
-	"keeps-lineage":             {"three trust new", oldValueBack},
-	"lists-beside-late-node":    {"two trust late", oldValueBack},
-	"merges-unexpected":         {"three trust wiped", oldValueBack},
-	"merges-without-keeper":     {"two trust late", oldValueBack},
+	"lists-beside-late-node":    {"two listed late", oldValueBack},
+	"merges-unexpected":         {"three refuse", oldValueBack},
+	"merges-without-keeper":     {"two listed late", oldValueBack},
 	"misses-nobody":             {"two start", lostInOrder},
-	"needs-skipped-run":         {"two trust again", lostWithTrust},
 	"nobody-begins":             {"two have crashed", waitsForEver},
-	"refuses-later-run":         {"two trust again", lostWithTrust},
 	"resumes-alone":             {"two start", lostInOrder},
-	"trusts-lost-node":          {"two trust cut", oldValueBack},
 	"vouches-for-folderless":    {"three folderless cut", oldValueBack},
 }
 
 // elsewhere are the mistakes in parts that the search only models: time, the folder, the file, the store, the roster and the slots.
 var elsewhere = []string{
 	"counts-no-run", "saves-no-ends", "ends-tombstones", "forgets-expired", "leaves-by-itself", "supersedes-dropped",
-	"expects-trusted-briefly", "drops-only-with-folder", "empty-start-raises-floors", "restores-no-ancestors",
+	"keeps-doubted-entries", "ignores-late-listings", "refuses-later-run", "drops-only-with-folder", "empty-start-raises-floors", "restores-no-ancestors",
+	"expects-trusted-briefly",
+	"needs-skipped-run", // this needs a second value
 }
 
 func TestRulesNeededForRestarts(t *testing.T) {

@@ -53,7 +53,7 @@ func (m *Machine) join(others []datadir.Status) {
 	}
 }
 
-// begin starts a cluster without entries. With DataTrust or the fence it will merge the files that come later.
+// begin starts a cluster without entries. It keeps its deletions for the files of the missing nodes, and merges those.
 func (m *Machine) begin(d datadir.Decision, others []datadir.Status) {
 	m.inheritNeeds(append(others, m.Status()))
 	m.status.LoseMemory()
@@ -65,12 +65,7 @@ func (m *Machine) begin(d datadir.Decision, others []datadir.Status) {
 			m.outcome.Stopped = append(m.outcome.Stopped, former.Name)
 		}
 	}
-	if m.cfg.DataTrust > 0 || m.roster.Self().Fence > 1 { // the missing nodes may be a quorum
-		m.lateFiles.Expect(d.Missing, datadir.Skipped, m.Now.Uptime)
-	}
-	if m.cfg.DataTrust > 0 {
-		m.lateFiles.ExpectAny(m.Now.Present, m.Now.Uptime, m.cfg.DataTrust)
-	}
+	m.lateFiles.Expect(d.Missing, datadir.Skipped, m.Now.Uptime)
 }
 
 // resume starts a cluster from the files.

@@ -40,9 +40,8 @@ type node struct {
 	stage    stage
 	m        Machine
 	members  members
-	cut      bool      // it reaches no other node until it ends
-	waitOver bool      // DataWait has passed
-	began    time.Time // to serve; only DataTrust needs it
+	cut      bool // it reaches no other node until it ends
+	waitOver bool // DataWait has passed
 
 	asks     [maxNodes]bool // in this round
 	answered [maxNodes]protocol.Member
@@ -93,7 +92,7 @@ func (w *world) start(i int) {
 	if n.hasFolder() {
 		n.members.SetFolder(n.note.Folder, n.note.Run+1)
 		found, fault := n.found()
-		n.m = *New(Config{DataWait: dataWait, DataTrust: w.trust, Found: found, Fault: fault, Lineage: uint64(id)}, &n.members)
+		n.m = *New(Config{DataWait: dataWait, Found: found, Fault: fault, Lineage: uint64(id)}, &n.members)
 		n.stage = asking
 	} else {
 		w.faulted = true // the members stop expecting files
@@ -225,6 +224,7 @@ func (w *world) decide(i int) {
 	switch d := w.machine(n).Decide(answered, nil, false); d.Step {
 	case Refuse:
 		n.entry = none
+		w.setAside = w.setAside || n.m.outcome.Fault.Cause == datadir.Incomplete
 	case Renumber:
 		n.entry = none
 		note := newNote(100 + uint64(n.members.self.id))
@@ -253,9 +253,6 @@ func (w *world) void(i int) {
 	w.tick()
 	n := w.edit(i)
 	n.answered = [maxNodes]protocol.Member{}
-	if w.trust > 0 {
-		n.began = w.wall()
-	}
 	if n.hasFolder() {
 		last := n.m.Note()
 		n.note = datadir.Note{Name: last.Name, Folder: last.Folder, Run: last.Run + 1, Stage: datadir.Voided, At: w.wall()}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -12,8 +11,8 @@ import (
 // The search runs the real machines of up to three nodes through every order of stops, starts and crashes within some
 // bounds. There is one key with an old value, which may be written once, at any time. As in the simulator's stops.txt:
 //
-//   - The old value is never read after that write. With DataTrust it may be, but only until all nodes have met.
-//   - Orderly stops and starts lose nothing. With DataTrust that also holds for late nodes, once all are back.
+//   - The old value is never read after that write.
+//   - Orderly stops and starts lose nothing. That also holds for late nodes once all are back, unless a file was given up.
 //   - From every state, each start and each stop can end. If all nodes are there, no start needs DataWait for that.
 //
 // Around each machine stands a model of the rest of the node. In it, a record reaches all members at once, a question
@@ -24,7 +23,7 @@ import (
 // here. The simulations in tests/cluster/restart cover those.
 //
 // The cases avoid the remaining risks that docs/internals/protocol.md lists. So no node crashes for good while refused
-// connections make a living one seem dead, and beside a node without a folder only one side uses DataTrust.
+// connections make a living one seem dead, and beside a node without a folder only one side starts without the other.
 //
 //	search_events_test.go  what can happen next
 //	search_node_test.go    the rim around a machine, and the folder
@@ -49,7 +48,6 @@ type budget struct{ stops, starts, crashes, cuts int }
 type bounds struct {
 	name                  string
 	nodes, backups, fence int
-	trust                 time.Duration
 	grain                 grain
 	first                 string // events before the search, after each of which the nodes take all their steps
 	budget                       // of the search itself
@@ -66,13 +64,12 @@ type bounds struct {
 	folderless string // the name of one that has no folder
 }
 
-const trusting = time.Hour
-
 // The first events of some cases. The old value is on a, and on its backups.
 const (
 	twoStop   = "a is told to leave; b is told to leave"
 	threeStop = twoStop + "; c is told to leave"
 	twoInTurn = "a is told to leave; a has lingered in vain; b is told to leave"
+	cLeaves   = "c is told to leave; c has lingered in vain; "
 	aIsEarly  = "; a starts; a has waited for DataWait"
 	bIsEarly  = "; b starts; b has waited for DataWait"
 	aIsCutOff = "a is cut off; a drops the silent members; a is told to leave"
@@ -90,20 +87,16 @@ var searches = []bounds{
 	{name: "three start", nodes: 3, grain: rounds, first: threeStop, budget: budget{starts: 3, crashes: 1}},
 	{name: "three in turn", nodes: 3, grain: operator, budget: budget{stops: 3, starts: 3}, late: true},
 	{name: "three refuse", nodes: 3, grain: operator, first: aIsCutOff + bCrashes, budget: budget{stops: 2, starts: 3}, refuses: true},
+	{name: "two cut off", nodes: 2, grain: operator, first: aIsCutOff, budget: budget{stops: 1, starts: 2, crashes: 1}, late: true, listings: true},
+	{name: "two again", nodes: 2, grain: operator, first: twoInTurn + aIsEarly, budget: budget{stops: 2, starts: 3}, late: true, expiry: true},
+	{name: "two late", nodes: 2, grain: operator, first: twoStop + aIsEarly, budget: budget{stops: 2, starts: 3, crashes: 1}, late: true},
+	{name: "three scale in", nodes: 3, grain: operator, first: cLeaves + twoStop, budget: budget{starts: 4, crashes: 1}, late: true},
 	{
-		name: "two trust cut", nodes: 2, trust: trusting, grain: operator, first: aIsCutOff,
-		budget: budget{stops: 1, starts: 2, crashes: 1}, late: true, listings: true,
-	},
-	{
-		name: "two trust again", nodes: 2, trust: trusting, grain: operator, first: twoInTurn + aIsEarly,
-		budget: budget{stops: 2, starts: 3}, late: true, expiry: true,
-	},
-	{
-		name: "three trust wiped", nodes: 3, trust: trusting, grain: operator, first: threeStop + "; c starts" + bIsEarly,
+		name: "three wiped", nodes: 3, fence: 2, grain: operator, first: threeStop + "; c starts" + bIsEarly,
 		budget: budget{starts: 2, crashes: 1}, wipes: true,
 	},
 	{
-		name: "three trust folderless", nodes: 3, trust: trusting, grain: operator, first: threeStop + "; c starts; c has waited for DataWait",
+		name: "three folderless", nodes: 3, grain: operator, first: threeStop + "; c starts; c has waited for DataWait",
 		budget: budget{stops: 1, starts: 3}, expiry: true, folderless: "a",
 	},
 }
@@ -120,20 +113,11 @@ var longSearches = []bounds{
 	{name: "three fenced", nodes: 3, fence: 2, backups: 1, grain: operator, first: threeStop, budget: budget{stops: 1, starts: 4, crashes: 1}, late: true},
 	{name: "three fenced cut", nodes: 3, fence: 2, grain: operator, first: aIsCutOff, budget: budget{stops: 2, starts: 2}, late: true},
 	{name: "three folderless cut", nodes: 3, grain: operator, first: "a is cut off", budget: budget{stops: 3, starts: 2}, late: true, folderless: "c"},
+	{name: "two listed", nodes: 2, grain: operator, budget: budget{stops: 3, starts: 3, crashes: 1}, late: true, listings: true, expiry: true},
+	{name: "two listed late", nodes: 2, first: twoInTurn, budget: budget{starts: 3, crashes: 1}, late: true, listings: true, expiry: true},
+	{name: "three late", nodes: 3, grain: operator, first: threeStop, budget: budget{starts: 4, crashes: 1}, late: true, listings: true, expiry: true},
 	{
-		name: "two trust", nodes: 2, trust: trusting, grain: operator,
-		budget: budget{stops: 3, starts: 3, crashes: 1}, late: true, listings: true, expiry: true,
-	},
-	{
-		name: "two trust late", nodes: 2, trust: trusting, first: twoStop,
-		budget: budget{starts: 3, crashes: 1}, late: true, listings: true, expiry: true,
-	},
-	{
-		name: "three trust", nodes: 3, trust: trusting, grain: operator, first: threeStop,
-		budget: budget{starts: 4, crashes: 1}, late: true, listings: true, expiry: true,
-	},
-	{
-		name: "three trust new", nodes: 3, trust: trusting, grain: operator, first: twoStop + bIsEarly + "; c starts",
+		name: "three new", nodes: 3, grain: operator, first: twoInTurn + "; b starts; c starts",
 		budget: budget{stops: 1, starts: 3, crashes: 1}, late: true, fresh: 1,
 	},
 }

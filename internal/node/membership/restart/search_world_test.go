@@ -45,9 +45,9 @@ type facts struct {
 
 	written   bool // the old value was overwritten or deleted
 	traceless bool // and no node has a tombstone or a new value for it
-	risked    bool // see riskIsAccepted
 	faulted   bool // a process has crashed, was cut off, or has run out of time
 	waitedOut bool // a starting node has waited for DataWait
+	setAside  bool // a node has given up its file because another was missing
 	apart     bool // more has happened than one stop of all nodes within the time that they linger
 }
 
@@ -86,7 +86,7 @@ func (w *world) copyImage() *world {
 	for i := range w.bounds.nodes {
 		w.edit(i).folder = image
 	}
-	w.written, w.risked, w.faulted = true, true, true
+	w.written, w.faulted = true, true
 	return w
 }
 
@@ -133,7 +133,7 @@ func (w *world) forgetKey() {
 	if !w.faulted || slices.ContainsFunc(w.nodes[:], func(n *node) bool { return n.entry == old || n.saved == old }) {
 		return
 	}
-	w.written, w.traceless, w.risked, w.waitedOut, w.apart = true, false, false, false, true
+	w.written, w.traceless, w.waitedOut, w.setAside, w.apart = true, false, false, false, true
 	for i, n := range w.nodes {
 		if n.entry != none || n.saved != none {
 			n = w.edit(i)
@@ -280,7 +280,7 @@ func (w *world) write() {
 	for _, i := range w.holders() {
 		w.edit(i).entry = w.present()
 	}
-	w.written, w.risked = true, w.riskIsAccepted()
+	w.written = true
 }
 
 // list is an application that deletes what it finds under the tag. It finds nothing, unless a member makes it try again.
@@ -293,7 +293,7 @@ func (w *world) list() {
 			return
 		}
 	}
-	w.written, w.traceless, w.risked = true, true, w.riskIsAccepted()
+	w.written, w.traceless = true, true
 }
 
 // mayExpire reports whether the new value can expire without a tombstone, because no member waits for old copies.
@@ -309,15 +309,6 @@ func (w *world) expire() {
 	w.traceless = true
 }
 
-// riskIsAccepted reports whether a write falls under the risk of DataTrust: its cluster has started after a file was saved,
-// and without it. The file's node may then serve the old value until all have met.
-func (w *world) riskIsAccepted() bool {
-	_, active := w.cluster()
-	return w.trust > 0 && slices.ContainsFunc(w.nodes[:], func(n *node) bool {
-		return n.hasFile && !slices.ContainsFunc(active, func(i int) bool { return !w.nodes[i].began.After(n.note.At) })
-	})
-}
-
 // allHaveMet reports whether all nodes serve, and have told each other all.
 func (w *world) allHaveMet() bool {
 	return !slices.ContainsFunc(w.nodes[:w.bounds.nodes], func(n *node) bool {
@@ -330,12 +321,12 @@ func (w *world) check() {
 	n := w.owner()
 	switch {
 	case n == nil:
-	case n.entry == old && w.written && (!w.risked || w.allHaveMet()):
+	case n.entry == old && w.written && (!w.images || w.allHaveMet()): // the first copy of an image cannot know of the others
 		w.wrong = "the old value is back"
 	case n.entry != none || w.faulted || w.traceless:
 	case !w.waitedOut:
 		w.wrong = "the value is lost after orderly stops and starts"
-	case w.trust > 0 && w.allHaveMet():
-		w.wrong = "the value is lost although all are back with DataTrust, and none has crashed"
+	case !w.setAside && w.allHaveMet():
+		w.wrong = "the value is lost although all are back, and none has crashed or given up its file"
 	}
 }

@@ -86,7 +86,7 @@ func (m *Machine) Decide(answered map[protocol.Member]bool, wrongAge *datadir.Fa
 	switch {
 	case d.Step == datadir.Wait:
 		m.prepared = false
-		return m.wait(Waiting{Nodes: datadir.Names(d.Missing), Trusted: d.Excused && m.staysTrusted(d)})
+		return m.wait(Waiting{Nodes: datadir.Names(d.Missing), Trusted: d.Excused})
 	case d.Step == datadir.Refuse:
 		return m.refuse(d.Fault)
 	case d.Step == datadir.Load:
@@ -110,7 +110,7 @@ func (m *Machine) Decide(answered map[protocol.Member]bool, wrongAge *datadir.Fa
 
 // situation returns what this node knows after a round of questions.
 func (m *Machine) situation(answered map[protocol.Member]bool) datadir.Situation {
-	s := datadir.Situation{Me: &m.status, Trusts: m.Now.Age < m.cfg.DataTrust || m.cfg.OverridesAside, Fence: m.roster.Self().Fence}
+	s := datadir.Situation{Me: &m.status, Fence: m.roster.Self().Fence, OverridesAside: m.cfg.OverridesAside}
 	for _, id := range slices.Sorted(maps.Keys(m.heard)) {
 		if answered[id] {
 			s.Others = append(s.Others, m.heard[id].Status)
@@ -140,11 +140,6 @@ func (m *Machine) wait(w Waiting) Decision {
 }
 
 func (m *Machine) waitLeft() time.Duration { return max(m.waitEnds-m.Now.Uptime, 0) }
-
-// staysTrusted reports whether the file will still be young enough for a decision at the end of the wait.
-func (m *Machine) staysTrusted(d datadir.Decision) bool {
-	return len(d.Trusted) == 0 || m.cfg.OverridesAside || m.Now.Age+m.waitLeft() < m.cfg.DataTrust
-}
 
 // Loaded notes that the entries of the file are in memory, or why they are not.
 func (m *Machine) Loaded(fault *datadir.Fault) {

@@ -12,11 +12,12 @@ import (
 //
 //   - The files are a quorum of the last table and the fence is a majority, so no other quorum can have served. If they
 //     cover every slot, the nodes do not wait.
-//   - The file is younger than DataTrust. Also, that node was seen to stop, or never held these entries because their
-//     cluster began empty without it.
 //   - The cluster has already resumed without that node, so the file adds no risk.
 //   - The operator's override selects a file of this stop. It may also select one that was set aside, if that node was
 //     seen to stop and the wait is over.
+//
+// Only the fence keeps a node from starting a cluster by itself. Without it, neither a majority nor a handover proves
+// that the missing node has not served since.
 
 // Step is what a starting node does next.
 type Step uint8
@@ -37,8 +38,9 @@ type Situation struct {
 	Me     *Status
 	Others []Status // all nodes with folders that it knows, and members without one
 	Silent bool     // one of them has not answered just now
-	Trusts bool     // the file is younger than Config.DataTrust
 	Fence  int
+	// OverridesAside: an operator brings back a file, and accepts that missing nodes may have served.
+	OverridesAside bool
 }
 
 // Decision is the result of Decide.
@@ -48,7 +50,7 @@ type Decision struct {
 	With    []protocol.Member // of Resume
 	Missing []Need            // needed nodes that have not come
 	Keepers []uint64          // see verdict
-	// Trusted are the needed nodes that the file is used without, or will be after the wait, only because of DataTrust.
+	// Trusted are the needed nodes that the file is used without, or will be after the wait, only because of OverridesAside.
 	Trusted []Need
 	// Excused: the file is used without the missing nodes, or will be after the wait.
 	Excused bool
@@ -138,7 +140,7 @@ func (s *Situation) judge(othersServe bool) Decision {
 		why, ok := o.expects(&file)
 		return ok && why == Late
 	})
-	unexcused := func(x Need) bool { return x.Fate == MayServe || !majority && !resumedWithout && !s.Trusts }
+	unexcused := func(x Need) bool { return x.Fate == MayServe || !majority && !resumedWithout && !s.OverridesAside }
 	if i := slices.IndexFunc(v.Emptied, unexcused); i >= 0 {
 		return Decision{Step: Refuse, Fault: fault(Incomplete, "%s has come without the note in its folder", v.Emptied[i].Name)}
 	}

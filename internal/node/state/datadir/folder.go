@@ -79,7 +79,7 @@ func (f *Folder) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 		return nil, unreadable(entriesFile, err)
 	}
 	image := NewImage(m)
-	image.beganEmpty = slices.ContainsFunc(f.found.Expected, func(x Absentee) bool { return x.absence == Skipped && x.Folder != anyFolder })
+	image.beganEmpty = slices.ContainsFunc(f.found.Expected, func(x Absentee) bool { return x.absence == Skipped })
 	failed := f.readFile(entriesFile, entriesFile, *f.keys.Load(), func(r *frameReader) *Fault {
 		return image.read(ctx, r, f.found.File, f.Age())
 	})

@@ -12,8 +12,7 @@ import (
 // A late file is merged only if every member expects it. So a member that expects a file keeps its deletions and its
 // listings, and stops expecting it when the cluster may have lost some of them.
 //
-// With DataTrust or the fence, a cluster that began empty expects files too. A clear in the late file then removes that
-// cache's new values.
+// A cluster that began empty expects files too. A clear in the late file then removes that cache's new values.
 type LateFiles struct {
 	expected, trusted absentees
 	returned          map[uint64]bool // folders that have shown their runs; other members may still list them as trusted
@@ -66,16 +65,10 @@ func (l *LateFiles) Inherit(h *History, since time.Duration) {
 
 // Meet combines this node's history with that of another member. A file stays expected only if both expect it.
 func (l *LateFiles) Meet(h *History, now time.Duration) {
-	_, expectsAny := l.expected[anyFolder]
 	maps.DeleteFunc(l.expected, func(folder uint64, x absentee) bool {
-		theirs := func(y Absentee) bool { return y.Folder == folder || y.Folder == anyFolder }
+		theirs := func(y Absentee) bool { return y.Folder == folder }
 		return x.absence.lacksFile() && !slices.ContainsFunc(h.Expected, theirs)
 	})
-	for _, x := range h.Expected {
-		if expectsAny && x.absence == Late && !l.returned[x.Folder] {
-			l.expected.put(x, now)
-		}
-	}
 	l.Learn(h, now)
 }
 
@@ -96,11 +89,6 @@ func (l *LateFiles) Expect(needs []Need, why Absence, now time.Duration) {
 	for _, x := range needs {
 		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: why, For: LostFor}, now)
 	}
-}
-
-// ExpectAny is Expect for all files that are older than a version. A node with an empty folder does not know who has one.
-func (l *LateFiles) ExpectAny(version uint64, now, period time.Duration) {
-	l.expected.put(Absentee{Folder: anyFolder, absence: Skipped, version: version, For: period}, now)
 }
 
 // Trust notes that the cluster serves entries up to a version, although later runs of these nodes may have deleted some.
@@ -125,7 +113,7 @@ func (l *LateFiles) keepExpecting(folder uint64, until time.Duration) {
 // earlier stop is safe any more. The member itself may have saved, like one side of a partition.
 func (l *LateFiles) Lost(x Need, era uint64, now time.Duration) {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.absence.lacksFile() })
-	if x.Folder != anyFolder {
+	if x.Folder != 0 {
 		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: CutOff, era: era, For: LostFor}, now)
 	}
 }
@@ -137,9 +125,7 @@ func (l *LateFiles) Left(x Need, era uint64, now time.Duration) {
 
 // ExpectOnly stops expecting all other files, because the memory lacks deletions for them.
 func (l *LateFiles) ExpectOnly(folders ...uint64) {
-	maps.DeleteFunc(l.expected, func(folder uint64, _ absentee) bool {
-		return folder == anyFolder || !slices.Contains(folders, folder)
-	})
+	maps.DeleteFunc(l.expected, func(folder uint64, _ absentee) bool { return !slices.Contains(folders, folder) })
 }
 
 // Resumed notes that a node was present when the cluster resumed, so that no file is to come from it.
@@ -147,9 +133,7 @@ func (l *LateFiles) Resumed(n *Note) {
 	if x, known := l.expected[n.Folder]; known && x.absence == CutOff && n.From > x.Run {
 		l.dropParted()
 	}
-	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool {
-		return x.Folder != anyFolder && (x.Folder == n.Folder || x.Name == n.Name)
-	})
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.Folder == n.Folder || x.Name == n.Name })
 }
 
 // dropParted stops expecting the runs that have parted from this memory, because a lost run has taken deletions with it.
@@ -162,7 +146,7 @@ func (l *LateFiles) dropParted() {
 // replaces a lost run whose memory has not come back, that run's deletions are gone.
 func (l *LateFiles) Member(run Need) {
 	for folder, x := range l.expected {
-		if folder == anyFolder || folder != run.Folder && x.Name != run.Name {
+		if folder != run.Folder && x.Name != run.Name {
 			continue
 		}
 		if x.absence == CutOff && (folder != run.Folder || x.Run != run.Run) {
@@ -211,10 +195,10 @@ func (l *LateFiles) Listed(x Listing, era uint64) {
 // Expects reports whether a file may come.
 func (l *LateFiles) Expects() bool { return len(l.expected) > 0 }
 
-// Lacking returns the sorted names of the nodes without whose files the cluster has begun to serve, as far as they are known.
+// Lacking returns the sorted names of the nodes without whose files the cluster has begun to serve.
 func (l *LateFiles) Lacking() (names []string) {
 	for _, x := range l.expected {
-		if x.absence.lacksFile() && x.Folder != anyFolder {
+		if x.absence.lacksFile() {
 			names = append(names, x.Name)
 		}
 	}

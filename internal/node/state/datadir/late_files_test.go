@@ -3,7 +3,6 @@ package datadir
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/peercache/peercache/cache"
 )
@@ -18,14 +17,13 @@ func TestLateFilesExpects(t *testing.T) {
 		events func(*LateFiles)
 		want   []string
 	}{
-		"a late node":              {func(*LateFiles) {}, []string{"b"}},
-		"it has come":              {func(l *LateFiles) { l.Member(need("b", 2, MayServe)) }, nil},
-		"its name is taken":        {func(l *LateFiles) { l.Member(Need{Name: "b", Folder: 7}) }, nil},
-		"a day later":              {func(l *LateFiles) { l.Prune(LostFor) }, nil},
-		"another member is lost":   {func(l *LateFiles) { l.Lost(c, 1, 0) }, []string{"c"}},
-		"a member expects it too":  {func(l *LateFiles) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},
-		"a member does not":        {func(l *LateFiles) { l.Meet(other(Late, c), 0) }, nil},
-		"this node expects anyone": {func(l *LateFiles) { l.ExpectAny(1, 0, time.Minute); l.Meet(other(Late, b, c), 0); l.Prune(time.Hour) }, []string{"b", "c"}},
+		"a late node":             {func(*LateFiles) {}, []string{"b"}},
+		"it has come":             {func(l *LateFiles) { l.Member(need("b", 2, MayServe)) }, nil},
+		"its name is taken":       {func(l *LateFiles) { l.Member(Need{Name: "b", Folder: 7}) }, nil},
+		"a day later":             {func(l *LateFiles) { l.Prune(LostFor) }, nil},
+		"another member is lost":  {func(l *LateFiles) { l.Lost(c, 1, 0) }, []string{"c"}},
+		"a member expects it too": {func(l *LateFiles) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},
+		"a member does not":       {func(l *LateFiles) { l.Meet(other(Late, c), 0) }, nil},
 	} {
 		l := NewLateFiles('a')
 		l.Expect([]Need{b}, Late, 0)

@@ -1,10 +1,6 @@
 package datadir
 
-import (
-	"slices"
-
-	"github.com/peercache/peercache/internal/node/base/hlc"
-)
+import "slices"
 
 // A file is like a member that was cut off: the protocol can merge it with any memory that has kept its deletions. So
 // there is one rule. A file is not used if a run may have outlasted it, and the deletions of that run are lost.
@@ -153,10 +149,7 @@ func (n *Note) expects(file *Note) (why Absence, ok bool) {
 			return x.absence, true
 		}
 	}
-	// With a clock that is behind, the versions of its deletions could be below those of the file.
-	// These may be ahead of the time of its stop.
-	newest := max(hlc.At(file.At), file.Clock)
-	return Skipped, slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == anyFolder && x.version >= newest })
+	return 0, false
 }
 
 // lacksRun reports whether a file is from a run that the memory of a note has trusted not to exist. The file has the only

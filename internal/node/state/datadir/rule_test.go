@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/peercache/peercache/internal/node/base/hlc"
 )
 
 var stop = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -28,17 +26,6 @@ func (n Note) keeps(from uint64, why Absence, files ...Need) Note {
 	for _, x := range files {
 		n.Expected = append(n.Expected, Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: why, For: LostFor})
 	}
-	return n
-}
-
-// leftAt gives a note the clock of a node whose versions were that far ahead at its stop.
-func (n Note) leftAt(ahead time.Duration) Note {
-	n.Clock = hlc.At(stop.Add(ahead))
-	return n
-}
-
-func (n Note) expectsAnySince(d time.Duration) Note {
-	n.Expected = append(n.Expected, Absentee{Folder: anyFolder, absence: Skipped, version: hlc.At(stop.Add(d))})
 	return n
 }
 
@@ -89,9 +76,6 @@ func TestJudge(t *testing.T) {
 		"one has served since, and expects the file": {file(b), []Note{note("b", 3, Saved).keeps(2, Late, a)}, "with b"},
 		"it has lost a run in between":               {file(b), []Note{note("b", 3, Saved).keeps(3, Late, a)}, "outdated"},
 		"it has stopped beside another":              {file(b, c), []Note{note("b", 2, Saved).keeps(2, Late, a, need("c", 2, Stopped))}, "c c with b"},
-		"a new node expects any file":                {file(), []Note{note("b", 1, Saved).later(time.Hour).expectsAnySince(time.Minute)}, "with b"},
-		"the file's versions were ahead":             {file().leftAt(4 * time.Second), []Note{note("b", 1, Saved).later(time.Hour).expectsAnySince(3 * time.Second)}, "outdated"},
-		"its clock was behind":                       {file(), []Note{note("b", 1, Saved).later(time.Hour).expectsAnySince(-time.Minute)}, "outdated"},
 		"that run ended too long before":             {file(b.ago(8 * time.Minute)), []Note{note("b", 1, Left, a, c.ago(3*time.Minute))}, ""},
 		"a new node is there":                        {file(), []Note{note("b", 0, Unused).later(time.Hour)}, ""},
 		"one is there that left long before":         {file(), []Note{note("b", 1, Left, a).later(-time.Hour)}, ""},
