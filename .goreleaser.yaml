@@ -32,7 +32,7 @@ nfpms:
     contents:
       - { src: deploy/debian/peercache.service, dst: /lib/systemd/system/peercache.service, file_info: { mode: 0644 } }
       - { src: deploy/debian/check-memory-limit, dst: /usr/libexec/peercache/check-memory-limit, file_info: { mode: 0755 } }
-      - { src: deploy/debian/settings, dst: /etc/default/peercache, type: config|noreplace, file_info: { mode: 0600 } }
+      - { src: deploy/debian/settings, dst: /usr/share/peercache/settings, file_info: { mode: 0644 } } # postinst copies it
       - { src: LICENSE, dst: /usr/share/doc/peercache/copyright, file_info: { mode: 0644 } }
       - { src: '{{ .Env.DEBIAN_CHANGELOG }}', dst: /usr/share/doc/peercache/changelog.gz, file_info: { mode: 0644 } }
       - { src: deploy/debian/lintian-overrides, dst: /usr/share/lintian/overrides/peercache, file_info: { mode: 0644 } }

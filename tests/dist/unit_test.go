@@ -17,7 +17,12 @@ import (
 	"time"
 )
 
-const nobody = 65534
+const (
+	nobody = 65534
+	// postinst copies the template to the settings.
+	template     = "/usr/share/peercache/settings"
+	settingsFile = "/etc/default/peercache"
+)
 
 // assignments returns the lines NAME=VALUE of a unit or an environment file.
 func assignments(t *testing.T, file string) map[string]string {
@@ -42,9 +47,9 @@ func assignments(t *testing.T, file string) map[string]string {
 func unitCommand(t *testing.T, root string) *exec.Cmd {
 	t.Helper()
 	unit := assignments(t, root+"/lib/systemd/system/peercache.service")
-	settings := assignments(t, root+unit["EnvironmentFile"])
+	settings := assignments(t, root+template)
 	data := "/var/lib/" + unit["StateDirectory"]
-	if unit["Type"] != "notify" || unit["User"] != "peercache" || settings["PEERCACHE_DATA_DIR"] != data {
+	if unit["Type"] != "notify" || unit["User"] != "peercache" || unit["EnvironmentFile"] != settingsFile || settings["PEERCACHE_DATA_DIR"] != data {
 		t.Fatalf("the unit has %v, and the settings are %v", unit, settings)
 	}
 	settings["PEERCACHE_DATA_DIR"] = root + data
@@ -242,11 +247,41 @@ func TestPurgeBehindALinkRemovesOnlyOurFiles(t *testing.T) {
 	}
 }
 
-func TestSettingsArePrivateAndSurviveAnUpgrade(t *testing.T) {
-	if info, err := os.Stat(given(t, "PEERCACHE_ROOT") + "/etc/default/peercache"); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the settings: %v, error %v", info, err)
+// dpkg asks about a conffile that both the administrator and the package have changed, and fails without a terminal.
+func TestSettingsAreNoConffile(t *testing.T) {
+	control := t.TempDir()
+	run(t, "", "dpkg-deb", "--control", built(t, "*.deb"), control)
+	if got, _ := os.ReadFile(control + "/conffiles"); strings.Contains(string(got), settingsFile) { // the list may be absent
+		t.Errorf("the conffiles are %q", got)
 	}
-	if got := run(t, "", "dpkg-deb", "--info", built(t, "*.deb"), "conffiles"); !strings.Contains(got, "/etc/default/peercache") {
-		t.Errorf("dpkg keeps only %q", got)
+	if _, err := os.Stat(given(t, "PEERCACHE_ROOT") + settingsFile); err == nil {
+		t.Error("the package would overwrite the settings")
+	}
+}
+
+// The scripts run below a root of their own, and the commands that would change this machine do nothing.
+func TestSettingsArePrivateAndSurviveAnUpgrade(t *testing.T) {
+	debian, err := filepath.Abs("../../deploy/debian")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const script = `
+		mkdir -p bin usr/share/peercache
+		for command in adduser install systemctl deb-systemd-helper deb-systemd-invoke; do
+			ln -s /bin/true bin/$command
+		done
+		export DPKG_ROOT=$PWD PATH=$PWD/bin:$PATH
+		echo shipped >".$1"
+		sh "$0/postinst" configure
+		stat -c %a ".$2"
+		echo edited >>".$2"
+		echo newer >".$1"
+		sh "$0/postinst" configure 0.13.0
+		sh "$0/postrm" remove
+		cat ".$2"
+		sh "$0/postrm" purge
+		find etc -type f`
+	if got := run(t, t.TempDir(), "sh", "-ec", script, debian, template, settingsFile); got != "600\nshipped\nedited\n" {
+		t.Errorf("the mode, the settings after an upgrade, and the files after a purge: %q", got)
 	}
 }
