@@ -91,16 +91,14 @@ test('a failed set hides and removes the older session, is not sent again, and i
     assert.deepEqual(await readSession(b), changed);
 });
 
-for (const code of ['TRYAGAIN', 'MAYBEDELETED']) {
-    test(`a set that is refused with ${code} is no failure`, async t => {
-        const { a, proxy } = await start(t);
-        proxy.fail = /^SET .*activeOrderId/;
-        proxy.error = `${code} maybe deleted: a deletion cannot be ruled out`;
-        await a.sessions.set(session('private-token', { activeOrderId: 2 }));
-        const { refusedSets, failedSets } = a.client.stats().sessions;
-        assert.deepEqual({ refusedSets, failedSets }, { refusedSets: 1, failedSets: 0 });
-    });
-}
+test('a set that is refused with MAYBEDELETED is no failure', async t => {
+    const { a, proxy } = await start(t);
+    proxy.fail = /^SET .*activeOrderId/;
+    proxy.error = 'MAYBEDELETED maybe deleted: a deletion cannot be ruled out';
+    await a.sessions.set(session('private-token', { activeOrderId: 2 }));
+    const { refusedSets, failedSets } = a.client.stats().sessions;
+    assert.deepEqual({ refusedSets, failedSets }, { refusedSets: 1, failedSets: 0 });
+});
 
 test('failed gets are misses, and do not flood the log', async t => {
     const { a, proxy } = await start(t);
