@@ -39,19 +39,17 @@ type modelEntry struct {
 	e       Entry
 	decoded any
 	since   int     // the number of its decoded form
+	form    int64   // what that form takes
 	record  *record // its record in the order
 }
 
 func (m *modelEntry) cost() int64 {
 	c := int64(Overhead + len(m.ref.Key) + len(m.e.Value))
 	if m.decoded != nil {
-		c += m.formCost()
+		c += m.form
 	}
 	return c
 }
-
-// formCost is what keepDecoded takes for the entry.
-func (m *modelEntry) formCost() int64 { return int64(max(len(m.e.Value), formOverhead)) }
 
 func (m *model) bytes(kinds Kinds) (sum int64) {
 	for _, x := range m.entries {
@@ -233,7 +231,7 @@ func (m *model) forms() []*modelEntry {
 func (m *model) formBytes(kinds Kinds) (sum int64) {
 	for _, x := range m.entries {
 		if x.decoded != nil && kinds.has(x.e.Kind) {
-			sum += x.formCost()
+			sum += x.form
 		}
 	}
 	return sum
@@ -255,7 +253,7 @@ func (m *model) makeRoom(bytes int64, forKind Kind, keep *modelEntry) {
 		}
 		var kept int64
 		if forms := m.forms(); len(forms) > 0 && m.evicting.has(kind) {
-			kept = max(m.share/decodedShare, forms[len(forms)-1].formCost())
+			kept = max(m.share/decodedShare, forms[len(forms)-1].form)
 		}
 		m.dropForms(bytes, kept)
 		m.evictKind(bytes, kind, keep)
@@ -396,20 +394,20 @@ func (m *model) renewLease(old *modelEntry, e *Entry) bool {
 	return true
 }
 
-func (m *model) setDecoded(ref Ref, version uint64, v any) {
+func (m *model) setDecoded(ref Ref, version uint64, v any, size int64) {
 	for _, kind := range []Kind{Owned, Near} {
 		x := m.find(ref, kind)
 		if x == nil || m.removeEnded(x) || x.e.Version != version || x.e.Tombstone {
 			continue
 		}
 		x.decoded = nil
-		more := x.formCost()
+		more := max(size, formOverhead)
 		if m.bytes(AllKinds)+more > m.share && x.cost()+more <= m.share/2 {
 			m.roomForForm(x, more)
 		}
 		if m.bytes(AllKinds)+more <= m.share {
 			m.decodings++
-			x.decoded, x.since = v, m.decodings
+			x.decoded, x.since, x.form = v, m.decodings, more
 		}
 	}
 }

@@ -163,8 +163,9 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 			}
 			m.dropColdForms(s)
 			if ok && rnd.IntN(3) == 0 {
-				keepDecoded(s, ref, hit.Version, step)
-				m.setDecoded(ref, hit.Version, step)
+				size := int64(len(hit.Value))
+				s.KeepDecoded(ref, hit.Version, step, size-formOverhead)
+				m.setDecoded(ref, hit.Version, step, size)
 			}
 		case n < 75:
 			what = fmt.Sprint("peek ", kind, ref)
