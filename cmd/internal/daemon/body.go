@@ -1,12 +1,14 @@
 package daemon
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/transform"
 
@@ -52,6 +54,9 @@ func (r *request) jsonBody(limit int) ([]byte, error) {
 	b, err := r.body(limit)
 	if err != nil {
 		return nil, err
+	}
+	if utf8.Valid(b) { // the decoder would copy it
+		return bytes.TrimPrefix(b, []byte("\uFEFF")), nil
 	}
 	b, _, err = transform.Bytes(typed.NewDecoder(), b)
 	return b, err
