@@ -3,9 +3,9 @@ package cluster
 import (
 	"context"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/operations/change"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Change commits a write to your database, and invalidates the cached values that the targets name. It soft-locks the

@@ -14,13 +14,13 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/config/address"
+	"github.com/peercache/peercache/internal/config/typed"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/timing"
-	"github.com/peercache/peercache/internal/typed"
 )
 
 // The defaults and limits of Config.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/config/typed"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/typed"
 )
 
 // The defaults of Config.DataWait and Config.DataMaxAge.

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/settings"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 // ConfigFromEnv reads a Config from environment variables. Between machines, set these:

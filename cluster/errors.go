@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
 	"github.com/peercache/peercache/internal/node/membership/lifecycle"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/state/registry"

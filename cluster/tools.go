@@ -3,8 +3,8 @@ package cluster
 import (
 	"context"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Handle registers f to answer [Node.Ask] for a service on this member. Each request has its own goroutine, and a

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/operations/listing"
-	"github.com/peercache/peercache/internal/words"
 )
 
 // target is a key that the page asks for. It travels in the body of a request, because paths are

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/redis/growth"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

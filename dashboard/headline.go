@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/health"
-	"github.com/peercache/peercache/internal/words"
+	"github.com/peercache/peercache/internal/base/words"
 )
 
 // pageLevels are the page's names for the levels of package health.

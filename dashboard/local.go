@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/words"
+	"github.com/peercache/peercache/internal/base/words"
 )
 
 // leastByteSize is the least local.Options.Size that is shown as bytes. With a smaller one, a Weigher may count rows.

@@ -15,10 +15,10 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/browser"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -129,7 +129,7 @@ func TestFindSaysThatACacheIsLocal(t *testing.T) {
 
 func TestStatusSaysWhyLocalValuesWereDropped(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		page := New(nodes[0].Node, Options{})
 		readLocal(s.T, nodes[0].Node, "users", local.Options[int, int]{}, 1)
@@ -218,7 +218,7 @@ func TestPageWithLocalCachesAndLongNames(t *testing.T) {
 
 func TestNoCrashIsCalledHarmlessAfterALoss(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		d := New(nodes[0].Node, Options{})
 		readLocal(s.T, nodes[0].Node, "users", local.Options[int, int]{}, 1)

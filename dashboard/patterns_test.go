@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/redis/layout"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"

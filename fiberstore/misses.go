@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/peercache/peercache/internal/requestctx"
+	"github.com/peercache/peercache/internal/base/requestctx"
 )
 
 // A session whose copies are all cut off is a miss, and returns after the partition. But Fiber draws a new ID after

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -116,7 +116,7 @@ func TestIncrement(t *testing.T) {
 // The third replica hangs while the others use keys of all owners.
 func TestSimPlainOutlastsAPause(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.BackedUp(1)
 		ctx, end := context.Background(), time.Now().Add(12*time.Second)

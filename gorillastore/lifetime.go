@@ -7,7 +7,7 @@ import (
 
 	"github.com/gorilla/sessions"
 
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
 )
 
 // DefaultBrowserTTL is the default of Store.BrowserTTL. gorilla's CookieStore accepts a cookie as long.

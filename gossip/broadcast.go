@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/peercache/peercache/internal/recent"
+	"github.com/peercache/peercache/internal/base/recent"
 )
 
 // The errors of Broadcast, besides ErrClosed. Test for them with errors.Is.

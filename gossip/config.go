@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/config/address"
 	"github.com/peercache/peercache/internal/quietlog"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/config/address"
 )
 
 func TestStartRefuses(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/config/address"
 )
 
 // A name leads to addresses. SRV records and Config.Discover lead to further entries, which are looked up in turn.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // listen accepts connections on loopback until the test ends, and calls f for each.
@@ -49,7 +49,7 @@ func TestSeeds(t *testing.T) {
 		entry, says string
 		mayRun      bool
 	}{
-		{ports.Addr(ports.Free(t)), " refused", false},
+		{testutil.Loopback(testutil.FreePort(t)), " refused", false},
 		{listen(t, func(net.Conn) {}), ": it accepted the connection but did not answer in time (is this the gossip port, Bind?)", true},
 		{listen(t, func(c net.Conn) { _ = c.Close() }), ": it accepted the connection and closed it without an answer (is this the gossip port, Bind?)", true},
 		{listen(t, func(c net.Conn) { _, _ = c.Write([]byte("HTTP/1.1 400 Bad Request")) }), ": it does not speak this protocol (is this the gossip port, Bind?)", true},

@@ -12,14 +12,14 @@ import (
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // startInVain runs a node for a moment, as a supervisor does with one whose start fails. The others' searches miss it.
-func (s *site) startInVain(host *sim.Host, change func(*cluster.Config)) {
+func (s *site) startInVain(host *simnet.Host, change func(*cluster.Config)) {
 	n := s.StartOn(host, "c", s.Addrs(), change)
 	time.Sleep(10 * time.Millisecond)
 	_ = n.Close()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/words"
+	"github.com/peercache/peercache/internal/base/words"
 )
 
 // The causes of a nodeMissing. Without one, the member's process is known to have ended.

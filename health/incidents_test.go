@@ -14,10 +14,10 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -347,7 +347,7 @@ func TestOverloadAlerts(t *testing.T) {
 	incident(t, func(s *site) {
 		s.startFilled()
 		a, page := s.nodes["a"], make([]byte, 50_000)
-		s.Net.SetUplink(a.Host.Name(), sim.Uplink{Bandwidth: 1e6, Queue: 20 * time.Millisecond})
+		s.Net.SetUplink(a.Host.Name(), simnet.Uplink{Bandwidth: 1e6, Queue: 20 * time.Millisecond})
 		for range 3 {
 			var rush sync.WaitGroup
 			for i := range 200 {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/words"
+	"github.com/peercache/peercache/internal/base/words"
 )
 
 // facts are what a node knows of the cluster at one moment. The verdict depends on nothing else.

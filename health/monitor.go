@@ -11,11 +11,11 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/gossip"
-	"github.com/peercache/peercache/internal/disk"
-	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/base/disk"
+	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/redis/growth"
 	"github.com/peercache/peercache/internal/symptoms"
-	"github.com/peercache/peercache/internal/words"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node/state/registry"
-	"github.com/peercache/peercache/internal/words"
+	"github.com/peercache/peercache/internal/redis/layout"
 )
 
 // A share of calls is that of one cache on one node, in the last one to two windows.

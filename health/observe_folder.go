@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/peercache/peercache/internal/words"
+	"github.com/peercache/peercache/internal/base/words"
 )
 
 func (o *observer) observeFolder(r *reading, x *facts) {

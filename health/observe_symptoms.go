@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/symptoms"
-	"github.com/peercache/peercache/internal/words"
 )
 
 // unreadReasons are the reasons for closing the connection of a client that did not read.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -24,7 +24,7 @@ func (s *site) beginSlowJoin(names ...string) (finish func()) {
 	for _, name := range names {
 		s.hosts[name] = s.Host()
 		for _, old := range []string{"a", "b", "c"} {
-			s.Net.SetLink(s.hosts[old].Name(), s.hosts[name].Name(), sim.Link{Latency: time.Millisecond, Bandwidth: 200_000})
+			s.Net.SetLink(s.hosts[old].Name(), s.hosts[name].Name(), simnet.Link{Latency: time.Millisecond, Bandwidth: 200_000})
 		}
 		s.begin(name)
 	}

@@ -20,9 +20,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/metrics"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 const (
@@ -36,7 +36,7 @@ const (
 type site struct {
 	*harness.Simulation
 	folders string
-	hosts   map[string]*sim.Host
+	hosts   map[string]*simnet.Host
 	nodes   map[string]*harness.SimNode // those that run
 	log     harness.NodeLog
 
@@ -48,7 +48,7 @@ type site struct {
 // incident runs a story, and then lets Prometheus evaluate the shipped rules on its metrics.
 func incident(t *testing.T, story func(s *site)) {
 	s := &site{
-		folders: t.TempDir(), hosts: make(map[string]*sim.Host),
+		folders: t.TempDir(), hosts: make(map[string]*simnet.Host),
 		nodes: make(map[string]*harness.SimNode), targets: make(map[string]*prometheus.Registry),
 	}
 	harness.Simulate(t, 1, harness.Gigabit(), func(simulation *harness.Simulation) {

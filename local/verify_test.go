@@ -10,9 +10,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func isSame(_, cached, loaded int) bool { return cached == loaded }
@@ -109,7 +109,7 @@ func TestVerifyHonoursSourceLag(t *testing.T) {
 }
 
 func TestSimCutOffReplicaTrustsNoValue(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes, db := s.Cluster(3), new(table)
 		s.Settled()
 		c, _ := local.New(nodes[0].Node, "products", options{Load: db.load, Verify: isSame, Fresh: time.Second})

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func asClient(c *cluster.Config) { c.Client = true }
 
 // A job gets a signal, which ends its context. It unlocks with that context, and closes its node.
 func TestSimUnlockBeforeTheNodeEnds(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		member := s.Join("member")
 		job := s.JoinWith(s.Host(), "job", asClient)
 		ctx, cancel := context.WithCancel(context.Background())
@@ -32,7 +32,7 @@ func TestSimUnlockBeforeTheNodeEnds(t *testing.T) {
 
 // The signal comes while the job takes the lock, at any step of that.
 func TestSimCanceledLockBeforeTheNodeEnds(t *testing.T) {
-	harness.Simulate(t, 1, sim.Link{Latency: 10 * time.Millisecond}, func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.Link{Latency: 10 * time.Millisecond}, func(s *harness.Simulation) {
 		other, canceled := open(s.T, s.Join("member").Node, 0), 0
 		for after := 5 * time.Millisecond; after < 100*time.Millisecond; after += 10 * time.Millisecond {
 			job := s.StartOn(s.Host(), "job"+after.String(), s.Addrs(), asClient)
@@ -57,7 +57,7 @@ func TestSimCanceledLockBeforeTheNodeEnds(t *testing.T) {
 }
 
 func TestSimUnlockGivesUpOnAPausedOwner(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		member := s.Join("member")
 		k := take(s.T, open(s.T, s.JoinWith(s.Host(), "job", asClient).Node, 0), "a")
 		member.Proc.Freeze()

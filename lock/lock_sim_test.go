@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -25,7 +25,7 @@ func ownerOf(s *harness.Simulation, name string) *harness.SimNode {
 
 // A call gives up while its write waits for a paused backup. The write takes effect later, and is taken back.
 func TestSimGivingUpLeavesNoLock(t *testing.T) {
-	harness.Simulate(t, 2, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 2, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		owner, backup := ownerOf(s, "a"), nodes[0]
 		if backup == owner {
@@ -49,7 +49,7 @@ func TestSimGivingUpLeavesNoLock(t *testing.T) {
 // With the default TTL a holder keeps its lock while the entry's owner hangs, from just before a renewal on.
 func TestSimHolderOutlastsFailover(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		owner, holder := ownerOf(s, "a"), nodes[0]
 		if holder == owner {
@@ -69,7 +69,7 @@ func TestSimHolderOutlastsFailover(t *testing.T) {
 
 // Without a backup a crash loses the lock. The holder is told, and tokens rise even after all nodes were gone.
 func TestSimTotalLoss(t *testing.T) {
-	harness.Simulate(t, 4, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 4, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(0)
 		nodes := s.Cluster(2)
 		owner, holder := ownerOf(s, "a"), nodes[0]

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,17 +18,17 @@ func TestSimLockEndsWithQuorumLease(t *testing.T) {
 	slow.NotShort(t)
 	for name, c := range map[string]struct {
 		nodes, leavers, fence, backups int
-		cut                            sim.Cut
+		cut                            simnet.Cut
 		ends                           bool
 	}{
-		"silence":        {5, 0, 3, 1, sim.BlackHole, true},
-		"firewall":       {5, 0, 3, 1, sim.Refuse, true},
-		"enough backups": {5, 0, 3, 2, sim.BlackHole, false},
-		"three nodes":    {3, 0, 2, 1, sim.Refuse, false},
-		"after a deploy": {5, 1, 3, 1, sim.BlackHole, false},
+		"silence":        {5, 0, 3, 1, simnet.BlackHole, true},
+		"firewall":       {5, 0, 3, 1, simnet.Refuse, true},
+		"enough backups": {5, 0, 3, 2, simnet.BlackHole, false},
+		"three nodes":    {3, 0, 2, 1, simnet.Refuse, false},
+		"after a deploy": {5, 1, 3, 1, simnet.BlackHole, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				for i := range c.nodes {
 					s.JoinWith(s.Host(), fmt.Sprint("n", i), func(cfg *cluster.Config) { cfg.Fence, cfg.Backups = c.fence, c.backups })
 				}

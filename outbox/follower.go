@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/quietlog"
-	"github.com/peercache/peercache/internal/requestctx"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 

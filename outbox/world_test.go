@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -73,7 +73,7 @@ func (r *replica) readers() []reader {
 }
 
 func simulate(t *testing.T, seed uint64, f func(*world)) *harness.Simulation {
-	return harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+	return harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
 		w := &world{Simulation: s, db: &memoryDatabase{rows: make(map[string]int)}}
 		defer func() {
@@ -134,7 +134,7 @@ func (w *world) join() *replica { return w.follow(w.open(w.Join(fmt.Sprint("n", 
 // alone starts a node that finds no other until the network heals.
 func (w *world) alone(name string) *replica {
 	host := w.Host()
-	w.Net.Split([]string{host.Name()}, harness.HostsOf(w.All()), sim.Refuse)
+	w.Net.Split([]string{host.Name()}, harness.HostsOf(w.All()), simnet.Refuse)
 	return w.open(w.JoinOn(host, name))
 }
 

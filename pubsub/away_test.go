@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -72,7 +72,7 @@ func TestBrieflyPausedClientLearnsOfAVisitor(t *testing.T) {
 
 // A client that has lost its only member cannot tell which of the two is away.
 func TestCutOffClientLearnsOfAVisitor(t *testing.T) {
-	for _, cut := range []sim.Cut{sim.Refuse, sim.BlackHole} {
+	for _, cut := range []simnet.Cut{simnet.Refuse, simnet.BlackHole} {
 		simulate(t, func(t *testing.T, s *harness.Simulation) {
 			member := s.Cluster(1)[0]
 			bus(member)
@@ -105,7 +105,7 @@ func TestClientAsksEachMemberForVisitors(t *testing.T) {
 		publish(t, visitor, "news", "1", 0)
 		s.Leave(visitor)
 		witness.Freeze()
-		s.Net.Split([]string{client.Host.Name()}, []string{witness.Host.Name()}, sim.Refuse)
+		s.Net.Split([]string{client.Host.Name()}, []string{witness.Host.Name()}, simnet.Refuse)
 		client.Thaw()
 		bus(nodes[1])
 		time.Sleep(4 * time.Second)

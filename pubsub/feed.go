@@ -3,8 +3,8 @@ package pubsub
 import (
 	"context"
 
-	"github.com/peercache/peercache/internal/feed"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/redis/feed"
 )
 
 // feedRef lets node.Behind find a subscription's feed.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // lateSubscribers subscribe at one node while another publishes, and the latency between the two keeps changing.
@@ -51,7 +51,7 @@ func TestLateSubscriptionsKeepEachChannelInOrder(t *testing.T) {
 				synctest.Wait()
 				time.Sleep(23 * time.Millisecond)
 			}
-			setLinks(s, nodes[0], nodes[1], sim.LAN())
+			setLinks(s, nodes[0], nodes[1], simnet.LAN())
 			l.calls.Wait()
 			time.Sleep(8 * time.Second)
 			l.check(t)
@@ -65,9 +65,9 @@ func (l *lateSubscribers) event(s *harness.Simulation, r *rand.Rand, channel str
 	case x < 6:
 		from := r.IntN(2)
 		latency := []time.Duration{1, 1, 300, 700}[r.IntN(4)] * time.Millisecond
-		s.Net.SetLink(hosts[from], hosts[1-from], sim.Link{Latency: latency})
+		s.Net.SetLink(hosts[from], hosts[1-from], simnet.Link{Latency: latency})
 	case x < 8:
-		heal := partition(s, l.subscriber, sim.Refuse)
+		heal := partition(s, l.subscriber, simnet.Refuse)
 		heal()
 	case x < 30:
 		asPattern := r.IntN(3) == 0

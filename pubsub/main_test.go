@@ -8,15 +8,15 @@ import (
 	"testing/synctest"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
 func simulate(t *testing.T, f func(t *testing.T, s *harness.Simulation)) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
 		f(s.T, s)
 	})

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/pubsub"
-	"github.com/peercache/peercache/tests/tools/busy"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // BenchmarkPublishers measures how long some callers take to publish four messages each, for a subscriber on another node.
@@ -33,10 +33,10 @@ func BenchmarkPublishers(b *testing.B) {
 		}
 		return nil
 	}
-	busy.Each(b, func(b *testing.B, goroutines int) {
+	testutil.IdleAndBusy(b, func(b *testing.B, goroutines int) {
 		for _, callers := range []int{8, 64} {
 			b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
-				busy.Measure(b, goroutines, func() error {
+				testutil.MeasureBusy(b, goroutines, func() error {
 					var all errgroup.Group
 					for range callers {
 						all.Go(publish)

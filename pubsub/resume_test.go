@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -25,10 +25,10 @@ var absences = map[string]func(*harness.Simulation, *harness.SimNode) func(){
 }
 
 func cutOff(s *harness.Simulation, n *harness.SimNode) (heal func()) {
-	return partition(s, n, sim.BlackHole)
+	return partition(s, n, simnet.BlackHole)
 }
 
-func partition(s *harness.Simulation, n *harness.SimNode, how sim.Cut) (heal func()) {
+func partition(s *harness.Simulation, n *harness.SimNode, how simnet.Cut) (heal func()) {
 	name := n.Host.Name()
 	s.Net.Split([]string{name}, slices.DeleteFunc(s.Net.Hosts(), func(h string) bool { return h == name }), how)
 	return s.Net.Heal

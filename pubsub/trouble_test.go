@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -48,7 +48,7 @@ func TestOvertakenMessageIsFollowedByADoubt(t *testing.T) {
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		sub, other := subscribe(t, nodes[2], "news"), subscribe(t, nodes[2], "other")
-		s.Net.SetLink(nodes[0].Host.Name(), nodes[2].Host.Name(), sim.Link{Latency: 600 * time.Millisecond})
+		s.Net.SetLink(nodes[0].Host.Name(), nodes[2].Host.Name(), simnet.Link{Latency: 600 * time.Millisecond})
 		bus(nodes[0])
 		time.Sleep(3 * time.Second) // no frame of this link has been fast
 		publish(t, nodes[1], "other", "0", 1)
@@ -202,7 +202,7 @@ func TestLinkLeavesARelayWhenTheWayIsOpen(t *testing.T) {
 		nodes := s.Cluster(3)
 		sub := subscribe(t, nodes[0], "news")
 		publish(t, nodes[1], "news", "1", 1)
-		s.Net.Split([]string{nodes[0].Host.Name()}, []string{nodes[1].Host.Name()}, sim.BlackHole)
+		s.Net.Split([]string{nodes[0].Host.Name()}, []string{nodes[1].Host.Name()}, simnet.BlackHole)
 		time.Sleep(8 * time.Second)
 		publish(t, nodes[1], "news", "relayed", 1)
 		s.Net.Heal()
@@ -257,7 +257,7 @@ func TestLinkOutlivesTheMoveToASharedConnection(t *testing.T) {
 		a, b := nodes[0].Host.Name(), nodes[1].Host.Name()
 		for _, late := range [][2]string{{a, b}, {b, a}} {
 			s.Net.ResetStreams(a, b)
-			s.Net.Cut(late[0], late[1], sim.Refuse)
+			s.Net.Cut(late[0], late[1], simnet.Refuse)
 			time.Sleep(20 * time.Millisecond)
 			s.Net.Heal()
 			time.Sleep(20 * time.Millisecond)

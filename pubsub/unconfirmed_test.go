@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // keepSubscribing begins a short subscription at each tick, until stop is called.
@@ -36,7 +36,7 @@ func keepSubscribing(n *harness.SimNode, tick time.Duration) (stop func()) {
 	}
 }
 
-func setLinks(s *harness.Simulation, a, b *harness.SimNode, link sim.Link) {
+func setLinks(s *harness.Simulation, a, b *harness.SimNode, link simnet.Link) {
 	s.Net.SetLink(a.Host.Name(), b.Host.Name(), link)
 	s.Net.SetLink(b.Host.Name(), a.Host.Name(), link)
 }
@@ -44,7 +44,7 @@ func setLinks(s *harness.Simulation, a, b *harness.SimNode, link sim.Link) {
 // slowPair returns two members that take messages of 16 MiB, and have 100 Mbit/s between them.
 func slowPair(s *harness.Simulation) []*harness.SimNode {
 	s.Change = func(c *cluster.Config) { c.MaxValue, c.Memory = 16<<20, 256<<20 }
-	nodes, link := s.Cluster(2), sim.LAN()
+	nodes, link := s.Cluster(2), simnet.LAN()
 	link.Bandwidth = 100e6 / 8
 	setLinks(s, nodes[0], nodes[1], link)
 	return nodes
@@ -53,7 +53,7 @@ func slowPair(s *harness.Simulation) []*harness.SimNode {
 func TestSteadySubscribingOutlastsAPause(t *testing.T) {
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(2)
-		setLinks(s, nodes[0], nodes[1], sim.Link{Latency: 20 * time.Millisecond})
+		setLinks(s, nodes[0], nodes[1], simnet.Link{Latency: 20 * time.Millisecond})
 		sub := subscribe(t, nodes[1], "news")
 		publish(t, nodes[0], "news", "1", 1)
 		defer keepSubscribing(nodes[1], 30*time.Millisecond)()
@@ -105,7 +105,7 @@ func TestLinkMakesUpForALateSubscription(t *testing.T) {
 				nodes := s.Cluster(2)
 				sub := subscribe(t, nodes[1], "old")
 				publish(t, nodes[0], "old", "0", 1)
-				s.Net.SetLink(nodes[1].Host.Name(), nodes[0].Host.Name(), sim.Link{Latency: 400 * time.Millisecond})
+				s.Net.SetLink(nodes[1].Host.Name(), nodes[0].Host.Name(), simnet.Link{Latency: 400 * time.Millisecond})
 				send(t, nodes[0], "new", "too early")
 				if err := sub.Add(context.Background(), "new"); err != nil {
 					t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/redis/layout"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/redis/layout"
 )
 
 // ClusterPatterns returns the patterns that the Redis listeners of a node's cluster use. With them a

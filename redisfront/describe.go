@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/internal/glob"
+	"github.com/peercache/peercache/internal/redis/glob"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )

@@ -7,12 +7,12 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 func TestScriptsWithFIPS(t *testing.T) {
-	if !system.IsFIPS() {
-		system.RerunWithFIPS(t)
+	if !testutil.IsFIPS() {
+		testutil.RerunWithFIPS(t)
 		return
 	}
 	dir := t.TempDir()

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/peercache/peercache/internal/address"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/address"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 const socketMode = 0o660

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/redis/layout"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 

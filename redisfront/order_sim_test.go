@@ -16,9 +16,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/formats/compat"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // trio is three nodes. Clients use the first two, and the third fails.
@@ -29,7 +29,7 @@ type trio struct {
 }
 
 func simulateTrio(t *testing.T, change func(*cluster.Config), story func(*trio)) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = change
 		nodes := s.Cluster(3)
 		x := &trio{s, nodes, simulated(s, nodes[0]), simulated(s, nodes[1])}
@@ -97,7 +97,7 @@ func TestSimOnlyNewOwnersRefuseAWaitingSet(t *testing.T) {
 			keys := x.keysOf(2, 1)
 			x.nodes[2].Freeze()
 			time.Sleep(heldBackAfter)
-			x.Net.SetLink(x.nodes[0].Host.Name(), x.nodes[1].Host.Name(), sim.Link{Latency: 150 * time.Millisecond}) // so each DEL comes first
+			x.Net.SetLink(x.nodes[0].Host.Name(), x.nodes[1].Host.Name(), simnet.Link{Latency: 150 * time.Millisecond}) // so each DEL comes first
 			var clients sync.WaitGroup
 			for _, key := range keys {
 				clients.Go(func() { x.a.dialInMemory().talk("SET " + key + " v => " + want) })

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/layout"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
+	"github.com/peercache/peercache/internal/redis/layout"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/session"
 )

@@ -3,8 +3,8 @@ package redisfront
 import (
 	"context"
 
-	"github.com/peercache/peercache/internal/layout"
 	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/redis/layout"
 )
 
 // purge removes old values before this server's patterns come into force. A place may still have what

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/peercache/peercache/internal/glob"
+	"github.com/peercache/peercache/internal/redis/glob"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/resp"

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/redis/growth"
 )
 
 // Stats are what a Server has counted since New, and what it holds now.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/internal/feed"
-	"github.com/peercache/peercache/internal/glob"
+	"github.com/peercache/peercache/internal/redis/feed"
+	"github.com/peercache/peercache/internal/redis/glob"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )

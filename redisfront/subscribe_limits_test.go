@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,7 +18,7 @@ const roundTrip = 6 * time.Millisecond
 
 // withFronts runs f with a server on each of two simulated nodes of 64 MiB.
 func withFronts(t *testing.T, change func(*cluster.Config), f func(s *harness.Simulation, a, b *front)) {
-	harness.Simulate(t, 1, sim.Link{Latency: roundTrip / 2}, func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.Link{Latency: roundTrip / 2}, func(s *harness.Simulation) {
 		s.Change, s.Quiet = change, true
 		nodes := s.Cluster(2)
 		a, b := simulated(s, nodes[0]), simulated(s, nodes[1])

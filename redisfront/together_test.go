@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -67,7 +67,7 @@ func TestEachSetOfAPipelineHasItsOwnResult(t *testing.T) {
 
 func TestSimSetsOfAPipelineWaitTogether(t *testing.T) {
 	const latency, keys, pause = 5 * time.Millisecond, 20, 500 * time.Millisecond
-	harness.Simulate(t, 1, sim.Link{Latency: latency}, func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.Link{Latency: latency}, func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.Linked()
 		s.BackedUp(1)

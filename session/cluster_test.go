@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
 	"github.com/peercache/peercache/tests/tools/logintest"
 	"github.com/peercache/peercache/tests/tools/slow"
 )

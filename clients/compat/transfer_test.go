@@ -18,7 +18,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/peercache/peercache/tests/tools/ports"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // runTool runs a command of the program, checks its exit status, and that its output has some texts and no password.
@@ -212,7 +212,7 @@ func TestImportMakesRedisEvictNothing(t *testing.T) {
 	}
 }
 
-func freePort(t *testing.T) string { return strconv.Itoa(ports.Free(t)) }
+func freePort(t *testing.T) string { return strconv.Itoa(testutil.FreePort(t)) }
 
 func TestImportOverTLSAsAUserWhoOnlyReads(t *testing.T) {
 	t.Parallel()

@@ -11,8 +11,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/postgres"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // openReplicas returns a database with the table that the example's comment asks for.
@@ -40,7 +40,7 @@ func TestColdStartThroughATable(t *testing.T) {
 		}
 	}
 	for range 10 { // replicas that have just gone
-		addRow(ports.Addr(ports.Free(t)), "10 seconds")
+		addRow(testutil.Loopback(testutil.FreePort(t)), "10 seconds")
 	}
 
 	start := func(client bool) *cluster.Node {

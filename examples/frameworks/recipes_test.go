@@ -13,12 +13,12 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestRateLimit(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		var replicas []http.Handler
 		for _, n := range nodes {
@@ -74,7 +74,7 @@ func TestRateLimitsCountApart(t *testing.T) {
 
 // The timers of the three schedulers fire 0, 1 and 2 s after the minute. At the second tick the last replica hangs.
 func TestJobRunsOnce(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.RequestTimeout = 0 } // as in production
 		nodes := s.Cluster(3)
 		s.BackedUp(1)

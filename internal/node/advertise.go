@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/config/address"
 )
 
 // advertised is where the other nodes reach this one. Port 0 means the port that it listens on.

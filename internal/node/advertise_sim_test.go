@@ -12,8 +12,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -58,7 +58,7 @@ const checkPeer = ": check Advertise, and that the port of Peer is open"
 func TestSimUnreachableFirstNode(t *testing.T) {
 	for name, addr := range map[string]string{"silent": "127.9.9.9:7946,7947", "wrong peer port": "127.1.0.2:7946,7947"} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				var log, otherLog harness.NodeLog
 				bad := s.JoinWith(s.Host(), "bad", advertising(addr, &log))
 				time.Sleep(time.Minute)
@@ -82,7 +82,7 @@ func TestSimUnreachableJoiner(t *testing.T) {
 	slow.Test(t)
 	for name, addr := range map[string]string{"silent": "127.9.9.9:7946,7947", "wrong peer port": "127.1.0.5:7946,7947"} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				nodes := s.Cluster(3)
 				stop := neverBlamed(s)
 				defer stop()
@@ -107,7 +107,7 @@ func TestSimUnreachableJoiner(t *testing.T) {
 
 // Each of two nodes finds itself at the address that both advertise, as with docker0.
 func TestSimSameAddress(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const shared = "127.17.0.1"
 		var logs [2]harness.NodeLog
 		for i, name := range []string{"a", "b"} {
@@ -131,7 +131,7 @@ func TestSimSameAddress(t *testing.T) {
 
 func TestSimUnreachableGossipPort(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Cluster(2)
 		var log harness.NodeLog
 		h := s.Host()
@@ -168,12 +168,12 @@ func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
 		},
 		"one-way partition": func(s *harness.Simulation, fresh *harness.SimNode, others []*harness.SimNode) func() {
 			for _, o := range others {
-				s.Net.Cut(o.Host.Name(), fresh.Host.Name(), sim.BlackHole)
+				s.Net.Cut(o.Host.Name(), fresh.Host.Name(), simnet.BlackHole)
 			}
 			return s.Net.Heal
 		},
 		"relay": func(s *harness.Simulation, fresh *harness.SimNode, others []*harness.SimNode) func() {
-			s.Net.Split([]string{fresh.Host.Name()}, harness.HostsOf(others[1:2]), sim.BlackHole)
+			s.Net.Split([]string{fresh.Host.Name()}, harness.HostsOf(others[1:2]), simnet.BlackHole)
 			return s.Net.Heal
 		},
 		"it pauses": func(_ *harness.Simulation, fresh *harness.SimNode, _ []*harness.SimNode) func() {
@@ -196,7 +196,7 @@ func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
 			for _, after := range []time.Duration{0, 2 * time.Millisecond} {
-				harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 					var log harness.NodeLog
 					s.Change = func(c *cluster.Config) { c.Logger = log.Logger() }
 					others := s.Cluster(2)
@@ -223,7 +223,7 @@ func TestSimReachedOnlyBySome(t *testing.T) {
 	slow.Test(t)
 	for name, servesApart := range map[string]bool{"joining": false, "serving": true} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				nodes := s.Cluster(2)
 				h := s.Host()
 				far := s.StartOn(h, "far", s.Addrs(), func(c *cluster.Config) {

@@ -11,9 +11,9 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/hang"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // evictedAtOwner returns a key that its backup, node 2, serves, and that its owner, node 1, has lost.
@@ -47,7 +47,7 @@ var callsOnAMiss = map[string]func(c *cluster.Cache[string], key string) error{
 }
 
 func TestSimMissOfTheOwnerHoldsAtTheBackup(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), missHoldsAtTheBackup)
+	harness.Simulate(t, 1, simnet.LAN(), missHoldsAtTheBackup)
 }
 
 func missHoldsAtTheBackup(s *harness.Simulation) {

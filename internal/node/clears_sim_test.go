@@ -7,8 +7,8 @@ import (
 
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,7 +18,7 @@ func TestSimClearedCaches(t *testing.T) {
 	slow.Long(t)
 	const caches, entries = 4000, 300
 	costs := func(caches int) (sent uint64, took time.Duration) {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			s.Change = harness.Backups(1)
 			nodes := s.Cluster(4)
 			s.Fill(entries)

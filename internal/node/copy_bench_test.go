@@ -13,8 +13,8 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/tests/tools/busy"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // BenchmarkCopyBesideCalls copies 4 MB of slots, eight pieces at a time. Meanwhile one caller reads from the same member.
@@ -36,7 +36,7 @@ func BenchmarkCopyBesideCalls(b *testing.B) {
 	for i := range slots {
 		slots[i] = i
 	}
-	busy.Each(b, func(b *testing.B, goroutines int) {
+	testutil.IdleAndBusy(b, func(b *testing.B, goroutines int) {
 		var took []time.Duration
 		var stop atomic.Bool
 		var caller sync.WaitGroup
@@ -52,7 +52,7 @@ func BenchmarkCopyBesideCalls(b *testing.B) {
 		})
 		defer stop.Store(true)
 		before := inside.Contents.Ahead()
-		busy.Measure(b, goroutines, func() error {
+		testutil.MeasureBusy(b, goroutines, func() error {
 			var copies errgroup.Group
 			for part := range slices.Chunk(slots, len(slots)/4) {
 				goOn := func([]int) bool { return true }

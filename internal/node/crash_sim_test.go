@@ -11,8 +11,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ import (
 // 500 ms. Calls for other owners' keys do not notice.
 func TestSimCrash(t *testing.T) {
 	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
-		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 			nodes := s.Cluster(5)
 			s.Settled()
 			victim := nodes[seed%5]
@@ -90,11 +90,11 @@ func TestSimCrash(t *testing.T) {
 
 // No member drops one that refuses a single other member, as a firewall between the two does.
 func TestSimRefusedByOne(t *testing.T) {
-	harness.Simulate(t, 8, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 8, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(4)
 		s.Settled()
 		a, b := nodes[0].Host.Name(), nodes[1].Host.Name()
-		s.Net.Cut(a, b, sim.Refuse)
+		s.Net.Cut(a, b, simnet.Refuse)
 		s.Net.ResetStreams(a, b)
 		for range 100 {
 			time.Sleep(50 * time.Millisecond)
@@ -114,7 +114,7 @@ func TestSimRefusedByOne(t *testing.T) {
 func TestSimRestartElsewhere(t *testing.T) {
 	slow.Test(t)
 	for _, later := range []time.Duration{0, time.Minute} {
-		harness.Simulate(t, 10, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 10, simnet.LAN(), func(s *harness.Simulation) {
 			nodes := s.Cluster(3)
 			s.Settled()
 			old := nodes[1]
@@ -148,7 +148,7 @@ func TestSimRestartElsewhere(t *testing.T) {
 // A Delete does not wait for a process that is known to be gone, even if the table without it
 // is not there yet.
 func TestSimDeleteWhileOneIsTakenOut(t *testing.T) {
-	harness.Simulate(t, 6, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 6, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(0)
 		nodes := s.Cluster(3)
 		s.Settled()
@@ -173,11 +173,11 @@ func TestSimDeleteWhileOneIsTakenOut(t *testing.T) {
 // A member is killed before the first heartbeat, and one node is slower to check its refusals. If that node
 // dropped it on the other's word, it would wait for the member's leases, and a Clear would fail.
 func TestSimCrashOfANewMemberEndsItsLeases(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		victim, slower := nodes[0], nodes[1]
 		s.Fill(50)
-		s.Net.SetLink(slower.Host.Name(), victim.Host.Name(), sim.Link{Latency: 10 * time.Millisecond})
+		s.Net.SetLink(slower.Host.Name(), victim.Host.Name(), simnet.Link{Latency: 10 * time.Millisecond})
 		s.Kill(victim)
 		if err := slower.C.Clear(context.Background()); err != nil {
 			s.T.Error(err)

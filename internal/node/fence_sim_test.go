@@ -10,13 +10,13 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/ring"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimFenceEndsReadsBeforeOthersWrite(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), cutOffNodeServesNoOldValue)
+	harness.Simulate(t, 1, simnet.LAN(), cutOffNodeServesNoOldValue)
 }
 
 // A node that hears nobody keeps its table until Patience is over. So only its authority stops its reads.
@@ -40,12 +40,12 @@ func cutOffNodeServesNoOldValue(s *harness.Simulation) {
 // is a miss at once, and each write fails with ErrUnavailable.
 func TestSimFenceSides(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 21, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 21, simnet.LAN(), func(s *harness.Simulation) {
 		f := newFenced(s, 3)
 		nodes, ctx := f.All(), context.Background()
 		two, three := nodes[:2], nodes[2:]
 		s.Fill(50)
-		s.Net.Split(harness.HostsOf(two), harness.HostsOf(three), sim.BlackHole)
+		s.Net.Split(harness.HostsOf(two), harness.HostsOf(three), simnet.BlackHole)
 		begin := time.Now()
 		for _, n := range two {
 			harness.Eventually(t, "it is fenced off", node.Of(n).Inside().Authority.FencedOff)
@@ -110,7 +110,7 @@ func TestSimFenceSides(t *testing.T) {
 func (f *fenced) refuse(two, three []*harness.SimNode) {
 	for _, a := range three {
 		for _, b := range two {
-			f.Net.Cut(a.Host.Name(), b.Host.Name(), sim.Refuse)
+			f.Net.Cut(a.Host.Name(), b.Host.Name(), simnet.Refuse)
 			f.Net.ResetStreams(a.Host.Name(), b.Host.Name())
 		}
 	}
@@ -122,7 +122,7 @@ func (f *fenced) refuse(two, three []*harness.SimNode) {
 func TestSimFenceDroppedAtOnce(t *testing.T) {
 	slow.Long(t)
 	for _, lasts := range []time.Duration{400 * time.Millisecond, 4 * time.Second} {
-		harness.Simulate(t, 23, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 23, simnet.LAN(), func(s *harness.Simulation) {
 			s.Near = 20 * time.Second
 			f := newFenced(s, 3)
 			ctx := context.Background()

@@ -10,13 +10,13 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A node without its quorum cannot know whether a key has a value. No read says that it has none.
 func TestSimMissBelowFence(t *testing.T) {
-	harness.Simulate(t, 21, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 21, simnet.LAN(), func(s *harness.Simulation) {
 		nodes, ctx := newFenced(s, 3).All(), context.Background()
 		s.Fill(2)
 		s.Isolate(nodes[0])
@@ -58,7 +58,7 @@ func TestSimMissBelowFence(t *testing.T) {
 
 // A read that began just before the quorum ended is still on its way.
 func TestSimFencedReadFollowsNoOtherRead(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Near = cluster.DefaultNearTTL
 		s.Change = func(c *cluster.Config) { c.Fence = 2 }
 		nodes := s.Cluster(3)
@@ -69,7 +69,7 @@ func TestSimFencedReadFollowsNoOtherRead(t *testing.T) {
 			s.T.Fatal(err)
 		}
 		for _, other := range nodes[1:] {
-			s.Net.Cut(other.Host.Name(), reader.Host.Name(), sim.BlackHole)
+			s.Net.Cut(other.Host.Name(), reader.Host.Name(), simnet.BlackHole)
 		}
 		var reads sync.WaitGroup
 		defer reads.Wait()

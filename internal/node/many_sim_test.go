@@ -15,15 +15,15 @@ import (
 	"github.com/peercache/peercache/internal/node/operations/loading"
 	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/calls"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Where many loaders hang, the keys that wait for their turn do not start more of them when
 // their time is over.
 func TestSimGetManyEndsInTime(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var loads atomic.Int64
 		c := harness.Open(t, s.Join("n1").Node, "rows", cluster.Options[string]{Load: func(ctx context.Context, _ string) (string, error) {
 			loads.Add(1)
@@ -51,7 +51,7 @@ func TestSimGetManyEndsInTime(t *testing.T) {
 
 // Keys of a GetMany may wait for their turn until its time is over. Then no loader runs for them.
 func TestSimEndedCallLoadsNothing(t *testing.T) {
-	harness.Simulate(t, 51, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 51, simnet.LAN(), func(s *harness.Simulation) {
 		n := s.Cluster(1)[0]
 		var loads atomic.Int64
 		c := harness.Open(t, n.Node, "loaded", cluster.Options[[]byte]{Load: func(context.Context, string) ([]byte, error) {
@@ -79,7 +79,7 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 // Reads of slots that the node is still taking wait in its memory. Those of one GetMany must not fill that.
 func TestSimGetManyWaitsForAHandoff(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) {
 			c.Memory, c.RequestTimeout, c.Fence = 8<<20, time.Minute, 2
 			c.Backups = -1 // a backup would answer the misses
@@ -99,7 +99,7 @@ func TestSimGetManyWaitsForAHandoff(t *testing.T) {
 
 // A node has got a lease that it never uses. Its later batches must let that expire.
 func TestSimBatchDoesNotRenewAnEarlierLease(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		s.Settled()
 		load := func(context.Context, string) ([]byte, error) { return []byte("value"), nil }

@@ -7,8 +7,8 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/members"
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ func missesIn(n *harness.SimNode, d time.Duration) bool {
 // until it runs again at its address. Nobody misses a member that has left.
 func TestSimKilledMembersAreMissed(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 4, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 4, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(4)
 		s.Settled()
 		allIn := func(d time.Duration, want bool, when string) {

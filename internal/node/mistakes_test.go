@@ -5,10 +5,10 @@ package node_test
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // These tests show that other tests can fail. They put deliberate mistakes into the source
@@ -31,6 +31,6 @@ func TestSimNeedsRulesOfTheNode(t *testing.T) {
 		{"edit/miss-stays-at-owner", missHoldsAtTheBackup, `is "old"`},
 	} {
 		mistakes.Make(c.mistake)
-		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, simnet.LAN(), c.run), c.violation)
 	}
 }

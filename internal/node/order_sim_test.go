@@ -10,8 +10,8 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // grantBehindTags gives a node tags that the other one lacks, and queues a grant, which must wait for them.
@@ -26,7 +26,7 @@ func grantBehindTags(from, to *harness.SimNode, tags int) {
 
 // The grant changes nothing, so the tags before it show how far the sender has come.
 func TestSimGoodbyeFollowsTheLastGrants(t *testing.T) {
-	harness.Simulate(t, 1, sim.Link{Latency: 20 * time.Millisecond}, func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.Link{Latency: 20 * time.Millisecond}, func(s *harness.Simulation) {
 		const tags = 1000
 		nodes := s.Cluster(2)
 		s.Settled()
@@ -50,10 +50,10 @@ func TestSimGoodbyeFollowsTheLastGrants(t *testing.T) {
 
 // The tags wait behind other data for five seconds, and their request has two.
 func TestSimLateTagsWaitForAReceipt(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		s.Settled()
-		s.Net.SetUplink(nodes[0].Host.Name(), sim.Uplink{Bandwidth: 200_000, Queue: 20 * time.Millisecond})
+		s.Net.SetUplink(nodes[0].Host.Name(), simnet.Uplink{Bandwidth: 200_000, Queue: 20 * time.Millisecond})
 		sender, receiver := node.Of(nodes[0]).Inside(), node.Of(nodes[1]).Inside()
 		for range 20 {
 			if err := sender.Peers.Get(receiver.ID).Conn().Reply(1<<30, make([]byte, 50_000)); err != nil { // no call waits for it

@@ -18,8 +18,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/internal/node/state/slots"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -147,7 +147,7 @@ func TestSimUnresponsiveMember(t *testing.T) {
 		for _, backups := range []int{-1, 1} {
 			for _, what := range []string{"delete", "set"} {
 				t.Run(fmt.Sprintf("%d/%d/%s", how, backups, what), func(t *testing.T) {
-					harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+					harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 						s.Change = func(c *cluster.Config) { c.Backups, c.Memory = backups, floodMemory }
 						first := s.Join("n1")
 						harness.Patient(first.C, cluster.DefaultRequestTimeout) // it limits Deletes too
@@ -198,7 +198,7 @@ func TestSimUnresponsiveMember(t *testing.T) {
 // do not hang and memory does not grow.
 func TestSimDeletesOnIsolatedNode(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) {
 			c.Backups, c.Memory = 1, floodMemory
 			c.Patience = -1 // a patient node would not begin these Deletes
@@ -207,7 +207,7 @@ func TestSimDeletesOnIsolatedNode(t *testing.T) {
 		s.Fill(1000)
 		harness.Patient(nodes[0].C, cluster.DefaultRequestTimeout) // it limits Deletes too
 		for _, n := range nodes[1:] {
-			s.Net.Split([]string{nodes[0].Host.Name()}, []string{n.Host.Name()}, sim.BlackHole)
+			s.Net.Split([]string{nodes[0].Host.Name()}, []string{n.Host.Name()}, simnet.BlackHole)
 		}
 		before := harness.Heap()
 		var f flood
@@ -238,13 +238,13 @@ func TestSimDeletesOnIsolatedNode(t *testing.T) {
 // another cache are not.
 func TestSimTooManyCallersAreRefused(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		ctx := context.Background()
 		crowded, other := harness.OpenBytes(t, nodes[0].Node, "crowded"), harness.OpenBytes(t, nodes[0].Node, "other")
 		key := s.OwnedBy(nodes[1], "crowded", 1)[0]
 		otherKey := s.OwnedBy(nodes[0], "other", 1)[0]
-		s.Net.Cut(nodes[1].Host.Name(), nodes[0].Host.Name(), sim.BlackHole) // its answers are lost
+		s.Net.Cut(nodes[1].Host.Name(), nodes[0].Host.Name(), simnet.BlackHole) // its answers are lost
 		const callers = 20_000
 		var refused, unanswered atomic.Int64
 		var wg sync.WaitGroup

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // says waits until Ready returns that text, or nil for none.
@@ -28,7 +28,7 @@ func says(t *testing.T, n *harness.SimNode, want string) {
 // Ready says what a node lacks, and returns nil when it lacks nothing.
 func TestSimReady(t *testing.T) {
 	t.Run("fence", func(t *testing.T) {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			s.Change = func(c *cluster.Config) { c.Fence = 2 }
 			alone := s.Join("n1")
 			says(t, alone, "no quorum: 1 of 2 members answer")
@@ -36,7 +36,7 @@ func TestSimReady(t *testing.T) {
 			for _, n := range nodes {
 				says(t, n, "")
 			}
-			s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[1:]), sim.BlackHole)
+			s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[1:]), simnet.BlackHole)
 			for _, n := range nodes {
 				says(t, n, "no quorum: 1 of 2 members answer")
 			}
@@ -47,7 +47,7 @@ func TestSimReady(t *testing.T) {
 		})
 	})
 	t.Run("stopped", func(t *testing.T) {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			s.Change = func(c *cluster.Config) { c.Patience = -1 } // a patient node stays ready
 			n := s.Cluster(2)[0]
 			n.Freeze()
@@ -57,7 +57,7 @@ func TestSimReady(t *testing.T) {
 		})
 	})
 	t.Run("members", func(t *testing.T) {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			s.Change = func(c *cluster.Config) { c.MinMembers = 2 }
 			n := s.StartOn(s.Host(), "n1", []string{"cahce.default.svc"}, func(c *cluster.Config) { harness.Env(c).Resolver = &harness.Names{} })
 			s.Use(n)
@@ -70,7 +70,7 @@ func TestSimReady(t *testing.T) {
 		})
 	})
 	t.Run("secret", func(t *testing.T) {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			later := s.Host()
 			seed := later.Addr() + harness.SimPort
 			n := s.StartOn(s.Host(), "n1", []string{seed}, func(c *cluster.Config) { c.Secret = wire.NewSecret() })

@@ -11,8 +11,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/ring"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -58,7 +58,7 @@ func TestSimNoRefusalAfterTrouble(t *testing.T) {
 		{"partition with the fence", 3, 2, partition},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Change = func(c *cluster.Config) { c.Fence = tt.fence }
 				nodes := s.Cluster(tt.nodes)
 				s.BackedUp(1)
@@ -85,7 +85,7 @@ func TestSimNoRefusalAfterTrouble(t *testing.T) {
 
 // A refusal after a Clear, or after a loss of all copies, is in doubt. It is counted and logged as that.
 func TestSimRefusalInDoubt(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = func(c *cluster.Config) { c.Logger = log.Logger() }
 		nodes := s.Cluster(3)
@@ -128,7 +128,7 @@ func sameSlot(name string, slot, count int) (keys []string) {
 // key has a new value. Both hold on the next owner too.
 func TestSimTooManyDeletions(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		const slot, memory = 5, 8 << 20
 		const many = memory/256/cache.Slots + 10 // over twice the room
@@ -161,7 +161,7 @@ func TestSimTooManyDeletions(t *testing.T) {
 // The node that was cut off has a clock that is behind, and nothing was ever written.
 func TestSimNoRefusalWithWrongClock(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		first := s.Host()
 		first.JumpClock(5 * time.Minute)
 		s.JoinOn(first, "ahead")

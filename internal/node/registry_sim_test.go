@@ -9,14 +9,14 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/codec"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Nodes keep a bounded number of cache names. Reads of empty caches add none, on no node, even while
 // slots change hands. Entries are found all the same.
 func TestSimReadsAddNoCacheNames(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Cluster(2)
 		before := len(node.Of(s.All()[0]).Inside().Caches.All())
 		ctx := context.Background()

@@ -13,9 +13,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -29,7 +29,7 @@ func TestSimNameServerFails(t *testing.T) {
 	} {
 		for _, recovers := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", recovers: ", recovers), func(t *testing.T) {
-				harness.Simulate(t, 44, sim.LAN(), func(s *harness.Simulation) {
+				harness.Simulate(t, 44, simnet.LAN(), func(s *harness.Simulation) {
 					first := s.Join("first")
 					s.Fill(50)
 					dns := harness.Names{Fail: fail}
@@ -83,7 +83,7 @@ func TestSimStartBesideSilentSeeds(t *testing.T) {
 		"it has another secret":     {refuses: true, atMost: cluster.DefaultJoinWait + time.Second, says: "it has another"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 43, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 43, simnet.LAN(), func(s *harness.Simulation) {
 				s.Secret = harness.TestSecret
 				first := s.Join("first")
 				s.Fill(50)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ import (
 func TestSimSettingsChangeNodeByNode(t *testing.T) {
 	slow.Long(t)
 	const low, high, entries = 1000, 2000, 200
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		logs := make([]harness.NodeLog, 3)
 		nodes := make([]*harness.SimNode, 3)
@@ -89,7 +89,7 @@ func TestSimSettingsThatDoNotFit(t *testing.T) {
 		{"short values", nil, func(c *cluster.Config) { c.MaxValue = 1000 }, "MaxValue is 1000, but at least 1048576 on all members"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Change = c.all
 				s.Cluster(2)
 				h := s.Host()

@@ -11,8 +11,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,13 +20,13 @@ import (
 // The older ones do not come back, even if the other side has cleared more often.
 func TestSimSplitClearRemovesNewer(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.EachSideServes(harness.Backups(1)), -1
 		nodes, ctx := s.Cluster(4), context.Background()
 		s.Settled()
 		time.Sleep(2 * roster.RememberAfter) // nodes that start remember deletions for so long
 		a, b := nodes[:2], nodes[2:]
-		s.Net.Split(harness.HostsOf(a), harness.HostsOf(b), sim.BlackHole)
+		s.Net.Split(harness.HostsOf(a), harness.HostsOf(b), simnet.BlackHole)
 		s.Apart(nodes[:2], nodes[2:])
 		must := func(err error) {
 			t.Helper()
@@ -65,7 +65,7 @@ func TestSimSplitClearRemovesNewer(t *testing.T) {
 // Cleared values do not come back either if only one side has noticed the cut.
 func TestSimSplitClearedBeforeNoticed(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.EachSideServes(func(c *cluster.Config) { c.Backups, c.RequestTimeout = -1, time.Minute }), -1
 		nodes, ctx := s.Cluster(4), context.Background()
 		s.Settled()
@@ -94,9 +94,9 @@ func TestSimSplitClearedBeforeNoticed(t *testing.T) {
 				}
 			}
 		}
-		between(func(x, y string) { s.Net.Cut(x, y, sim.Refuse) })
+		between(func(x, y string) { s.Net.Cut(x, y, simnet.Refuse) })
 		s.Apart(a)
-		between(func(x, y string) { s.Net.Cut(y, x, sim.BlackHole) })
+		between(func(x, y string) { s.Net.Cut(y, x, simnet.BlackHole) })
 		must(a[0].C.Clear(ctx))
 		must(a[1].C.Clear(ctx))
 		for i, key := range theirs {
@@ -145,19 +145,19 @@ func TestSimSplitFromTheStart(t *testing.T) {
 	slow.Long(t)
 	for _, what := range []string{"cleared", "deleted"} {
 		t.Run(what, func(t *testing.T) {
-			harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) { splitFromTheStart(s, what == "cleared") })
+			harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) { splitFromTheStart(s, what == "cleared") })
 		})
 	}
 }
 
 func splitFromTheStart(s *harness.Simulation, clear bool) {
 	t, ctx := s.T, context.Background()
-	hosts := []*sim.Host{s.Host(), s.Host(), s.Host()}
+	hosts := []*simnet.Host{s.Host(), s.Host(), s.Host()}
 	addrs := make([]string, len(hosts))
 	for i, h := range hosts {
 		addrs[i] = h.Addr() + harness.SimPort
 	}
-	s.Net.Split([]string{hosts[0].Name()}, []string{hosts[1].Name(), hosts[2].Name()}, sim.BlackHole)
+	s.Net.Split([]string{hosts[0].Name()}, []string{hosts[1].Name(), hosts[2].Name()}, simnet.BlackHole)
 	var nodes []*harness.SimNode
 	for i, join := range [][]string{addrs, addrs[:2], addrs[1:2]} {
 		n := s.StartOn(hosts[i], fmt.Sprint("n", i+1), join, harness.Backups(0))

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/gossip"
-	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/base/requestctx"
+	"github.com/peercache/peercache/internal/config/address"
 	"github.com/peercache/peercache/internal/node/membership/peers"
 	"github.com/peercache/peercache/internal/node/state/slots"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Start starts a node and returns when it serves. ctx must have a deadline. Without progress it gives up at stuckAt. See

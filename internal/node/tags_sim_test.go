@@ -9,8 +9,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -54,7 +54,7 @@ func TestSimOldInvalidationAfterPause(t *testing.T) {
 		"clear": func(c *cluster.Cache[[]byte]) error { return c.Clear(context.Background()) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Change = func(c *cluster.Config) {
 					c.RequestTimeout = 20 * time.Second
 					c.Failover = 5 * time.Second // so the connection ends before the member is dropped
@@ -92,7 +92,7 @@ func TestSimOldInvalidationAfterPause(t *testing.T) {
 // A cache with too many invalidated tags loses its own tagged entries, and says so. Other caches keep theirs.
 func TestSimTooManyTags(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = func(c *cluster.Config) { c.Memory, c.Logger = 16<<20, log.Logger() }
 		nodes := s.Cluster(2)
@@ -112,7 +112,7 @@ func TestSimTooManyTags(t *testing.T) {
 // Tags reach a node that was cut off, and outlast a restart of all nodes.
 func TestSimTagsTravel(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		nodes := s.Cluster(3)
 		c := harness.OpenBytes(t, nodes[0].Node, "sessions")
@@ -142,7 +142,7 @@ func TestSimTagsTravel(t *testing.T) {
 // A node with less memory forgets tags first. Then the others remove the same entries.
 func TestSimWatermarkSpreads(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		large := s.Join("large")
 		s.JoinWith(s.Host(), "small", func(c *cluster.Config) { c.Memory = 16 << 20 })
 		s.Settled()
@@ -158,7 +158,7 @@ func TestSimWatermarkSpreads(t *testing.T) {
 // longer than RequestTimeout on this link, and the handoff of the slots takes much less.
 func TestSimJoinWithManyTags(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.Link{Latency: time.Millisecond, Bandwidth: 1 << 20}, func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.Link{Latency: time.Millisecond, Bandwidth: 1 << 20}, func(s *harness.Simulation) {
 		ctx := context.Background()
 		room := func(c *cluster.Config) { c.Memory = 256 << 20 }
 		s.JoinWith(s.Host(), "n1", room)

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A Delete ends with a PartialError at its deadline if a lease holder does not answer. The entry is
 // gone when the lease has expired.
 func TestSimDeleteWithSilentHolder(t *testing.T) {
-	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		s.Near = 1500 * time.Millisecond
 		s.Change = func(c *cluster.Config) { c.Backups = -1 } // else the holder may be the backup too
 		nodes := s.Cluster(3)
@@ -66,7 +66,7 @@ func TestSimDeleteWithSilentHolder(t *testing.T) {
 
 // A Set waits for a silent lease holder until the lease expires, and no longer.
 func TestSimSetWithSilentHolder(t *testing.T) {
-	harness.Simulate(t, 4, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 4, simnet.LAN(), func(s *harness.Simulation) {
 		s.Near = 600 * time.Millisecond
 		s.Change = func(c *cluster.Config) { c.Backups = -1 } // else the holder may be the backup too
 		nodes := s.Cluster(3)

@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A node looks at its slots before any slot's timer is due. Here writes set timers, because they
 // wait for a frozen lease holder.
 func TestSimNoTimerIsMissed(t *testing.T) {
-	harness.Simulate(t, 51, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 51, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.Settled()
 		silent := nodes[2]

@@ -10,8 +10,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ import (
 func TestSimFrozenNodeServesNothingStale(t *testing.T) {
 	slow.Test(t)
 	for _, lasts := range []time.Duration{1500 * time.Millisecond, 4 * time.Second, 10 * time.Second, time.Minute} {
-		harness.Simulate(t, 31, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 31, simnet.LAN(), func(s *harness.Simulation) {
 			ctx := context.Background()
 			s.Near = 20 * time.Second
 			nodes := s.Cluster(3)
@@ -96,7 +96,7 @@ func TestSimFrozenNodeServesNothingStale(t *testing.T) {
 // answer for a miss.
 func TestSimFrozenNodeReportsNoMiss(t *testing.T) {
 	for _, fence := range []int{0, 2} {
-		harness.Simulate(t, 33, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 33, simnet.LAN(), func(s *harness.Simulation) {
 			ctx := context.Background()
 			start := func(name string, near time.Duration) *harness.SimNode {
 				n := s.StartOn(s.Host(), name, s.Addrs(), func(c *cluster.Config) { c.Fence, c.NearTTL = fence, near })
@@ -145,7 +145,7 @@ func TestSimFrozenNodeReportsNoMiss(t *testing.T) {
 // A caller that asks after the freeze does not share a load that began before it. The loader may
 // have read a value that was overwritten since.
 func TestSimFrozenNodeSharesNoLoad(t *testing.T) {
-	harness.Simulate(t, 34, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 34, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		s.Near = -1
 		asker := s.Cluster(2)[0]
@@ -195,7 +195,7 @@ func TestSimFrozenNodeSharesNoLoad(t *testing.T) {
 
 // A node that was frozen so briefly that it stayed in every table asks the others and goes on.
 func TestSimFrozenNodeStaysMember(t *testing.T) {
-	harness.Simulate(t, 32, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 32, simnet.LAN(), func(s *harness.Simulation) {
 		s.Cluster(2)
 		late := s.Join("late")
 		s.Settled()

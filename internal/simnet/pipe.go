@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/base/backoff"
 )
 
 // pipe is one direction of a stream. It has what was written at one side and has not

@@ -8,9 +8,9 @@ import (
 	"maps"
 	"reflect"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/operations/typedcache"
 	"github.com/peercache/peercache/internal/node/requests/failure"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Many applications log out by removing values from a session, which leaves no tombstone. So a save

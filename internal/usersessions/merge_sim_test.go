@@ -11,9 +11,9 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/ends"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -31,7 +31,7 @@ type mergeStory struct {
 }
 
 func (x mergeStory) tell(t *testing.T, open kind, expectsErrors bool) (found []string) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet, s.ExpectsErrors = true, expectsErrors
 		s.Change = func(c *cluster.Config) {
 			harness.Backups(x.backups)(c)
@@ -58,7 +58,7 @@ func (p *partition) storeOn(n *harness.SimNode) store {
 // cut gives a's side half of the nodes, or one more.
 func (p *partition) cut() {
 	half := (len(p.nodes) + 1) / 2
-	p.Net.Split(harness.HostsOf(p.nodes[:half]), harness.HostsOf(p.nodes[half:]), sim.BlackHole)
+	p.Net.Split(harness.HostsOf(p.nodes[:half]), harness.HostsOf(p.nodes[half:]), simnet.BlackHole)
 	harness.WaitAgreed(p.t, harness.OnlyNodes(p.nodes[:half])...)
 	time.Sleep(6 * time.Second) // the leases of the other side end
 }
@@ -209,7 +209,7 @@ var cacheStories = map[string]mergeStory{
 		p.cut()
 		p.must(store.EndOthers(p.ctx, "ada"))
 		host := p.Host()
-		p.Net.Split([]string{host.Name()}, harness.HostsOf(p.nodes[1:]), sim.BlackHole)
+		p.Net.Split([]string{host.Name()}, harness.HostsOf(p.nodes[1:]), simnet.BlackHole)
 		p.JoinOn(host, "heir")
 		p.Leave(p.nodes[0])
 		time.Sleep(15 * time.Minute)
@@ -249,7 +249,7 @@ var cacheStories = map[string]mergeStory{
 		p.fill(c, "ada", tagOf("ada"))
 		p.cut()
 		host := p.Host()
-		p.Net.Split([]string{host.Name()}, harness.HostsOf(p.nodes[1:]), sim.BlackHole)
+		p.Net.Split([]string{host.Name()}, harness.HostsOf(p.nodes[1:]), simnet.BlackHole)
 		client := p.StartOn(host, "client", p.Addrs()[:1], func(c *cluster.Config) {
 			c.Client, c.Bind, c.Peer, c.Advertise, c.Backups = true, "", "", "", 0
 		})

@@ -13,9 +13,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -33,7 +33,7 @@ type site struct {
 }
 
 func simulate(t *testing.T, open kind, change func(*cluster.Config), f func(*site)) {
-	harness.Simulate(t, 1, sim.LAN(), func(simulation *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(simulation *harness.Simulation) {
 		s := &site{Simulation: simulation, t: t, ctx: context.Background(), gate: new(gate)}
 		s.Quiet, s.Change = true, func(c *cluster.Config) {
 			if c.Name == "n2" {

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
 	"github.com/peercache/peercache/internal/node/formats/ends"
 	"github.com/peercache/peercache/internal/node/operations/typedcache"
 	"github.com/peercache/peercache/internal/node/requests/failure"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/socket"
+	"github.com/peercache/peercache/internal/base/socket"
 )
 
 // maxSealed limits what TLS may send by itself.

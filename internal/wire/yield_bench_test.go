@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/tests/tools/busy"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // flushers differ in when they yield.
@@ -45,14 +45,14 @@ func BenchmarkYieldWithOneCaller(b *testing.B) {
 		serveParent(b, load)
 		return
 	}
-	busy.Each(b, func(b *testing.B, goroutines int) {
+	testutil.IdleAndBusy(b, func(b *testing.B, goroutines int) {
 		for _, load := range []struct {
 			size  int
 			pause time.Duration
 		}{{400, 0}, {400, time.Millisecond}, {1e6, 0}} {
 			name, body := fmt.Sprintf("bytes=%d,pause=%v/", load.size, load.pause), make([]byte, load.size)
 			bareAddr, wireAddr := startServer(b, load.size, load.pause)
-			b.Run(name+"bare", func(b *testing.B) { busy.Measure(b, goroutines, bareCall(b, bareAddr, body)) })
+			b.Run(name+"bare", func(b *testing.B) { testutil.MeasureBusy(b, goroutines, bareCall(b, bareAddr, body)) })
 			for _, how := range flushers {
 				b.Run(name+"yield="+how.name, func(b *testing.B) {
 					cfg := Config{Flusher: NewFlusher(), Receipts: true}
@@ -62,7 +62,7 @@ func BenchmarkYieldWithOneCaller(b *testing.B) {
 						b.Fatal(err)
 					}
 					defer c.Close()
-					busy.Measure(b, goroutines, func() error {
+					testutil.MeasureBusy(b, goroutines, func() error {
 						_, _, err := c.Call(b.Context(), 1, body, time.Minute)
 						return err
 					})

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/peercache/peercache/tests/tools/slow"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -25,7 +25,7 @@ const needSplit = "CHAOS_NEED_SPLIT"
 // Nothing may be lost or wrong, and no call may fail that must not. Times are not judged
 // here: the simulations do that.
 func TestChaos(t *testing.T) {
-	system.NeedsUnix(t, "signals")
+	testutil.NeedsUnix(t, "signals")
 	slow.Long(t)
 	slow.Programs(t)
 	goTool, err := exec.LookPath("go")

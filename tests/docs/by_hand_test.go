@@ -9,14 +9,13 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // The README's curl commands print what their comments say, also if the first node restarts after the first write.
 func TestThreeNodesByHand(t *testing.T) {
-	system.NeedsUnix(t, "signals")
+	testutil.NeedsUnix(t, "signals")
 	slow.Long(t)
 	slow.Programs(t)
 	if _, err := exec.LookPath("curl"); err != nil {
@@ -58,7 +57,7 @@ func withFreePorts(t *testing.T, text string) string {
 	taken := map[int]bool{}
 	return regexp.MustCompile(`\b\d{4}\b`).ReplaceAllStringFunc(text, func(number string) string {
 		for replacements[number] == "" {
-			if port := ports.Free(t); !taken[port] {
+			if port := testutil.FreePort(t); !taken[port] {
 				taken[port] = true
 				replacements[number] = strconv.Itoa(port)
 			}

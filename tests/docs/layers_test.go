@@ -14,7 +14,7 @@ import (
 // layers are the folders from the bottom to the top, as in docs/internals/architecture.md. A package is in the
 // layer of the nearest folder that is listed. The other packages build on cluster, and are in ".".
 var layers = []string{
-	"cache", "internal", "gossip", "internal/node", "internal/growth", "internal/symptoms", "internal/usersessions",
+	"cache", "internal", "gossip", "internal/node", "internal/redis/growth", "internal/symptoms", "internal/usersessions",
 	"cluster", ".", "cmd", "examples", "tests/tools", "tests", "bench", "clients",
 }
 

@@ -12,9 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // readmeApplication is what the README leaves to its reader. Its page answers when the test enters a line.
@@ -50,10 +49,10 @@ func buildReadmeService(t *testing.T, addr string) string {
 }
 
 func TestReadmeServiceLeaves(t *testing.T) {
-	system.NeedsUnix(t, "signals")
+	testutil.NeedsUnix(t, "signals")
 	slow.Test(t)
 	slow.Programs(t)
-	addr := ports.Addr(ports.Free(t))
+	addr := testutil.Loopback(testutil.FreePort(t))
 	binary := buildReadmeService(t, addr)
 
 	t.Run("at SIGTERM, after the last request", func(t *testing.T) {

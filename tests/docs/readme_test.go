@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/slow"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // The manifest of the operations page sets the variables that the service of the sessions page reads, and no others.
@@ -191,7 +191,7 @@ func buildProgram(t *testing.T, document string) string {
 // buildFile builds a program that has one file, and returns the binary's path.
 func buildFile(t *testing.T, file string) string {
 	t.Helper()
-	binary := filepath.Join(t.TempDir(), system.Executable("program"))
+	binary := filepath.Join(t.TempDir(), testutil.Executable("program"))
 	if out, err := exec.Command("go", "build", "-o", binary, file).CombinedOutput(); err != nil {
 		t.Fatalf("building %s: %v\n%s", file, err, out)
 	}

@@ -14,7 +14,7 @@ import (
 func TestRawCallsAndYieldsStayInTheirFiles(t *testing.T) {
 	allowed := map[string][]string{
 		"runtime.Gosched":     {"internal/node/membership/members/heartbeat.go", "internal/node/state/registry/waiting.go", "internal/wire/flusher.go"},
-		"RawSyscall":          {"internal/socket/raw_linux.go"},
+		"RawSyscall":          {"internal/base/socket/raw_linux.go"},
 		"socket.UseRawCalls(": {"cmd/internal/daemon/program.go"},
 	}
 	top, found := os.DirFS("../.."), make(map[string][]string)

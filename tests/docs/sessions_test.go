@@ -8,9 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 const sessionsService = "../../examples/sessions/main.go"
@@ -25,10 +24,10 @@ func TestSessionsPageHasTheServicesCode(t *testing.T) {
 
 // The service of the sessions page logs a user in and out, and leaves in order.
 func TestSessionsProgram(t *testing.T) {
-	system.NeedsUnix(t, "signals")
+	testutil.NeedsUnix(t, "signals")
 	slow.Long(t)
 	slow.Programs(t)
-	addr := ports.Addr(ports.Free(t))
+	addr := testutil.Loopback(testutil.FreePort(t))
 	site := "http://" + addr
 	t.Setenv("HTTP_ADDR", addr)
 	p := startProgram(t, buildFile(t, sessionsService))

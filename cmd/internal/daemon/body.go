@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/text/transform"
 
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 // drainLimit is how much of a too long body is still read. Many clients send the whole body

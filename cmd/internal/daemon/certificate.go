@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 // certificate is a key pair in files that may be renewed.

@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/operations/journal"
 	"github.com/peercache/peercache/internal/node/operations/listing"
-	"github.com/peercache/peercache/internal/words"
 )
 
 // The removal from a local cache needs every member. So the commands and the HTTP API first ask what kind of cache a name stands for, and

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 // config has the values of the flags and environment variables.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/settings"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 const httpVariable = "PEERCACHE_HTTP"

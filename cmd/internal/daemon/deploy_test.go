@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/config/typed"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/typed"
 )
 
 var (

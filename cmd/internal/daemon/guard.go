@@ -9,8 +9,8 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/settings"
+	"github.com/peercache/peercache/internal/config/typed"
 	"github.com/peercache/peercache/internal/wire"
 )
 

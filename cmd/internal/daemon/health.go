@@ -7,7 +7,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 // runHealth is "peercache health", for containers without curl. It succeeds if the node is ready.

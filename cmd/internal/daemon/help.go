@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 // release is set by the linker in a release build, with -X and this package's path followed by ".release=v1.2.3".

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 const unshown = "Mark5wR1dYc"

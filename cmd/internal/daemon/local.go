@@ -16,8 +16,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/settings"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/settings"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 const clientFlag = "client"

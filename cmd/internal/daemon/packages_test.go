@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 // The Debian package, the image and the Compose file set only variables that the program has, to values

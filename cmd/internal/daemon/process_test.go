@@ -16,9 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // program is this test binary as a process of its own, running as one of the programs.
@@ -38,7 +37,7 @@ func startProgram(t *testing.T, args ...string) *program {
 // startAs starts a program. prepare may change the command first.
 func startAs(t *testing.T, prog Program, prepare func(*exec.Cmd), args ...string) *program {
 	t.Helper()
-	system.NeedsUnix(t, "signals, and pipes with deadlines")
+	testutil.NeedsUnix(t, "signals, and pipes with deadlines")
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -191,7 +190,7 @@ func TestProcessPeerPort(t *testing.T) {
 func portsInARow(t *testing.T) (bind string, next int) {
 	t.Helper()
 	for range 100 {
-		port := ports.Free(t)
+		port := testutil.FreePort(t)
 		after, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+1))
 		if err != nil {
 			continue

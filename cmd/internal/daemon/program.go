@@ -35,9 +35,9 @@ import (
 	"syscall"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/memlimit"
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/socket"
+	"github.com/peercache/peercache/internal/base/socket"
+	"github.com/peercache/peercache/internal/config/memlimit"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 // Program is one of the programs in cmd.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/settings"
+	"github.com/peercache/peercache/internal/config/typed"
 	"github.com/peercache/peercache/redisfront"
 )
 

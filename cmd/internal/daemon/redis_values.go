@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/settings"
+	"github.com/peercache/peercache/internal/config/typed"
 	"github.com/peercache/peercache/redisfront"
 )
 

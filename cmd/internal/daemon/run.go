@@ -18,10 +18,10 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/dashboard"
 	"github.com/peercache/peercache/health"
-	"github.com/peercache/peercache/internal/address"
-	"github.com/peercache/peercache/internal/memlimit"
+	"github.com/peercache/peercache/internal/config/address"
+	"github.com/peercache/peercache/internal/config/memlimit"
+	"github.com/peercache/peercache/internal/config/settings"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/settings"
 	"github.com/peercache/peercache/pubsub"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/tests/tools/ports"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // inProcess is the program, running in the process of the test.
@@ -179,7 +179,7 @@ func TestRunSignalWhileStarting(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	free := ports.Addr(ports.Free(t))
+	free := testutil.Loopback(testutil.FreePort(t))
 	var log lockedBuffer
 	signals, status := make(chan os.Signal, 2), make(chan int, 1)
 	go func() { // ends with the signal

@@ -11,7 +11,7 @@ import (
 
 	"github.com/peercache/peercache/dashboard"
 	"github.com/peercache/peercache/session"
-	"github.com/peercache/peercache/tests/tools/marked"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // Answers to refused requests and log lines never contain a key, a token or a value.
@@ -59,7 +59,7 @@ func TestSecrecy(t *testing.T) {
 		t.Fatal(err)
 	}
 	all()
-	if found := marked.In(told.String(), mark); found != nil || refused < 20 {
+	if found := testutil.FindMark(told.String(), mark); found != nil || refused < 20 {
 		t.Errorf("%d requests were refused, and their answers or the log contain %q:\n%s", refused, found, told.String())
 	}
 }

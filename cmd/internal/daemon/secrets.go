@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 // secretInterval is how often the file is read. Kubernetes changes a mounted secret

@@ -12,7 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cmd/internal/transfer"
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/slow"
 )

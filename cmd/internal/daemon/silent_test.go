@@ -13,15 +13,15 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/dashboard"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // While a member is silent, calls that need it end in time with an error. A delete that it
 // has not confirmed takes effect when it wakes.
 //
 // It needs virtual time, because the owner names the silent member only slots.Margin before the call's timeout.
-func TestSilentMember(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), testSilentMember) }
+func TestSilentMember(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), testSilentMember) }
 
 func testSilentMember(s *harness.Simulation) {
 	t := s.T

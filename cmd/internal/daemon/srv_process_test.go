@@ -17,8 +17,8 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/peercache/peercache/tests/tools/fleet"
-	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 const (
@@ -94,7 +94,7 @@ func TestProcessesDeployThroughSRV(t *testing.T) {
 	names := startNameServer(t)
 	useNames := func(cmd *exec.Cmd) { cmd.Env = append(cmd.Env, nameServerVariable+"="+names.addr) }
 	launch := func(port int) *program {
-		return startAs(t, DemoNode, useNames, "-name", fmt.Sprint("at-", port), "-bind", ports.Addr(port),
+		return startAs(t, DemoNode, useNames, "-name", fmt.Sprint("at-", port), "-bind", testutil.Loopback(port),
 			"-http", "127.0.0.1:0", "-request-timeout", "20s", "-join", join)
 	}
 	serving := func(p *program) *fleet.Node {
@@ -103,7 +103,7 @@ func TestProcessesDeployThroughSRV(t *testing.T) {
 	}
 	var all []int
 	for len(all) < 6 {
-		if port := ports.Free(t); !slices.Contains(all, port) {
+		if port := testutil.FreePort(t); !slices.Contains(all, port) {
 			all = append(all, port)
 		}
 	}

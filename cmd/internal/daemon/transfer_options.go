@@ -16,8 +16,8 @@ import (
 	"unicode"
 
 	"github.com/peercache/peercache/cmd/internal/transfer"
-	"github.com/peercache/peercache/internal/settings"
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/settings"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 // cliPassword is the variable from which redis-cli takes its password.

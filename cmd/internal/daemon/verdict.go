@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/health"
-	"github.com/peercache/peercache/internal/settings"
+	"github.com/peercache/peercache/internal/config/settings"
 )
 
 // The exit statuses of a monitoring plugin, as Nagios, Icinga and others read them.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 // Address says how to reach a Redis.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/redis/layout"
 )
 
 // ErrConflict says that the listeners of the cluster have different caches for a key.

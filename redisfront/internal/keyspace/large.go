@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/growth"
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
+	"github.com/peercache/peercache/internal/redis/growth"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )

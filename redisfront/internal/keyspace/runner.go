@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/growth"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/redis/growth"
 )
 
 // placesPerProcessor is half of the calls that a cache lets wait. So pipelines alone do not overload it.

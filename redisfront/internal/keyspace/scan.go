@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/internal/glob"
+	"github.com/peercache/peercache/internal/redis/glob"
 )
 
 // A cursor has the index of a space above a cursor of its cache. So it is below 2^53, and a

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/socket"
+	"github.com/peercache/peercache/internal/base/socket"
 	"github.com/peercache/peercache/redisfront/internal/budget"
 	"github.com/peercache/peercache/redisfront/internal/pipe"
 )

@@ -19,12 +19,12 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/fiberstore"
 	"github.com/peercache/peercache/gorillastore"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -33,7 +33,7 @@ import (
 // reports any later use. The methods are found by reflection, so new ones are covered too.
 func TestArgumentsAreNotUsedAfterTheCall(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var nodes []*harness.SimNode
 		for _, name := range []string{"caller", "healthy", "hanging"} {
 			n := s.JoinWith(s.Host(), name, func(c *cluster.Config) { c.Observer, c.Backups = contextReader{}, 1 })

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // setSteps is an Observer that counts the steps of Sets.
@@ -48,7 +48,7 @@ func (o *setSteps) Begin(ctx context.Context, s *cluster.Step) (context.Context,
 
 func TestSimObserverSeesEachWriteOfABatch(t *testing.T) {
 	observer := &setSteps{counts: map[string]int{}}
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Observer = observer }
 		nodes := s.Cluster(2)
 		var writes []cluster.Write[[]byte]

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Memory follows the manual's formula, which counts only the pages that have not expired.
@@ -19,7 +19,7 @@ func TestSimExpiredPagesEvictNoSessions(t *testing.T) {
 		pageTTL                = 2 * time.Second
 		overhead               = 144 + 4 // with the key
 	)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) {
 			c.Memory = (sessions*(sessionBytes+overhead) + livePages*(pageBytes+overhead)) * 2 * 12 / 10 / (replicas - 1)
 		}

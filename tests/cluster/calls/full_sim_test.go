@@ -11,8 +11,8 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -100,7 +100,7 @@ func TestSimFullCacheKeepsHotKeysLocal(t *testing.T) {
 	slow.Test(t)
 	const reads = 8000
 	run := func(nearTTL time.Duration) (remotePercent float64, loads int) {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			c := newCatalogue(s, 6, nearTTL)
 			items := c.room() * 5 / 2 // more than fits without backups
 			c.fill(items)
@@ -123,8 +123,8 @@ func TestSimFullCacheKeepsHotKeysLocal(t *testing.T) {
 
 func TestSimHotCopiesDisplaceOnlyLoadedValues(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), hotCopiesDisplaceOnlyLoadedValues)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) { displaceWithBackups(s, 1) })
+	harness.Simulate(t, 1, simnet.LAN(), hotCopiesDisplaceOnlyLoadedValues)
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) { displaceWithBackups(s, 1) })
 }
 
 // Without backups, which would go first, the copies must displace what the node owns.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -21,7 +21,7 @@ func TestSimLoadingCacheNeverMisses(t *testing.T) {
 	slow.Long(t)
 	for _, near := range []time.Duration{-1, cluster.DefaultNearTTL} {
 		t.Run(fmt.Sprint(near), func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near = near
 				nodes := s.Cluster(3)
 				var reads, missing, failed atomic.Int64

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // drawsOf returns how often LocalToken draws if no key will do.
@@ -49,7 +49,7 @@ func TestLocalTokenGoesByTheKey(t *testing.T) {
 }
 
 func TestSimLocalTokenTakesAnyToken(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const memory = 8 << 20
 		s.Change = func(c *cluster.Config) { c.Memory, c.MaxValue = memory, 64<<10 }
 		nodes, ctx := s.Cluster(3), context.Background()

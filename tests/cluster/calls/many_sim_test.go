@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // One key whose loader hangs, at whichever node, costs nobody the other keys: neither
 // those that are in the cache nor those that are loaded meanwhile.
 func TestSimGetManyWithAHangingLoader(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		caches := harness.OpenEach(t, harness.OnlyNodes(s.Cluster(3)), "rows", cluster.Options[string]{Load: func(ctx context.Context, key string) (string, error) {
 			if strings.HasPrefix(key, "hangs") {

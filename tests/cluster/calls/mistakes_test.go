@@ -5,10 +5,10 @@ package calls
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfRemovals(t *testing.T) {
@@ -27,7 +27,7 @@ func TestSimNeedsRulesOfRemovals(t *testing.T) {
 		{"spares-the-future", removalOfAValueFromTheFuture, `has "old"`},
 	} {
 		mistakes.Make("removal/" + c.mistake)
-		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, simnet.LAN(), c.run), c.violation)
 	}
 }
 
@@ -35,7 +35,7 @@ func TestSimNeedsALaterRequest(t *testing.T) {
 	defer mistakes.Make("")
 	const mistake = "near/shares-earlier-answer"
 	mistakes.Make(mistake)
-	found.Among(t, mistake, harness.ErrorsOf(t, 1, sim.LAN(), readersAfterAWriteSeeIt), `got "old"`)
+	found.Among(t, mistake, harness.ErrorsOf(t, 1, simnet.LAN(), readersAfterAWriteSeeIt), `got "old"`)
 }
 
 func TestSimNeedsRulesOfHotCopies(t *testing.T) {
@@ -49,6 +49,6 @@ func TestSimNeedsRulesOfHotCopies(t *testing.T) {
 		{"displaces-protected", hotCopiesDisplaceOnlyLoadedValues, "has evicted .* of the cache"},
 	} {
 		mistakes.Make("near/" + c.mistake)
-		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, simnet.LAN(), c.run), c.violation)
 	}
 }

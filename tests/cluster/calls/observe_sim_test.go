@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // cancelsSets is an Observer that ends the context of a Set's request after a millisecond.
@@ -24,7 +24,7 @@ func (cancelsSets) Begin(ctx context.Context, s *cluster.Step) (context.Context,
 }
 
 func TestSimRequestEndsWithTheObserversContext(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Observer = cancelsSets{} }
 		nodes := s.Cluster(2)
 		s.Settled()

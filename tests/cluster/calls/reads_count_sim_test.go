@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -17,7 +17,7 @@ import (
 func TestSimActiveSessionsOutlastBots(t *testing.T) {
 	slow.Test(t)
 	const users, reads, sessionBytes = 600, 10_000, 400
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Memory, c.MaxValue = 1000*(sessionBytes+160), 32<<10 }
 		nodes, random := s.Cluster(6), rand.New(rand.NewPCG(1, 1))
 		logIn := func(key string) {

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // onThreeMembers runs f with a cache on each of three members.
 func onThreeMembers[V any](t *testing.T, o cluster.Options[V], f func(s *harness.Simulation, caches []*cluster.Cache[V])) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var nodes []*cluster.Node
 		for _, n := range s.Cluster(3) {
 			nodes = append(nodes, n.Node)
@@ -154,7 +154,7 @@ func TestSimRefreshKeepsNamedTags(t *testing.T) {
 // A refresh fetches the old value for its tags, and the link needs 0.3 s for that.
 func TestSimLargeValueIsRefreshedOverASlowLink(t *testing.T) {
 	const size = 600 << 10
-	link := sim.LAN()
+	link := simnet.LAN()
 	link.Bandwidth = 2 << 20
 	o := cluster.Options[[]byte]{
 		Fresh: 5 * time.Second,

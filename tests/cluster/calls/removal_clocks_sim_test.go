@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // removeAfterSets lets one node set each of 60 keys, and another one fail to remove it 20 ms later.
@@ -44,7 +44,7 @@ func joinClient(s *harness.Simulation) *harness.SimNode {
 }
 
 func TestSimRemovalJustAfterADeparture(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), removalJustAfterADeparture)
+	harness.Simulate(t, 1, simnet.LAN(), removalJustAfterADeparture)
 }
 
 // With the fence, a departure moves the versions ahead of the clock.
@@ -62,7 +62,7 @@ func removalJustAfterADeparture(s *harness.Simulation) {
 }
 
 func TestSimRemovalThatMissesADeparture(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), removalMissesADeparture)
+	harness.Simulate(t, 1, simnet.LAN(), removalMissesADeparture)
 }
 
 // The caller is cut off until the clock has caught up with the versions.
@@ -95,7 +95,7 @@ func removalMissesADeparture(s *harness.Simulation) {
 }
 
 func TestSimRemovalBesideAFastClock(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), removalBesideAFastClock)
+	harness.Simulate(t, 1, simnet.LAN(), removalBesideAFastClock)
 }
 
 // The owner's clock is 300 ms ahead, and a pause delays the retry for longer than that.
@@ -130,7 +130,7 @@ func removalBesideAFastClock(s *harness.Simulation) {
 }
 
 func TestSimRemovalOfAValueFromTheFuture(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), removalOfAValueFromTheFuture)
+	harness.Simulate(t, 1, simnet.LAN(), removalOfAValueFromTheFuture)
 }
 
 // The owner's clock gets ahead just before the Set, so nobody has heard of that.

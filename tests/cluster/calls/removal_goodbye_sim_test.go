@@ -10,9 +10,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -22,7 +22,7 @@ func TestSimRemovalsDuringTheGoodbyeEndWithErrClosed(t *testing.T) {
 	ctx := context.Background()
 	for _, name := range []string{"local", "Delete", "Remove"} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				var prices priceList
 				nodes := s.FencedCluster(2)
 				leaver := nodes[0]
@@ -61,7 +61,7 @@ func TestSimRemovalsDuringTheGoodbyeEndWithErrClosed(t *testing.T) {
 func TestSimLeaveReportsALateCommitDuringTheGoodbye(t *testing.T) {
 	slow.Test(t)
 	for timeout, isLate := range map[time.Duration]bool{100 * time.Millisecond: true, time.Minute: false} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			var prices priceList
 			ctx, nodes := context.Background(), s.FencedCluster(2)
 			leaver, options := nodes[0], prices.options()

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,7 +18,7 @@ import (
 // their cache, and at the backups.
 func TestSimReserve(t *testing.T) {
 	for _, reserve := range []float64{0, 0.25} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			ctx := context.Background()
 			for i := range 3 {
 				s.JoinWith(s.Host(), fmt.Sprint("n", i), func(c *cluster.Config) { c.Memory = 8 << 20 })
@@ -48,7 +48,7 @@ func TestSimReserve(t *testing.T) {
 }
 
 func TestReserveIsAPart(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		_, err := cluster.NewCache(s.Join("n").Node, "c", cluster.Options[string]{Reserve: 25})
 		if err == nil || !strings.Contains(err.Error(), "from 0 to 1") {
 			t.Errorf("a Reserve of 25 gives %v", err)
@@ -59,7 +59,7 @@ func TestReserveIsAPart(t *testing.T) {
 // Pages fill every node. All members are then replaced or lost, one at a time.
 func TestSimReserveWhileMembersChange(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const count = 300
 		join := func(name string) (*harness.SimNode, *cluster.Cache[[]byte]) {
 			n := s.JoinWith(s.Host(), name, func(c *cluster.Config) { c.Memory = 8 << 20 })

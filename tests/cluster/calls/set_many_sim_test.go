@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/hang"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -101,7 +101,7 @@ func TestSimSetManyEndsWithItsContext(t *testing.T) {
 
 // A Set that has failed may go on. It must not read the memory of its caller then.
 func TestSimWriteThatWaitsHasItsOwnValue(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(1)
 		nodes := s.Cluster(2)
 		s.BackedUp(1)
@@ -128,7 +128,7 @@ func TestSimWriteThatWaitsHasItsOwnValue(t *testing.T) {
 // An owner refuses writes once those that wait for its backup take a part of Memory. One call must not get there by itself.
 func TestSimSetManyDoesNotOverloadASmallNode(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Backups, c.Memory = 1, 5<<20 }
 		nodes := s.Cluster(2)
 		s.BackedUp(1)
@@ -169,7 +169,7 @@ func TestSimDeleteOfManyKeysPassesAPausedMember(t *testing.T) {
 }
 
 func TestSimSetManyHidesNoDoubtBehindARefusal(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		writes := []cluster.Write[[]byte]{
 			{Key: s.KeyBackedUpBy(nodes[0], nodes[1]), Options: []cluster.SetOption{cluster.IfPresent()}},

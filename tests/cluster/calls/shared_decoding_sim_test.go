@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // stagger delays each call a little longer than the last one. So readers decode one after the other.
@@ -49,7 +49,7 @@ func decodingsFor(s *harness.Simulation, readers int, o cluster.Options[*string]
 	set("old")
 	get("old")                   // so both nodes know the cache
 	time.Sleep(10 * time.Second) // until then, each write asks all members
-	s.Net.SetLink(nodes[0].Host.Name(), nodes[1].Host.Name(), sim.Link{Latency: answerTakes})
+	s.Net.SetLink(nodes[0].Host.Name(), nodes[1].Host.Name(), simnet.Link{Latency: answerTakes})
 
 	var calls sync.WaitGroup
 	calls.Go(func() { get("old") })
@@ -72,7 +72,7 @@ func decodingsFor(s *harness.Simulation, readers int, o cluster.Options[*string]
 // at the same time may each send a request.
 func decodingsOfSharedAnswers(t *testing.T, readers int, o cluster.Options[*string]) (count, requests int) {
 	for range 5 {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) { count, requests = decodingsFor(s, readers, o) })
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) { count, requests = decodingsFor(s, readers, o) })
 		if requests < readers {
 			return count, requests
 		}

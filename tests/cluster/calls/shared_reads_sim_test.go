@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 const answerTakes = 30 * time.Millisecond
@@ -28,7 +28,7 @@ func newHotKey(s *harness.Simulation, nearTTL time.Duration) hotKey {
 	s.Fill(20)                   // so both nodes know the cache
 	time.Sleep(10 * time.Second) // until then, each write asks all members
 	h.set("old")
-	s.Net.SetLink(h.owner.Host.Name(), h.reader.Host.Name(), sim.Link{Latency: answerTakes})
+	s.Net.SetLink(h.owner.Host.Name(), h.reader.Host.Name(), simnet.Link{Latency: answerTakes})
 	return h
 }
 
@@ -45,7 +45,7 @@ func (h hotKey) expect(want string) {
 }
 
 func TestSimReadersOfOneKeyShareARequest(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		h := newHotKey(s, 0)
 		var readers sync.WaitGroup
 		for range 20 {
@@ -73,11 +73,11 @@ func readersAfterAWriteSeeIt(s *harness.Simulation) {
 }
 
 func TestSimReadersShareNoEarlierAnswer(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), readersAfterAWriteSeeIt)
+	harness.Simulate(t, 1, simnet.LAN(), readersAfterAWriteSeeIt)
 }
 
 func TestSimReaderThatGivesUpFailsNoOther(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		h := newHotKey(s, 0)
 		ctx, cancel := context.WithTimeout(context.Background(), answerTakes/2)
 		defer cancel()

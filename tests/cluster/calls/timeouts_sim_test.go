@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A call to an owner that does not answer ends at the request timeout, or at the context's
 // deadline if that is sooner.
 func TestSimSilentOwner(t *testing.T) {
-	harness.Simulate(t, 2, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 2, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Backups = -1 } // a backup would answer the reads
 		nodes := s.Cluster(3)
 		s.Settled()

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -64,7 +64,7 @@ func TestSimCostOfChanges(t *testing.T) {
 	slow.Test(t)
 	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
 		for _, keyTags := range []bool{false, true} {
-			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) { countCosts(newStory(s), keyTags) })
+			harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) { countCosts(newStory(s), keyTags) })
 		}
 	})
 }

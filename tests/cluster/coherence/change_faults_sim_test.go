@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -100,7 +100,7 @@ func changeWaitsAfterAPause(x *story) {
 
 func TestSimUnseenCommitIsLogged(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = harness.EachSideServes(harness.LogTo(&log))
 		nodes := s.Cluster(3)

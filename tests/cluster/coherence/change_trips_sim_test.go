@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,7 +18,7 @@ const roundTrip = time.Millisecond
 // one reads the marks, two write them to the owner and its backup, and two remove the values.
 func TestSimRoundTripsBeforeTheCommit(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.Link{Latency: roundTrip / 2}, func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.Link{Latency: roundTrip / 2}, func(s *harness.Simulation) {
 		x := newStory(s)
 		x.Settled()
 		client := x.StartClient("client", x.Addrs()).Node // it holds nothing, so no step is local

@@ -9,9 +9,9 @@ import (
 
 	"github.com/peercache/peercache/examples/deletesoon"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -49,7 +49,7 @@ func TestSimPaidDebtsDoNotAddUp(t *testing.T) {
 // deleteBesideASlowReplica changes 300 rows a second. It calls check just after the last one.
 func deleteBesideASlowReplica(t *testing.T, keys int64, remove func(*catalog, int64), check func(*harness.Simulation, *catalog, *health.Monitor)) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
 		ctx, nodes := context.Background(), s.Cluster(3)
 		s.BackedUp(1)

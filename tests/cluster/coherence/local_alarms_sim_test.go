@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -29,7 +29,7 @@ func withAlarms(t *testing.T, seed uint64, nodes int, story func(*alarms)) {
 
 func withAlarmsAnd(t *testing.T, seed uint64, nodes int, patience time.Duration, story func(*alarms)) {
 	slow.Test(t)
-	harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 		x := &alarms{Simulation: s, rows: make(map[*harness.SimNode]*localCache)}
 		s.Quiet = true
 		s.Change = func(c *cluster.Config) { c.Logger, c.Patience = x.log.Logger(), patience }
@@ -85,7 +85,7 @@ func TestSimEachReplicaWithoutAMajorityWarns(t *testing.T) {
 	for _, c := range []struct{ nodes, apart, warnings int }{{5, 2, 2}, {4, 2, 4}, {12, 6, 12}} {
 		withAlarmsAnd(t, 1, c.nodes, -1, func(x *alarms) {
 			one, other := x.nodes[:c.apart], x.nodes[c.apart:]
-			x.Net.Split(harness.HostsOf(one), harness.HostsOf(other), sim.BlackHole)
+			x.Net.Split(harness.HostsOf(one), harness.HostsOf(other), simnet.BlackHole)
 			x.Apart(one, other)
 			if got := x.warningsAfterCommits(x.nodes); got != c.warnings {
 				x.Errorf("with %d of %d nodes apart there are %d warnings, want %d", c.apart, c.nodes, got, c.warnings)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 type opener func(*harness.SimNode) error
@@ -46,7 +46,7 @@ func TestSimNameHasOneKindOfCache(t *testing.T) {
 	} {
 		play := func(story string, tell func(s *harness.Simulation, a, b, c *harness.SimNode)) {
 			t.Run(name+"/"+story, func(t *testing.T) {
-				harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 					nodes := s.Cluster(3)
 					tell(s, nodes[0], nodes[1], nodes[2])
 				})
@@ -83,7 +83,7 @@ func TestSimNameHasOneKindOfCache(t *testing.T) {
 }
 
 func TestSimEntriesAloneKeepNoName(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		rows, err := cluster.NewCache(nodes[0].Node, "rows", cluster.Options[int]{})
 		wantOpen(s, err)

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -35,7 +35,7 @@ type row struct {
 
 // run returns the share of local calls, and the messages of a call. It reports stale reads.
 func (tr traffic) run(t *testing.T, near time.Duration) (local, messages float64) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Near = near
 		s.Change = func(c *cluster.Config) { c.Memory, c.Failover = 0, cluster.MaxFailover } // fewer heartbeats to simulate
 		nodes := harness.OnlyNodes(s.Cluster(tr.replicas))

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimRemoteSetsOfAHotKeyAreCombined(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet, s.Change = true, func(c *cluster.Config) { c.RequestTimeout = 0 }
 		nodes := s.Cluster(3)
 		caches := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "hot", cluster.Options[int]{})

@@ -10,17 +10,17 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/fiberstore"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // besideAHungNode opens things on one of three nodes. It then pauses another, which owns the keys that keyOf returns.
 func besideAHungNode(t *testing.T, timeout time.Duration, open func(s *harness.Simulation, n *cluster.Node, keyOf func(cache string) string) (check func())) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet, s.Change = true, func(c *cluster.Config) { c.RequestTimeout = timeout }
 		nodes := s.Cluster(3)
 		check := open(s, nodes[1].Node, func(cache string) string { return s.OwnedBy(nodes[0], cache, 1)[0] })

@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/hang"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimClaimsWinOrLoseWhileAReplicaHangs(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), claimsWinOrLose)
+	harness.Simulate(t, 1, simnet.LAN(), claimsWinOrLose)
 }
 
 // Two replicas claim each of 250 keys with the same value. The first claims begin in the moment of the hang.
@@ -62,7 +62,7 @@ func claimsWinOrLose(s *harness.Simulation) {
 }
 
 func TestSimSentClaimStaysInDoubt(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), sentClaimStaysInDoubt)
+	harness.Simulate(t, 1, simnet.LAN(), sentClaimStaysInDoubt)
 }
 
 // The owner executes a claim, and hangs before it has answered. The value that the caller then finds may be anybody's.
@@ -70,8 +70,8 @@ func sentClaimStaysInDoubt(s *harness.Simulation) {
 	h := hang.New(s)
 	h.OpenPatient(0)
 	ctx, key := context.Background(), h.HeldBy(0, 2, 1)[0]
-	h.Net.SetLink(h.Nodes[1].Host.Name(), h.Nodes[0].Host.Name(), sim.Link{Latency: 50 * time.Millisecond})
-	h.Net.SetLink(h.Nodes[0].Host.Name(), h.Nodes[2].Host.Name(), sim.Link{Latency: 20 * time.Millisecond})
+	h.Net.SetLink(h.Nodes[1].Host.Name(), h.Nodes[0].Host.Name(), simnet.Link{Latency: 50 * time.Millisecond})
+	h.Net.SetLink(h.Nodes[0].Host.Name(), h.Nodes[2].Host.Name(), simnet.Link{Latency: 20 * time.Millisecond})
 	h.Calls.Go(func() {
 		if err := h.Caches[1].Set(ctx, key, "mine", cluster.IfAbsent()); !errors.Is(err, cluster.ErrUnavailable) {
 			h.Errorf("the claim returns %v", err)
@@ -111,7 +111,7 @@ func TestSimOnlyAClaimReadsFirst(t *testing.T) {
 }
 
 func TestSimWritesWaitForAnOverdueOwner(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), writesWaitForAnOverdueOwner)
+	harness.Simulate(t, 1, simnet.LAN(), writesWaitForAnOverdueOwner)
 }
 
 // A member and a client count and touch keys, once the heartbeats of their owner are overdue. That owner is

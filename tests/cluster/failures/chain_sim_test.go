@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -33,7 +33,7 @@ func TestSimClearsOverBrokenLinks(t *testing.T) {
 	for name, links := range brokenLinks {
 		for _, after := range []time.Duration{0, 20 * time.Second} {
 			t.Run(fmt.Sprint(name, " after ", after), func(t *testing.T) {
-				harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) { clearOverBrokenLinks(s, links, after) })
+				harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) { clearOverBrokenLinks(s, links, after) })
 			})
 		}
 	}
@@ -53,7 +53,7 @@ func clearOverBrokenLinks(s *harness.Simulation, links string, after time.Durati
 	}
 	for link := range strings.FieldsSeq(links) {
 		from, to := link[0]-'1', link[1]-'1'
-		s.Net.Split(harness.HostsOf(nodes[from:from+1]), harness.HostsOf(nodes[to:to+1]), sim.BlackHole)
+		s.Net.Split(harness.HostsOf(nodes[from:from+1]), harness.HostsOf(nodes[to:to+1]), simnet.BlackHole)
 	}
 	time.Sleep(after)
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ func TestSimSplitClears(t *testing.T) {
 	slow.Long(t)
 	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
 		for _, b := range []int{0, 1} {
-			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near = -1
 				s.Change = harness.EachSideServes(harness.Backups(b))
 				nodes := s.Cluster(6)
@@ -39,7 +39,7 @@ func TestSimSplitClears(t *testing.T) {
 						must(nodes[0].C.Set(ctx, fmt.Sprint(what, i), []byte("before")))
 					}
 				}
-				s.Net.Split(harness.HostsOf(nodes[:3]), harness.HostsOf(nodes[3:]), sim.BlackHole)
+				s.Net.Split(harness.HostsOf(nodes[:3]), harness.HostsOf(nodes[3:]), simnet.BlackHole)
 				harness.WaitAgreed(t, harness.OnlyNodes(nodes[:3])...)
 				harness.WaitAgreed(t, harness.OnlyNodes(nodes[3:])...)
 				clears, other := nodes[seed%2*3+1].C, nodes[(1-seed%2)*3].C
@@ -75,7 +75,7 @@ func TestSimSplitClears(t *testing.T) {
 // A node crashes during its Clear, which has reached only one of the two others. Nothing that this
 // one stores afterwards is lost.
 func TestSimClearerCrashes(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(1)
 		nodes := s.Cluster(3)
 		a, b, c := nodes[0], nodes[1], nodes[2]
@@ -84,7 +84,7 @@ func TestSimClearerCrashes(t *testing.T) {
 		if err := a.Keep.Set(ctx, "first", []byte("v")); err != nil {
 			t.Fatal(err)
 		}
-		s.Net.Cut(a.Host.Name(), c.Host.Name(), sim.BlackHole)
+		s.Net.Cut(a.Host.Name(), c.Host.Name(), simnet.BlackHole)
 		go func() { _ = a.Keep.Clear(ctx) }() // ends with a
 		time.Sleep(20 * time.Millisecond)
 		var keys []string
@@ -113,7 +113,7 @@ func TestSimClearerCrashes(t *testing.T) {
 
 // The error of a Clear names the member that has not confirmed it.
 func TestSimClearNamesSilentMember(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.Settled()
 		nodes[1].Freeze()

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,13 +18,13 @@ import (
 // changes of members, and a stop of a process.
 func TestSimBrokenLink(t *testing.T) {
 	slow.Long(t)
-	for how, cut := range map[string]func(n *sim.Network, a, b string){
-		"dropped":         func(n *sim.Network, a, b string) { n.Split([]string{a}, []string{b}, sim.BlackHole) },
-		"refused":         func(n *sim.Network, a, b string) { n.Split([]string{a}, []string{b}, sim.Refuse) },
-		"refused one way": func(n *sim.Network, a, b string) { n.Cut(a, b, sim.Refuse) },
+	for how, cut := range map[string]func(n *simnet.Network, a, b string){
+		"dropped":         func(n *simnet.Network, a, b string) { n.Split([]string{a}, []string{b}, simnet.BlackHole) },
+		"refused":         func(n *simnet.Network, a, b string) { n.Split([]string{a}, []string{b}, simnet.Refuse) },
+		"refused one way": func(n *simnet.Network, a, b string) { n.Cut(a, b, simnet.Refuse) },
 	} {
 		t.Run(how, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Change = harness.Backups(1)
 				nodes := s.Cluster(3)
 				ctx := context.Background()
@@ -88,9 +88,9 @@ func TestSimBrokenLink(t *testing.T) {
 
 // A member's dials to a newcomer get no answer. A relay is there before a call times out.
 func TestSimBlockedNewcomer(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes, h := s.Cluster(3), s.Host()
-		s.Net.Split(harness.HostsOf(nodes[2:]), []string{h.Name()}, sim.BlackHole)
+		s.Net.Split(harness.HostsOf(nodes[2:]), []string{h.Name()}, simnet.BlackHole)
 		begin := time.Now()
 		s.JoinOn(h, "late")
 		s.Linked()
@@ -103,10 +103,10 @@ func TestSimBlockedNewcomer(t *testing.T) {
 // The first handshakes with a slow newcomer time out. Nobody searches for a relay: in a large
 // cluster these searches made the nodes slower still, until it fell apart.
 func TestSimSlowNewcomer(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes, h := s.Cluster(3), s.Host()
 		for _, other := range harness.HostsOf(nodes) {
-			s.Net.SetLink(h.Name(), other, sim.Link{Latency: 150 * time.Millisecond})
+			s.Net.SetLink(h.Name(), other, simnet.Link{Latency: 150 * time.Millisecond})
 		}
 		late := s.JoinOn(h, "late")
 		s.Linked()
@@ -153,7 +153,7 @@ func reads(s *harness.Simulation, keys map[*harness.SimNode][]string) time.Durat
 // A connection that has died silently is noticed and replaced, whether calls use it or not.
 func TestSimDeadConnections(t *testing.T) {
 	for _, idle := range []time.Duration{0, 10 * time.Second} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			s.Near = -1
 			nodes := s.Cluster(3)
 			keys := make(map[*harness.SimNode][]string)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -65,14 +65,14 @@ func (h hangWithData) start(s *harness.Simulation) (nodes []*harness.SimNode, ca
 	return nodes, caches
 }
 
-func (h hangWithData) test(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), h.run) }
+func (h hangWithData) test(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), h.run) }
 
 func (h hangWithData) run(s *harness.Simulation) {
 	nodes, caches := h.start(s)
 	survivors := len(nodes) - 1
 	read := readingSessions(s, nodes[:survivors], 1500)
 	for _, n := range nodes {
-		s.Net.SetUplink(n.Host.Name(), sim.Uplink{Bandwidth: 25e6 / 8, Queue: 20 * time.Millisecond})
+		s.Net.SetUplink(n.Host.Name(), simnet.Uplink{Bandwidth: 25e6 / 8, Queue: 20 * time.Millisecond})
 	}
 	begin := time.Now()
 	nodes[survivors].Freeze()
@@ -136,7 +136,7 @@ func (h hangWithData) run(s *harness.Simulation) {
 // The value needs the link for several times as long as the owner waits before it repeats a message.
 func TestSimLateValueIsSentOnce(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		owner := onSlowLinks(s, 4, 0)[0]
 		key := s.OwnedBy(owner, "c", 1)[0]
 		for i := range 3 { // each would wait behind the repetitions of the last

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A member refuses new connections of two others, and only one reaches it. It stays, and so do its near
 // copies: a write waits until they are revoked.
 func TestSimRefusedByTwo(t *testing.T) {
-	harness.Simulate(t, 52, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 52, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		nodes := s.Cluster(4)
 		s.Settled()
@@ -32,8 +32,8 @@ func TestSimRefusedByTwo(t *testing.T) {
 					t.Errorf("%s: %q, %v", key, v, err)
 				}
 			}
-			s.Net.Cut(nodes[2].Host.Name(), reader.Host.Name(), sim.Refuse) // its connection stays
-			s.Net.Cut(nodes[0].Host.Name(), reader.Host.Name(), sim.Refuse)
+			s.Net.Cut(nodes[2].Host.Name(), reader.Host.Name(), simnet.Refuse) // its connection stays
+			s.Net.Cut(nodes[0].Host.Name(), reader.Host.Name(), simnet.Refuse)
 			s.Net.ResetStreams(nodes[0].Host.Name(), reader.Host.Name())
 			time.Sleep(200 * time.Millisecond)
 		}
@@ -44,7 +44,7 @@ func TestSimRefusedByTwo(t *testing.T) {
 
 // The address may be the same too: the members notice that another process answers there.
 func TestSimRestartInPlace(t *testing.T) {
-	harness.Simulate(t, 11, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 11, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.Settled()
 		old := nodes[1]

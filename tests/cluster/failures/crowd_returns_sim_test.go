@@ -11,15 +11,15 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/members"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Each member tells the node that it had dropped it, which makes a new table and voids the handoffs that have begun.
 func TestSimReturnFromAPartitionDelaysHandoffs(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(smallCrowd)
 		s.Settled()
 		returning, rest := nodes[0], nodes[1:]
@@ -48,7 +48,7 @@ func TestSimReturnFromAPartitionDelaysHandoffs(t *testing.T) {
 // A refusal may come from a firewall. So it must not end the wait for a member until all others were asked for a relay.
 func TestSimRefusalEndsPatienceOnlyAfterARelaySearch(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Patience = time.Hour }
 		nodes := s.Cluster(smallCrowd)
 		s.Settled()
@@ -70,7 +70,7 @@ func TestSimRefusalEndsPatienceOnlyAfterARelaySearch(t *testing.T) {
 			s.T.Fatal("the paused member is not awaited")
 		}
 		before = requests()
-		s.Net.Split([]string{seeker.Host.Name()}, []string{paused.Host.Name()}, sim.Refuse)
+		s.Net.Split([]string{seeker.Host.Name()}, []string{paused.Host.Name()}, simnet.Refuse)
 		harness.Eventually(s.T, "the refusal ends the wait", func() bool { return !isAwaited() })
 		if count := requests() - before; count < len(relays) {
 			s.Errorf("the wait has ended after %d requests for a relay, want %d", count, len(relays))
@@ -81,7 +81,7 @@ func TestSimRefusalEndsPatienceOnlyAfterARelaySearch(t *testing.T) {
 // Another member's report can begin the wait between two dials. Real events seldom hit that moment, so the test injects them.
 func TestSimRefusalRespectsAWaitThatHasJustBegun(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(smallCrowd)
 		s.Settled()
 		seeker := node.Of(nodes[0]).Parts()

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A Delete repeats itself while the key's owner hangs, until the others have taken over. After
 // the owner goes on, no node has the value.
 func TestSimDeleteWhileTheOwnerHangs(t *testing.T) {
-	harness.Simulate(t, 71, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 71, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.RequestTimeout = 8 * time.Second }
 		ctx := context.Background()
 		nodes := s.Cluster(2)

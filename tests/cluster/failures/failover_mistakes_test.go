@@ -5,10 +5,10 @@ package failures
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfTheFailover(t *testing.T) {
@@ -23,6 +23,6 @@ func TestSimNeedsRulesOfTheFailover(t *testing.T) {
 		{"drops-without-ping", peerPortsWalled, "members were dropped"},
 	} {
 		mistakes.Make("members/" + c.mistake)
-		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, simnet.LAN(), c.run), c.violation)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -26,7 +26,7 @@ func TestSimFenceCallsWaitAfterPause(t *testing.T) {
 	slow.Test(t)
 	for _, pause := range []time.Duration{2100 * time.Millisecond, 10 * time.Second} {
 		harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
-			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near, s.Change = -1, fenceOfTwo
 				ctx, n := context.Background(), s.Cluster(3)[0]
 				c, cleared := openTexts(s.T, n, "patient"), openTexts(s.T, n, "cleared")
@@ -64,7 +64,7 @@ func TestSimFenceCallsWaitAfterPause(t *testing.T) {
 // If the process goes on in a partition, its writes do not succeed, and soon fail at once again.
 func TestSimFencePausedIntoPartition(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 9, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = fenceOfTwo
 		ctx, n := context.Background(), s.Cluster(3)[0]
 		c := openTexts(s.T, n, "patient")
@@ -84,7 +84,7 @@ func TestSimFencePausedIntoPartition(t *testing.T) {
 
 // Just after a pause, the node does not know yet whether it has a quorum. A Wait that ends then may have missed a change.
 func TestSimFenceWaitEndsAfterPause(t *testing.T) {
-	harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 9, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = fenceOfTwo
 		n := s.Cluster(3)[0]
 		c := openTexts(s.T, n, "patient")
@@ -109,7 +109,7 @@ func TestSimFenceWaitEndsAfterPause(t *testing.T) {
 
 // After a pause, CacheNames waits for the quorum. Without one, its list is not complete.
 func TestSimFenceCacheNamesAfterPause(t *testing.T) {
-	harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 9, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = fenceOfTwo
 		n := s.Cluster(3)[0]
 		afterPause := func() error {

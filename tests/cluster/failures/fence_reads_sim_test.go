@@ -8,22 +8,22 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A backup holds a key back while it is being written. Without the quorum, no read waits for the end of that.
 func TestSimFencedReadAwaitsNoWrite(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Fence = 3 }
 		nodes := s.Cluster(4)
 		s.Settled()
 		caches := harness.OpenEach(t, harness.OnlyNodes(nodes), "c", cluster.Options[string]{})
 		reader, owner := nodes[0], nodes[1]
 		keys := s.OwnedBy(owner, "c", 20) // the reader backs about a third of them up
-		s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[2:]), sim.BlackHole)
-		s.Net.SetLink(owner.Host.Name(), reader.Host.Name(), sim.Link{Latency: 30 * time.Millisecond})
-		s.Net.SetLink(reader.Host.Name(), owner.Host.Name(), sim.Link{Latency: 30 * time.Millisecond})
+		s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[2:]), simnet.BlackHole)
+		s.Net.SetLink(owner.Host.Name(), reader.Host.Name(), simnet.Link{Latency: 30 * time.Millisecond})
+		s.Net.SetLink(reader.Host.Name(), owner.Host.Name(), simnet.Link{Latency: 30 * time.Millisecond})
 		authority := node.Of(reader).Parts().Authority
 		for begin := time.Now(); !authority.FencedOff(); time.Sleep(time.Millisecond) {
 			if time.Since(begin) > 5*time.Second {

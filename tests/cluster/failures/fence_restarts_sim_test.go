@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -19,7 +19,7 @@ const fenceMargin = 5 * time.Second
 func fenceOfTwo(c *cluster.Config) { c.Fence = 2 }
 
 // startClient starts a client of all nodes on a host. The caller closes it.
-func startClient(s *harness.Simulation, h *sim.Host) *harness.SimNode {
+func startClient(s *harness.Simulation, h *simnet.Host) *harness.SimNode {
 	s.T.Helper()
 	n := s.StartOn(h, "client", s.Addrs(), func(c *cluster.Config) { c.Client, c.Fence = true, 0 })
 	harness.WaitActive(s.T, n.Node)
@@ -45,7 +45,7 @@ func TestSimFenceRestartsKeepDurations(t *testing.T) {
 	slow.Test(t)
 	for _, how := range []string{"leave", "kill"} {
 		t.Run(how, func(t *testing.T) {
-			harness.Simulate(t, 7, sim.LAN(), func(s *harness.Simulation) { restartsKeepDurations(s, how) })
+			harness.Simulate(t, 7, simnet.LAN(), func(s *harness.Simulation) { restartsKeepDurations(s, how) })
 		})
 	}
 }
@@ -90,7 +90,7 @@ func TestSimFenceFollowsClientsClock(t *testing.T) {
 	}
 }
 
-var distant = sim.Link{Latency: 10 * time.Millisecond}
+var distant = simnet.Link{Latency: 10 * time.Millisecond}
 
 func clientIsAhead(s *harness.Simulation, ahead time.Duration) {
 	s.Near, s.Change = -1, fenceOfTwo

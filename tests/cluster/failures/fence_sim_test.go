@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ import (
 func TestSimFenceDelaysNoWrite(t *testing.T) {
 	slow.Long(t)
 	for _, ahead := range []time.Duration{10 * time.Second, 0, time.Hour} {
-		for _, link := range []sim.Link{sim.LAN(), {Latency: 25 * time.Millisecond}} {
+		for _, link := range []simnet.Link{simnet.LAN(), {Latency: 25 * time.Millisecond}} {
 			harness.Simulate(t, 5, link, func(s *harness.Simulation) {
 				s.Near = -1
 				s.Change = func(c *cluster.Config) { c.Fence, c.Backups = 2, 1 }

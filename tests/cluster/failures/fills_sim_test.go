@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // shops are three nodes with package session. The first node is the one that fails.
@@ -24,7 +24,7 @@ type shops struct {
 
 func simulateShops(t *testing.T, change func(*cluster.Config), f func(s shops)) {
 	t.Helper()
-	harness.Simulate(t, 1, sim.LAN(), func(simulation *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(simulation *harness.Simulation) {
 		simulation.Quiet, simulation.Change = true, change
 		s := shops{Simulation: simulation, nodes: simulation.Cluster(3)}
 		for _, n := range s.nodes {
@@ -109,7 +109,9 @@ func TestSimFillWhoseAnswerIsLost(t *testing.T) {
 				return s.nodes[0].Where(session.DefaultName, token).Backups[0] == s.nodes[2].Name()
 			})]
 			s.want(1, token, "")
-			cut := func() { s.Net.SetLink(s.nodes[0].Host.Name(), s.nodes[1].Host.Name(), sim.Link{Cut: sim.BlackHole}) }
+			cut := func() {
+				s.Net.SetLink(s.nodes[0].Host.Name(), s.nodes[1].Host.Name(), simnet.Link{Cut: simnet.BlackHole})
+			}
 			observer.Store(&cut)
 			filled := make(chan error, 1)
 			go func() { filled <- s.store(1, token, "first") }() // ends with its call

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // walledConn loses all bytes in both directions once the wall is up.
@@ -33,7 +33,7 @@ func (c walledConn) Read(b []byte) (int, error) {
 	}
 }
 
-func TestSimFirewallDropsNobody(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), peerPortsWalled) }
+func TestSimFirewallDropsNobody(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), peerPortsWalled) }
 
 // peerPortsWalled silences all connections between two members, while gossip goes on. If they dropped each
 // other, both would serve alone, and a logout on one would not hold on the other.

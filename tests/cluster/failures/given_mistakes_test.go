@@ -5,10 +5,10 @@ package failures
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfRepeatedCalls(t *testing.T) {
@@ -26,6 +26,6 @@ func TestSimNeedsRulesOfRepeatedCalls(t *testing.T) {
 		{"node/writes-to-overdue-owner", writesWaitForAnOverdueOwner, "connection ended before the reply"},
 	} {
 		mistakes.Make(c.mistake)
-		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, simnet.LAN(), c.run), c.violation)
 	}
 }

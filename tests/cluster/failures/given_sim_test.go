@@ -9,15 +9,15 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // The model checker takes these rules of the node as given (TestGivenRulesAreNeeded in package protocol).
 
-func TestSimSetLosesItsAnswer(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), setLosesItsAnswer) }
-func TestSimAddLosesItsAnswer(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), addLosesItsAnswer) }
-func TestSimJoinerKnowsTags(t *testing.T)   { harness.Simulate(t, 1, sim.LAN(), joinerKnowsTags) }
+func TestSimSetLosesItsAnswer(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), setLosesItsAnswer) }
+func TestSimAddLosesItsAnswer(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), addLosesItsAnswer) }
+func TestSimJoinerKnowsTags(t *testing.T)   { harness.Simulate(t, 1, simnet.LAN(), joinerKnowsTags) }
 
 // A Set is read and overwritten before its caller has the answer. Its value must not come back.
 func setLosesItsAnswer(s *harness.Simulation) {
@@ -48,7 +48,7 @@ func afterLostAnswer(s *harness.Simulation, want int, first, second func(c *clus
 			s.Errorf("Get returns %d, %v, want %d", got, err, want)
 		}
 	}
-	s.Net.SetLink(nodes[0].Host.Name(), nodes[1].Host.Name(), sim.Link{Latency: 100 * time.Millisecond})
+	s.Net.SetLink(nodes[0].Host.Name(), nodes[1].Host.Name(), simnet.Link{Latency: 100 * time.Millisecond})
 	var calls sync.WaitGroup
 	var lost error
 	calls.Go(func() { lost = first(caches[1], key) })

@@ -13,9 +13,9 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -45,7 +45,7 @@ func TestSimReadsGoOnDuringAHandoff(t *testing.T) {
 	})
 }
 
-func (h slowHandoff) test(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), h.run) }
+func (h slowHandoff) test(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), h.run) }
 
 const movedKeys = 500
 
@@ -64,7 +64,7 @@ func (h slowHandoff) run(s *harness.Simulation) {
 	harness.WaitActive(s.T, client.Node)
 	reads := readsOf(s, []*harness.SimNode{nodes[0], nodes[1], client}, keys)
 	for _, n := range nodes {
-		s.Net.SetUplink(n.Host.Name(), sim.Uplink{Bandwidth: 16e6 / 8, Queue: 20 * time.Millisecond})
+		s.Net.SetUplink(n.Host.Name(), simnet.Uplink{Bandwidth: 16e6 / 8, Queue: 20 * time.Millisecond})
 	}
 	if h.from-h.to > 20 { // the takes of so many tables can fill a link for longer than a loader waits
 		delete(reads, "GetOrLoad")
@@ -143,7 +143,7 @@ func listingsWithZones(t *testing.T) {
 
 func listingsAfterHang(t *testing.T, h hangWithData) {
 	const users, sessionsOfEach = 200, 2
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := s.T.Context()
 		nodes, _ := h.start(s)
 		harness.FillCache(s.T, nodes[0].C, movedKeys)
@@ -156,7 +156,7 @@ func listingsAfterHang(t *testing.T, h hangWithData) {
 			s.T.Fatal(err)
 		}
 		for i, n := range nodes {
-			s.Net.SetUplink(n.Host.Name(), sim.Uplink{Bandwidth: 25e6 / 8, Queue: 20 * time.Millisecond})
+			s.Net.SetUplink(n.Host.Name(), simnet.Uplink{Bandwidth: 25e6 / 8, Queue: 20 * time.Millisecond})
 			parts := node.Of(n.Node).Parts()
 			for key := i; key < copiedValues && h.backups > 1; key += len(nodes) { // as if each had evicted other values
 				parts.Store.Drop(parts.Caches.Get("data").Ref(fmt.Sprint(key)), cache.OwnedOnly)
@@ -213,7 +213,7 @@ func listingsAfterHang(t *testing.T, h hangWithData) {
 // The caller is far from the giver, which therefore lists long after the new owner, and has freed further slots by then.
 func TestSimListingFindsKeysThatMove(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(0)
 		nodes := s.Cluster(2)
 		harness.FillCache(s.T, nodes[0].C, movedKeys)
@@ -221,7 +221,7 @@ func TestSimListingFindsKeysThatMove(t *testing.T) {
 		defer client.Close()
 		harness.WaitActive(s.T, client.Node)
 		s.MoveAway(nodes[1], 20*time.Millisecond)
-		s.Net.SetLink(client.Host.Name(), nodes[1].Host.Name(), sim.Link{Latency: 150 * time.Millisecond})
+		s.Net.SetLink(client.Host.Name(), nodes[1].Host.Name(), simnet.Link{Latency: 150 * time.Millisecond})
 		node.Of(nodes[1].Node).Parts().Steps.Advance(roster.Leaving)
 		offerCalls(20, 0, time.Second, func(int) error {
 			keys, next, err := client.C.KeysPage(s.T.Context(), 0, 2*movedKeys)
@@ -237,7 +237,7 @@ func TestSimListingFindsKeysThatMove(t *testing.T) {
 func TestSimNodeThatHasLeftAnswersNothing(t *testing.T) {
 	for slots, state := range map[string]roster.State{"active": roster.Active, "frozen": roster.Leaving} {
 		t.Run(slots, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				ctx, nodes := s.T.Context(), s.Cluster(3)
 				s.BackedUp(1)
 				key := s.OwnedBy(nodes[0], "c", 1)[0]

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -26,7 +26,7 @@ func onSlowLinks(s *harness.Simulation, megabits, fence int, changes ...func(*cl
 	s.BackedUp(1)
 	harness.BackupsRead(s.T, harness.OnlyNodes(nodes)...)
 	for _, n := range nodes {
-		s.Net.SetUplink(n.Host.Name(), sim.Uplink{Bandwidth: megabits * 1e6 / 8, Queue: 20 * time.Millisecond})
+		s.Net.SetUplink(n.Host.Name(), simnet.Uplink{Bandwidth: megabits * 1e6 / 8, Queue: 20 * time.Millisecond})
 	}
 	return nodes
 }
@@ -105,7 +105,7 @@ func readingSessions(s *harness.Simulation, nodes []*harness.SimNode, sessions i
 // One node writes more than its link carries in several quorum leases.
 func TestSimLargeValuesCostNoQuorum(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 25, 2)
 		read := readingSessions(s, nodes, 100)
 		var writes sync.WaitGroup
@@ -124,7 +124,7 @@ func TestSimLargeValuesCostNoQuorum(t *testing.T) {
 // The members that are left send each other a third of all entries. Calls for other slots go on meanwhile.
 func TestSimSmallCallsPassCopiesOfSlots(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 25, 0)
 		write := writingValues(s, nodes, 20_000)
 		for i := range 1500 {

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // More members die than there are backups. Nobody knows any longer what was deleted, so late Sets are
 // refused all the same.
 func TestSimLostDeletions(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		open := func(n *harness.SimNode) *cluster.Cache[string] {
 			return harness.Open(s.T, n.Node, "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
 		}

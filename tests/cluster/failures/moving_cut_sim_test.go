@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ func TestSimNoConfirmedDeleteReturnsWithItsBackup(t *testing.T) {
 	for _, fence := range []int{2, 0} {
 		confirmed := 0
 		for after := 1500 * time.Millisecond; after <= 2400*time.Millisecond; after += 300 * time.Millisecond {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) { confirmed += cutMovesToTheOwner(s, fence, after) })
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) { confirmed += cutMovesToTheOwner(s, fence, after) })
 		}
 		if confirmed == 0 {
 			t.Errorf("fence %d: no deletion was confirmed, so the story shows nothing", fence)

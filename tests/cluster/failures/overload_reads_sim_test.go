@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -50,7 +50,7 @@ func readingValues(s *harness.Simulation, owners, readers []*harness.SimNode, si
 func TestSimReadsThatFillTheLinks(t *testing.T) {
 	slow.Test(t)
 	for size, percentAfter := range map[int]int{20_000: 80, 250_000: 33} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			const seconds = 8
 			nodes := onSlowLinks(s, 20, 0, noNearCopies)
 			read, peak := readingValues(s, nodes, nodes, size, 0), 7_500_000/size
@@ -83,7 +83,7 @@ func TestSimReadsThatFillTheLinks(t *testing.T) {
 // The backup cannot send all values at once, and the owner never answers.
 func TestSimBusyBackupAnswersForAPausedOwner(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 20, 0, noNearCopies)
 		read := readingValues(s, nodes[:1], nodes[1:2], 100_000, 0)
 		nodes[0].Freeze()
@@ -96,7 +96,7 @@ func TestSimBusyBackupAnswersForAPausedOwner(t *testing.T) {
 
 func TestSimSmallCallsPassLoadedValues(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 20, 0)
 		load := func(context.Context, string) ([]byte, error) { return make([]byte, 100_000), nil }
 		c := harness.OpenEach(t, harness.OnlyNodes(nodes), "loaded", cluster.Options[[]byte]{Load: load})[0]
@@ -128,10 +128,10 @@ func TestSimSmallCallsPassLoadedValues(t *testing.T) {
 // Only the owner's link is slow. A single value trickles, and several are put off.
 func TestSimBackupAnswersForASlowOwner(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 30, 0, noNearCopies)
 		read := readingValues(s, nodes[:1], nodes[1:2], 1_000_000, 0)
-		s.Net.SetUplink(nodes[0].Host.Name(), sim.Uplink{Bandwidth: 7e6 / 8, Queue: 20 * time.Millisecond})
+		s.Net.SetUplink(nodes[0].Host.Name(), simnet.Uplink{Bandwidth: 7e6 / 8, Queue: 20 * time.Millisecond})
 		for i := range 8 {
 			if err := read(i); err != nil {
 				s.Errorf("read %d: %v", i, err)

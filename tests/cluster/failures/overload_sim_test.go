@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -25,7 +25,7 @@ func writingValues(s *harness.Simulation, nodes []*harness.SimNode, size int) fu
 // The writes fill two thirds of the links, and go on during a short pause and after it.
 func TestSimBusyLinksRecoverFromAPause(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const pauseAt, pause = time.Second, 900 * time.Millisecond
 		nodes := onSlowLinks(s, 20, 0)
 		time.AfterFunc(pauseAt, nodes[1].Freeze)
@@ -42,7 +42,7 @@ func TestSimBusyLinksRecoverFromAPause(t *testing.T) {
 func TestSimTwiceTheLoadThatLinksCarry(t *testing.T) {
 	slow.Test(t)
 	for _, load := range []struct{ size, peak int }{{10_000, 450}, {50_000, 90}, {250_000, 18}} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			const seconds = 4
 			nodes := onSlowLinks(s, 20, 0)
 			write := writingValues(s, nodes, load.size)
@@ -70,10 +70,10 @@ func TestSimTwiceTheLoadThatLinksCarry(t *testing.T) {
 // The caller's own link is fast, so only the owners see the backlog.
 func TestSimOwnerRefusesWhatItCannotBackUp(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const peak, seconds = 50, 4
 		nodes := onSlowLinks(s, 20, 0)
-		s.Net.SetUplink(nodes[0].Host.Name(), sim.Uplink{Bandwidth: 125e6})
+		s.Net.SetUplink(nodes[0].Host.Name(), simnet.Uplink{Bandwidth: 125e6})
 		keys := s.OwnedBy(nodes[1], "c", 2*peak*2*seconds)
 		var refused sync.Map
 		writes := offerCalls(2*peak, 3*time.Second, seconds*time.Second, func(i int) error {
@@ -127,7 +127,7 @@ func (c lateConn) Read(b []byte) (int, error) {
 func TestSimSlowNodesRefuseNothing(t *testing.T) {
 	slow.Test(t)
 	for _, size := range []int{10_000, 100_000} {
-		harness.Simulate(t, 1, sim.Link{}, func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.Link{}, func(s *harness.Simulation) {
 			var turn atomic.Int64
 			s.Change = func(c *cluster.Config) {
 				c.Backups, c.Memory = 1, 256<<20
@@ -153,7 +153,7 @@ func TestSimSlowNodesRefuseNothing(t *testing.T) {
 // The burst takes a third of the time that its writes have.
 func TestSimSetWithLittleTimeWaitsForRoom(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const timeout = 250 * time.Millisecond
 		nodes := onSlowLinks(s, 100, 0)
 		keys := remoteKeys(s, nodes[1], nodes[0], "c", 50)

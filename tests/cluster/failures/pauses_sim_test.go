@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -53,7 +53,7 @@ func TestSimPausesDropNobody(t *testing.T) {
 		"the largest applies":   {of: 1, lasts: 7400 * ms, runs: 3 * s, settings: []time.Duration{s, 0, cluster.MaxFailover}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				for i := range 3 {
 					s.JoinWith(s.Host(), fmt.Sprint("n", i), func(c *cluster.Config) {
 						if p.settings != nil {
@@ -87,7 +87,7 @@ func TestSimPausesDropNobody(t *testing.T) {
 
 // A node that wakes waits long for silent members only if nobody has stayed awake. Until then it holds up all takes.
 func TestSimPauseDuringAHang(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.BackedUp(1)
 		key := s.OwnedBy(nodes[1], "written", 1)[0]
@@ -108,7 +108,7 @@ func TestSimPauseDuringAHang(t *testing.T) {
 // The pause outlasts the connection, but not the Failover.
 func TestSimWritesWaitOnlyForThePause(t *testing.T) {
 	for pause := 2500 * time.Millisecond; pause < 5*time.Second; pause += 400 * time.Millisecond {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			s.Change = func(c *cluster.Config) { c.Failover = 10 * time.Second }
 			nodes := s.Cluster(3)
 			s.BackedUp(1)
@@ -127,7 +127,7 @@ func TestSimWritesWaitOnlyForThePause(t *testing.T) {
 
 // A node that wakes cannot confirm the Clear that it had begun, although that has time left.
 func TestSimRefusalNamesThePause(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		n := s.Cluster(3)[0]
 		s.BackedUp(1)
 		c := openPatient(s, n, "cleared")
@@ -145,7 +145,7 @@ func TestSimRefusalNamesThePause(t *testing.T) {
 
 // The node runs on time, but the answers to its pings come too late to count, as on a starved machine.
 func TestSimRefusalNamesTheSlowMembers(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.BackedUp(1)
 		n := nodes[0]

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -25,7 +25,7 @@ func relayRequests(nodes []*harness.SimNode) (count int) {
 func TestSimCrashTakesFewRelayRequests(t *testing.T) {
 	slow.Test(t)
 	const mostRounds = 5
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(cmp.Or(*harness.Nodes, smallCrowd))
 		s.Settled()
 		rest := nodes[1:]
@@ -43,17 +43,17 @@ func TestSimCrashTakesFewRelayRequests(t *testing.T) {
 // The others find the only relay as soon as it lists the member, and do not wait for their next regular search.
 func TestSimDroppedMemberReturnsOverOneRelay(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), returnOverOneRelay)
+	harness.Simulate(t, 1, simnet.LAN(), returnOverOneRelay)
 }
 
 func returnOverOneRelay(s *harness.Simulation) {
 	nodes := s.Cluster(smallCrowd)
 	s.Settled()
 	hosts := harness.HostsOf(nodes)
-	s.Net.Split(hosts[:1], hosts[1:], sim.Refuse)
+	s.Net.Split(hosts[:1], hosts[1:], simnet.Refuse)
 	s.Apart(nodes[1:])
-	s.Net.SetLink(hosts[0], hosts[1], sim.LAN())
-	s.Net.SetLink(hosts[1], hosts[0], sim.LAN())
+	s.Net.SetLink(hosts[0], hosts[1], simnet.LAN())
+	s.Net.SetLink(hosts[1], hosts[0], simnet.LAN())
 	began := time.Now()
 	s.Agreed()
 	if took := time.Since(began); took > 3*time.Second {

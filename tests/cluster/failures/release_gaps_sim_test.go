@@ -10,14 +10,14 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // withEmptiedExtras stores locks that only two new replicas hold, and then fills the old ones, which empties their extra backups.
 func withEmptiedExtras(t *testing.T, story func(r release, fresh []*harness.SimNode, locks *cluster.Cache[string], keys []string)) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		s.Change = func(c *cluster.Config) { c.Memory = 5 << 20 }
 		r := oldCluster(s, 3)
@@ -82,7 +82,7 @@ func TestSimLossBesideEmptiedExtraBackupsIsCounted(t *testing.T) {
 // Only the first replica is old when the deploy begins.
 func TestSimDeployAfterAStaggeredStartSparesTheFirst(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		r := release{s, s.Cluster(1)}
 		time.Sleep(20 * time.Second)
 		later := r.add(5)

@@ -9,14 +9,14 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimEndOfExtraBackupsEvictsNoSession(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), extrasEndOnAFullNode)
+	harness.Simulate(t, 1, simnet.LAN(), extrasEndOnAFullNode)
 }
 
 // The old replica's reserve holds its own share of the sessions, but not the extra backups too.

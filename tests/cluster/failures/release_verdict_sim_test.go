@@ -8,14 +8,14 @@ import (
 
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimHealthyDeployRaisesNoAlarm(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 7, sim.LAN(), healthyDeploy)
+	harness.Simulate(t, 7, simnet.LAN(), healthyDeploy)
 }
 
 // The deploy is so slow that the first minute of two new replicas ends while an old one has extra backups.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ func takesSentBy(nodes []*harness.SimNode) (sum int) {
 func TestSimReturnsOfACrowdShareOneHandoff(t *testing.T) {
 	slow.Test(t)
 	const members, paused, entries = 12, 3, 100
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(members)
 		s.Fill(entries)
 		s.BackedUp(1)

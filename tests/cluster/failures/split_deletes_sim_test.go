@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,11 +18,11 @@ import (
 func TestSimSplitWritesAtTheSameTime(t *testing.T) {
 	slow.Long(t)
 	const keys = 100
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.EachSideServes(harness.Backups(1))
 		nodes := s.Cluster(4)
 		s.Settled()
-		s.Net.Split(harness.HostsOf(nodes[:2]), harness.HostsOf(nodes[2:]), sim.BlackHole)
+		s.Net.Split(harness.HostsOf(nodes[:2]), harness.HostsOf(nodes[2:]), simnet.BlackHole)
 		s.Apart(nodes[:2], nodes[2:])
 		var wg sync.WaitGroup
 		for i := range keys {
@@ -68,7 +68,7 @@ func TestSimSplitDeletesWhatWasKnown(t *testing.T) {
 }
 
 func deletesWhatWasKnown(t *testing.T, read bool) {
-	harness.Simulate(t, 2, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 2, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.Backups(0), -1
 		nodes, ctx := s.Cluster(4), context.Background()
 		s.Settled()
@@ -90,7 +90,7 @@ func deletesWhatWasKnown(t *testing.T, read bool) {
 				t.Fatal(err)
 			}
 		}
-		s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(others), sim.BlackHole)
+		s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(others), simnet.BlackHole)
 		s.Apart(others)
 		for i, key := range keys {
 			if err := others[i%3].C.Delete(ctx, key); err != nil {
@@ -114,7 +114,7 @@ func deletesWhatWasKnown(t *testing.T, read bool) {
 func deletedApart(t *testing.T, then func(s *harness.Simulation, a, b []*harness.SimNode) (keys []string)) {
 	t.Helper()
 	slow.Long(t)
-	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.EachSideServes(harness.Backups(0)), -1
 		nodes, ctx := s.Cluster(4), context.Background()
 		s.Settled()
@@ -124,7 +124,7 @@ func deletedApart(t *testing.T, then func(s *harness.Simulation, a, b []*harness
 			}
 		}
 		a, b := nodes[:2], nodes[2:]
-		s.Net.Split(harness.HostsOf(a), harness.HostsOf(b), sim.BlackHole)
+		s.Net.Split(harness.HostsOf(a), harness.HostsOf(b), simnet.BlackHole)
 		s.Apart(a, b)
 		keys := then(s, a, b)
 		s.Net.Heal()
@@ -183,7 +183,7 @@ func TestSimSplitDeletedAndSetAgain(t *testing.T) {
 func TestSimSplitJoinerRemembers(t *testing.T) {
 	deletedApart(t, func(s *harness.Simulation, a, b []*harness.SimNode) (keys []string) {
 		h := s.Host()
-		s.Net.Split([]string{h.Name()}, harness.HostsOf(a), sim.BlackHole)
+		s.Net.Split([]string{h.Name()}, harness.HostsOf(a), simnet.BlackHole)
 		d := s.StartOn(h, "joiner", []string{b[0].GossipAddr()}, s.Change)
 		s.Use(d)
 		s.Apart(append([]*harness.SimNode{d}, b...))

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // laptop starts a node whose machine can be suspended. suspend returns at the node's first beat after the suspension.
@@ -28,7 +28,7 @@ func laptop(s *harness.Simulation) (n *harness.SimNode, suspend func(meanwhile f
 }
 
 func TestSimValuesExpireDuringASuspension(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		n, suspend := laptop(s)
 		ctx := s.T.Context()
 		for key, ttl := range map[string]time.Duration{"brief": 10 * time.Second, "lasting": time.Minute} {
@@ -48,7 +48,7 @@ func TestSimValuesExpireDuringASuspension(t *testing.T) {
 
 // The machine has no network yet when it resumes, so no member can tell it what it has missed.
 func TestSimDeletionsDuringASuspension(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		others := s.Cluster(2)
 		n, suspend := laptop(s)
 		s.Settled()

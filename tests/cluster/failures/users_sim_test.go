@@ -12,10 +12,10 @@ import (
 	"github.com/alexedwards/scs/v2"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -135,7 +135,7 @@ func (a *accounts) round(r *rand.Rand, user string, number int) {
 func TestSimEndOtherSessionsWhileMembersChange(t *testing.T) {
 	slow.Test(t)
 	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
-		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 			a := newAccounts(s, s.Cluster(2))
 			ctx, stop := context.WithCancel(context.Background())
 			var users sync.WaitGroup // they end with ctx
@@ -172,7 +172,7 @@ func TestSimEndOtherSessionsWhileMembersChange(t *testing.T) {
 
 // The Set that follows a miss outlasts a replica that hangs, like any other.
 func TestSimFillWhileAReplicaHangs(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes, ctx := s.Cluster(3), context.Background()
 		s.BackedUp(1)
 		c, err := session.New(nodes[0].Node, session.Options{})
@@ -193,7 +193,7 @@ func TestSimFillWhileAReplicaHangs(t *testing.T) {
 
 // Like a logout, one call outlasts a replica that hangs.
 func TestSimEndSessionsWhileAReplicaHangs(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.BackedUp(1)
 		a, tokens := newAccounts(s, nodes), s.OwnedBy(nodes[2], "scs", 2)
@@ -215,7 +215,7 @@ func TestSimEndSessionsWhileAReplicaHangs(t *testing.T) {
 // A request has missed a session, and stores it at any moment around the call that ends it. Another one
 // has missed the session that stays, which a third has stored meanwhile.
 func TestSimEndOtherSessionsBesideFills(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		var all []*session.Cluster
 		for _, n := range s.Cluster(2) {

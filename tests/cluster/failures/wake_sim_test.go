@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -19,7 +19,7 @@ import (
 func TestSimFrozenNoticesLate(t *testing.T) {
 	slow.Test(t)
 	const count = 100
-	harness.Simulate(t, 48, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 48, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		nodes := s.Cluster(5)
 		s.Settled()
@@ -59,7 +59,7 @@ func TestSimFrozenNoticesLate(t *testing.T) {
 // A node that goes on after 10 seconds cannot find out what it missed yet, since one of the others is
 // frozen. Until it can, the rest goes on serving the keys that it had owned.
 func TestSimFrozenNodeIsNotMissed(t *testing.T) {
-	harness.Simulate(t, 49, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 49, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		s.Near = -1
 		nodes := s.Cluster(5)
@@ -103,7 +103,7 @@ func TestSimFrozenAlone(t *testing.T) {
 
 func frozenAlone(t *testing.T, noticesLater time.Duration) {
 	const count = 100
-	harness.Simulate(t, 47, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 47, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		s.Change = harness.EachSideServes(nil)
 		nodes := s.Cluster(2)

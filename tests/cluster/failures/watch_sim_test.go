@@ -10,16 +10,16 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A client repeats a block after a conflict. So EXEC must not report one for a write that was made, whenever the
 // owner's answer is lost.
 func TestSimWatchReportsNoLostAnswerAsAConflict(t *testing.T) {
 	const latency = 10 * time.Millisecond
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
 		nodes := s.Cluster(3)
 		s.BackedUp(1)
@@ -42,7 +42,7 @@ func TestSimWatchReportsNoLostAnswerAsAConflict(t *testing.T) {
 			return reply
 		}
 		do("AUTH", "password")
-		s.Net.SetLink(owner.Host.Name(), n.Host.Name(), sim.Link{Latency: latency})
+		s.Net.SetLink(owner.Host.Name(), n.Host.Name(), simnet.Link{Latency: latency})
 
 		var lostAnswers [2]int // for a key without a value, and with one
 		for i, key := range s.OwnedBy(owner, "redis-0", 20) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -38,7 +38,7 @@ func TestSimLogOfALostZone(t *testing.T) {
 		zones    string // of n1, n2 and so on; the last two crash
 		warnings int
 	}{{"abb", 0}, {"abc", 1}, {"aaa", 1}} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			var log harness.NodeLog
 			s.Change = func(cfg *cluster.Config) {
 				if cfg.Zone = string(c.zones[cfg.Name[1]-'1']); cfg.Name == "n1" {
@@ -60,7 +60,7 @@ func TestSimLogOfALostZone(t *testing.T) {
 // Nodes get their zones in a rolling restart. It loses nothing, and at its end a zone may fail.
 func TestSimZonesArriveOneByOne(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const entries = 500
 		s.Cluster(5)
 		s.Fill(entries)
@@ -90,7 +90,7 @@ func TestSimZonesArriveOneByOne(t *testing.T) {
 // With zones, the next owner of a slot is often not its backup. A Set outlasts a paused owner all the same.
 func TestSimSetsOutlastAPauseInZones(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = threeZones
 		nodes := s.Cluster(6)
 		c := harness.Patient(harness.Open(t, nodes[1].Node, "sessions", cluster.Options[string]{}), 8*time.Second)

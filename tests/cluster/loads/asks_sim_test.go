@@ -9,8 +9,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -52,7 +52,7 @@ func TestSimPatientAskWaitsForASlowFunction(t *testing.T) {
 		{"paused", 5 * time.Second, cluster.DefaultRequestTimeout, true, cluster.ErrUnavailable},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				nodes := s.Cluster(3)
 				s.Settled()
 				time.Sleep(time.Second) // a member that was never heard is not overdue

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -54,7 +54,7 @@ func (g *gallery) load(_ context.Context, key string) ([]byte, error) {
 
 func (g *gallery) narrow(megabits int, nodes ...*harness.SimNode) {
 	for _, n := range nodes {
-		g.Net.SetUplink(n.Host.Name(), sim.Uplink{Bandwidth: megabits * 1e6 / 8, Queue: 20 * time.Millisecond})
+		g.Net.SetUplink(n.Host.Name(), simnet.Uplink{Bandwidth: megabits * 1e6 / 8, Queue: 20 * time.Millisecond})
 	}
 }
 
@@ -161,7 +161,7 @@ func TestSimBurstLoadsEachValueOnce(t *testing.T) {
 			if c.isSlow {
 				slow.Test(t)
 			}
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				g := newGallery(s, c.size, 100*time.Millisecond)
 				g.narrow(c.megabits, g.nodes...)
 				g.loginsBeside(func() {
@@ -197,7 +197,7 @@ func TestSimReaderWaitsAsLongAsALoadIsWorth(t *testing.T) {
 		{"a deadline, and a query that the reader has never run", 100 * time.Millisecond, 2 * time.Second, false, 500 * time.Millisecond, count},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				g := newGallery(s, size, c.takes)
 				page := g.keysAwayFrom(g.nodes[1], g.nodes[0], count)
 				withGet(g, g.images[0], page)
@@ -231,14 +231,14 @@ func TestSimReaderGivesUpOnASilentOwner(t *testing.T) {
 		costly time.Duration // how long such a query waits
 	}{
 		{"starved", func(g *gallery, owner, reader string) {
-			g.Net.SetLink(owner, reader, sim.Link{Latency: 400 * time.Millisecond})
+			g.Net.SetLink(owner, reader, simnet.Link{Latency: 400 * time.Millisecond})
 		}, 850 * time.Millisecond},
-		{"requests are lost", func(g *gallery, owner, reader string) { g.Net.Cut(reader, owner, sim.BlackHole) }, untilDropped},
-		{"answers are lost", func(g *gallery, owner, reader string) { g.Net.Cut(owner, reader, sim.BlackHole) }, untilOverdue},
+		{"requests are lost", func(g *gallery, owner, reader string) { g.Net.Cut(reader, owner, simnet.BlackHole) }, untilDropped},
+		{"answers are lost", func(g *gallery, owner, reader string) { g.Net.Cut(owner, reader, simnet.BlackHole) }, untilOverdue},
 	} {
 		for takes, waits := range map[time.Duration]time.Duration{time.Millisecond: ownerTimeout, 100 * time.Millisecond: fault.costly} {
 			t.Run(fmt.Sprint(fault.name, " ", takes), func(t *testing.T) {
-				harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 					g := newGallery(s, 100_000, takes)
 					keys := g.keysAwayFrom(g.nodes[1], g.nodes[0], 6)
 					withGet(g, g.images[1], keys[:3])
@@ -266,7 +266,7 @@ func TestSimReaderWaitsUntilTheOwnerIsOverdue(t *testing.T) {
 		{"a long pause", 1200 * time.Millisecond, untilOverdue, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				g := newGallery(s, 1000, 100*time.Millisecond)
 				owner, reader, other := g.nodes[0], g.nodes[1], g.nodes[2]
 				page := g.keysAwayFrom(reader, owner, 1)
@@ -293,7 +293,7 @@ func TestSimReaderWaitsUntilTheOwnerIsOverdue(t *testing.T) {
 // The owner has the values and sends them as fast as it can. It needs no backup for that.
 func TestSimReaderWaitsForABusyOwnerWhoseBackupIsOverdue(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 1_000_000, 100*time.Millisecond)
 		owner, reader, backup := g.nodes[0], g.nodes[1], g.nodes[2]
 		page := g.keysAwayFrom(reader, owner, 30)
@@ -316,7 +316,7 @@ func TestSimHurriedReaderLeavesAPatientOne(t *testing.T) {
 	slow.NotShort(t)
 	for _, deadline := range []time.Duration{time.Second, 750 * time.Millisecond} {
 		t.Run(deadline.String(), func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				g := newGallery(s, 2_000_000, 100*time.Millisecond)
 				key := g.keysAwayFrom(g.nodes[1], g.nodes[0], 1)[0]
 				withGet(g, g.images[1], []string{"another"})
@@ -339,7 +339,7 @@ func TestSimHurriedReaderLeavesAPatientOne(t *testing.T) {
 // A GetMany gets leases for its new keys at once, and runs its loader only when the slow values have arrived.
 func TestSimGetManyKeepsItsLeasesWhileItWaits(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 500_000, 100*time.Millisecond)
 		stored := g.keysAwayFrom(g.nodes[1], g.nodes[0], 5)
 		withGet(g, g.images[0], stored)
@@ -359,7 +359,7 @@ func TestSimGetManyKeepsItsLeasesWhileItWaits(t *testing.T) {
 // A paused backup lets large values fill all the room that the owner has for writes.
 func TestSimLargeSetsLeaveRoom(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 1000, time.Millisecond)
 		owner, paused := g.nodes[0], g.nodes[2]
 		keys := g.keysAwayFrom(g.nodes[1], owner, 12)
@@ -385,7 +385,7 @@ func TestSimLargeSetsLeaveRoom(t *testing.T) {
 // Large values for a paused backup fill the owner's room, so it refuses a result. The caller has no time to try again.
 func TestSimRefusedResultLeavesItsCallerInTime(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 20_000, time.Millisecond)
 		owner, paused := g.nodes[0], g.nodes[2]
 		keys := g.keysAwayFrom(g.nodes[1], owner, 8)
@@ -412,10 +412,10 @@ func TestSimRefusedResultLeavesItsCallerInTime(t *testing.T) {
 func TestSimResultWaitsAsLongAsItsLoadIsWorth(t *testing.T) {
 	slow.NotShort(t)
 	for takes, waits := range map[time.Duration]time.Duration{4 * time.Millisecond: ownerTimeout, 100 * time.Millisecond: untilDropped} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			g := newGallery(s, 20_000, takes)
 			keys := g.keysAwayFrom(g.nodes[1], g.nodes[0], 1)
-			time.AfterFunc(takes/2, func() { g.Net.Cut(g.nodes[1].Host.Name(), g.nodes[0].Host.Name(), sim.BlackHole) })
+			time.AfterFunc(takes/2, func() { g.Net.Cut(g.nodes[1].Host.Name(), g.nodes[0].Host.Name(), simnet.BlackHole) })
 			begun := time.Now()
 			withGet(g, g.images[1], keys)
 			if took := time.Since(begun); took > takes+waits+harness.Slack {
@@ -428,7 +428,7 @@ func TestSimResultWaitsAsLongAsItsLoadIsWorth(t *testing.T) {
 // The load takes most of the second reader's time, and is far slower than the last one.
 func TestSimHurriedReaderWaitsForASlowLoader(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 1000, 10*time.Millisecond)
 		key := g.keysAwayFrom(g.nodes[1], g.nodes[0], 1)[0]
 		withGet(g, g.images[1], []string{"another"})

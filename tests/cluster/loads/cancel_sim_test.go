@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -37,7 +37,7 @@ func cancelledAfter(d time.Duration) context.Context {
 // Callers give up at each moment of their request, on the key's owner and on other nodes.
 func TestSimAbandonedReadCostsOthersNothing(t *testing.T) {
 	const queryTakes = 40 * time.Millisecond
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var queries atomic.Int64
 		load := func(context.Context, string) (int, error) {
 			queries.Add(1)
@@ -76,13 +76,13 @@ func TestSimAbandonedReadCostsOthersNothing(t *testing.T) {
 // The backup has just answered before the owner did, and then a reader gives up while its lease is on the way.
 func TestSimSlowOwnerGetsItsLeaseBack(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const latency = 50 * time.Millisecond
 		g := newGallery(s, 1000, time.Millisecond)
 		owner, reader := g.nodes[0], g.nodes[1]
 		keys := g.keysAwayFrom(reader, owner, 2)
 		withGet(g, g.images[1], keys[:1])
-		s.Net.SetLink(reader.Host.Name(), owner.Host.Name(), sim.Link{Latency: latency})
+		s.Net.SetLink(reader.Host.Name(), owner.Host.Name(), simnet.Link{Latency: latency})
 		withGet(g, g.images[1], keys[:1])
 		ctx, cancel := context.WithCancel(context.Background())
 		time.AfterFunc(time.Millisecond, cancel)

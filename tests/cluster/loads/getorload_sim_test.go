@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -50,7 +50,7 @@ func (c *clockCache) ageWithin(timeout time.Duration, key string) (time.Duration
 // A hurried caller always comes just before a patient one.
 func TestSimHurriedCallersPauseNoRefresh(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 30*time.Millisecond)
 		for end := after(4 * fresh); time.Now().Before(end); time.Sleep(time.Second / 2) {
 			if age, err := c.ageWithin(time.Second, "row"); err != nil || age > fresh+time.Second {
@@ -71,7 +71,7 @@ func TestSimHurriedCallersPauseNoRefresh(t *testing.T) {
 
 func TestSimHungSourcePausesRefreshes(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 30*time.Millisecond)
 		_, _ = c.ageWithin(time.Second, "row")
 		c.takes.Store(int64(time.Hour))
@@ -87,7 +87,7 @@ func TestSimHungSourcePausesRefreshes(t *testing.T) {
 // After one slow query, all callers seem to have too little time.
 func TestSimRefreshesResumeAfterASlowQuery(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 3*time.Second)
 		_, _ = c.ageWithin(time.Minute, "row")
 		c.takes.Store(int64(10 * time.Millisecond))
@@ -102,7 +102,7 @@ func TestSimRefreshesResumeAfterASlowQuery(t *testing.T) {
 
 func TestSimPageOfDueRowsMeetsItsDeadline(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 20*time.Millisecond)
 		showPage := func(timeout time.Duration) (oldest time.Duration) {
 			ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -131,7 +131,7 @@ func TestSimPageOfDueRowsMeetsItsDeadline(t *testing.T) {
 // The inner reads use the context of the request, so they compete with the outer functions for the same places.
 func TestSimNestedFunctionsRecoverFromAStall(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		db := &source{Simulation: s, pool: make(chan struct{}, connections), reported: make(map[string]bool)}
 		c := harness.Open(t, s.Cluster(1)[0].Node, "rows", cluster.Options[int]{})
 		db.stall(3 * time.Second)

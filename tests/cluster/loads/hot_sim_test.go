@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -74,7 +74,7 @@ func (h *hotKey) read(c *cluster.Cache[int]) {
 
 func TestSimFunctionEndsBeforeItsCallHasAValue(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		h := hotKey{deadline: func() time.Duration { return between(300*time.Millisecond, 500*time.Millisecond) }}
 		h.query = func() time.Duration {
 			if rand.N(4) == 0 {
@@ -91,7 +91,7 @@ func TestSimFunctionEndsBeforeItsCallHasAValue(t *testing.T) {
 
 func TestSimHurriedReadersShareOneQueryForADelete(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		h := hotKey{
 			deadline: func() time.Duration { return 200 * time.Millisecond },
 			query:    func() time.Duration { return between(time.Millisecond, 150*time.Millisecond) },
@@ -106,7 +106,7 @@ func TestSimHurriedReadersShareOneQueryForADelete(t *testing.T) {
 // The 16 values need 0.56 s on the link, which is more than a quarter of the caller's time.
 func TestSimGetManyWaitsForStoredValues(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 43_750, 100*time.Millisecond)
 		page := g.keysAwayFrom(g.nodes[1], g.nodes[0], 16)
 		withGet(g, g.images[0], page)
@@ -133,7 +133,7 @@ func TestSimGetManyWaitsForStoredValues(t *testing.T) {
 // saturated for a moment, as replicas are that share a few processors.
 func TestSimNewClusterLoadsEachValueOnce(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const count = 120
 		s.Near = cluster.DefaultNearTTL
 		s.Change = func(c *cluster.Config) { c.Memory = cluster.DefaultMemory }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -33,7 +33,7 @@ type shop struct {
 
 func inShop(t *testing.T, kind string, play func(s *shop)) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(simulation *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(simulation *harness.Simulation) {
 		s := &shop{Simulation: simulation}
 		s.Change = harness.LogTo(&s.log)
 		nodes := s.Cluster(2)
@@ -197,7 +197,7 @@ func TestSimTryEndsBeforeItsCall(t *testing.T) {
 
 func TestSimValueThatEndsSoonGetsNoTry(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const life, takes = 70 * time.Second, 600 * time.Millisecond
 		o := cluster.Options[time.Time]{Fresh: fresh, TTLOf: func(string, time.Time) time.Duration { return life }}
 		alone := &shop{Simulation: s, rows: harness.Open(s.T, s.Cluster(1)[0].Node, "rows", o)}
@@ -233,7 +233,7 @@ type (
 // The stored value lacks a field, so the hit queries.
 func TestSimReloadEndsBeforeItsCall(t *testing.T) {
 	slow.NotShort(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		old := harness.Open(s.T, nodes[0].Node, "rows", cluster.Options[oldRow]{})
 		next := harness.Open(s.T, nodes[1].Node, "rows", cluster.Options[newRow]{})

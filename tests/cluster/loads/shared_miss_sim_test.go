@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Once a tag is invalidated, the owner does not name the running load to readers that begin to wait. All unnamed loads
 // of a key look alike, so a node must not remember the miss of one for the readers of the next.
 func TestSimWaitersShareNoMissOfAnEarlierLoad(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		o := cluster.Options[string]{Tags: func(string, string) []string { return nil }}
 		caches := harness.OpenEach(s.T, harness.OnlyNodes(s.Cluster(3)), "rows", o)
 		s.Settled()

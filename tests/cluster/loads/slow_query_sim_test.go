@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // After one slow query, all callers seem to have too little time. The first try, after a minute, shows that they have enough.
 func TestSimOneQuickQueryOutweighsASlowOne(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const fresh, every = 2 * time.Second, time.Second / 2
 		c := &clockCache{Cache: harness.Open(s.T, s.Cluster(2)[0].Node, "rows", cluster.Options[time.Time]{Fresh: fresh, TTL: time.Hour})}
 		c.takes.Store(int64(3 * time.Second))
@@ -34,7 +34,7 @@ func TestSimOneQuickQueryOutweighsASlowOne(t *testing.T) {
 
 // A query that fails at once does not show how long a successful one takes.
 func TestSimQuickFailureLeavesCallersHurried(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 3*time.Second)
 		_, _ = c.ageWithin(time.Minute, "row")
 		time.Sleep(time.Minute + time.Second)

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -68,7 +68,7 @@ func eachKind(t *testing.T, seed uint64, f func(*source, kind)) {
 	slow.NotShort(t)
 	for _, k := range []kind{localKind, sharedKind, markedKind} {
 		t.Run(string(k), func(t *testing.T) {
-			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 				f(&source{
 					Simulation: s, pool: make(chan struct{}, connections), reported: make(map[string]bool),
 					rows: make(map[string]int), removed: make(map[string]int), running: make(map[string]int),

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Close does not wait for timeouts, even if other members do not answer. A goroutine that it
@@ -17,7 +17,7 @@ func TestSimCloseTakesNoTime(t *testing.T) {
 		false: 20 * time.Millisecond,
 		true:  300 * time.Millisecond, // what is written last is given 200 ms to arrive
 	} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			nodes := s.Cluster(3)
 			if silent {
 				s.Isolate(nodes[0])
@@ -38,7 +38,7 @@ func TestSimCloseTakesNoTime(t *testing.T) {
 
 // A node that is closed takes no calls that it cannot answer.
 func TestSimClose(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		n := nodes[2]
 		key := harness.OwnedKey(n.Node, "c", true)

@@ -5,10 +5,10 @@ package membership
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfDiscover(t *testing.T) {
@@ -22,6 +22,6 @@ func TestSimNeedsRulesOfDiscover(t *testing.T) {
 		{"members/first-refusal-ends-start", joinsBesideAnotherCluster, "the node cannot join"},
 	} {
 		mistakes.Make(c.mistake)
-		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.story), c.violation)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, simnet.LAN(), c.story), c.violation)
 	}
 }

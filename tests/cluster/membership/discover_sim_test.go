@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 type discoverFunc = func(ctx context.Context, self string) ([]string, error)
@@ -43,7 +43,7 @@ func startDiscovering(s *harness.Simulation, client bool, discover discoverFunc,
 
 // The table has the rows of 20 machines that are gone, and answer nothing.
 func TestSimColdStartThroughDiscover(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		table := new(registry)
 		for range 20 {
 			gone := s.Host()
@@ -80,7 +80,7 @@ func TestSimNoStartAloneWhileDiscoverFails(t *testing.T) {
 			return nil
 		},
 	} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			over := make(chan struct{})
 			defer close(over)
 			for _, client := range []bool{false, true} {
@@ -103,7 +103,7 @@ func TestSimNoStartAloneWhileDiscoverFails(t *testing.T) {
 	}
 }
 
-func TestSimStartWithDiscover(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), startsWithDiscover) }
+func TestSimStartWithDiscover(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), startsWithDiscover) }
 
 func startsWithDiscover(s *harness.Simulation) {
 	member := s.Cluster(1)[0]
@@ -141,7 +141,7 @@ func startsWithDiscover(s *harness.Simulation) {
 }
 
 func TestSimDiscoverUnitesClustersLater(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		first, table := s.Cluster(1)[0], new(registry)
 		second := s.StartOn(s.Host(), "second", nil, func(c *cluster.Config) { c.Discover = table.discover })
 		s.Use(second)
@@ -153,7 +153,7 @@ func TestSimDiscoverUnitesClustersLater(t *testing.T) {
 }
 
 func TestSimClientFindsNewMembersThroughDiscover(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		table := new(registry)
 		if _, err := startDiscovering(s, true, table.discover); !strings.Contains(fmt.Sprint(err), "Discover") || time.Since(s.Start) > 3*time.Second {
 			s.Errorf("without members: %v after %v", err, time.Since(s.Start))

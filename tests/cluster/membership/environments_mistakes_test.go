@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimNeedsRulesOfAddresses(t *testing.T) {
@@ -23,7 +23,7 @@ func TestSimNeedsRulesOfAddresses(t *testing.T) {
 		{"reads-others-packets", 0, `reads "staging"`},
 	} {
 		mistakes.Make("members/" + c.mistake)
-		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s := harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			s.ExpectsErrors = true
 			addressPasses(s, c.after, false)
 		})

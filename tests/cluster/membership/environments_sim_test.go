@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const refusalLine = "shares no history with this cluster"
 
 // startWith starts a node with this Join, and waits until it serves.
-func startWith(s *harness.Simulation, h *sim.Host, name string, change func(*cluster.Config), join ...*sim.Host) *harness.SimNode {
+func startWith(s *harness.Simulation, h *simnet.Host, name string, change func(*cluster.Config), join ...*simnet.Host) *harness.SimNode {
 	s.T.Helper()
 	var addrs []string
 	for _, seed := range join {
@@ -52,7 +52,7 @@ func TestSimEnvironmentsStayApart(t *testing.T) {
 		"alone":                           {after: 6 * time.Second, alone: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 11, sim.LAN(), func(s *harness.Simulation) { addressPasses(s, c.after, c.alone) })
+			harness.Simulate(t, 11, simnet.LAN(), func(s *harness.Simulation) { addressPasses(s, c.after, c.alone) })
 		})
 	}
 }
@@ -92,7 +92,7 @@ func addressPasses(s *harness.Simulation, after time.Duration, alone bool) {
 // A client that has lost all members asks at their addresses, and must not follow the other environment.
 func TestSimClientStaysInItsEnvironment(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 12, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 12, simnet.LAN(), func(s *harness.Simulation) {
 		ctx, production, staging := context.Background(), star(s, "production", 2, nil), star(s, "staging", 1, nil)
 		client := startWith(s, s.Host(), "client", func(c *cluster.Config) { c.Client = true }, production[0].Host)
 		if err := staging[0].Keep.Set(ctx, "price", []byte("staging")); err != nil {
@@ -143,7 +143,7 @@ func TestSimOwnNodesAtLostAddresses(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 13, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 13, simnet.LAN(), func(s *harness.Simulation) {
 				happen(s)
 				s.Agreed()
 			})
@@ -152,8 +152,8 @@ func TestSimOwnNodesAtLostAddresses(t *testing.T) {
 }
 
 // replaceBehindPartition leaves no process on the far side that knows the near one, and then ends the partition.
-func replaceBehindPartition(s *harness.Simulation, near, far *harness.SimNode, spare *sim.Host) {
-	s.Net.Split([]string{near.Host.Name()}, []string{far.Host.Name(), spare.Name()}, sim.BlackHole)
+func replaceBehindPartition(s *harness.Simulation, near, far *harness.SimNode, spare *simnet.Host) {
+	s.Net.Split([]string{near.Host.Name()}, []string{far.Host.Name(), spare.Name()}, simnet.BlackHole)
 	s.Apart([]*harness.SimNode{near}, []*harness.SimNode{far})
 	startWith(s, spare, "n3", nil, far.Host)
 	s.Crash(false, far)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -56,7 +56,7 @@ func joinsWithin(s *harness.Simulation, limit time.Duration, change func(*cluste
 }
 
 func TestSimJoinWithSlowDNS(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		member := netip.MustParseAddrPort(s.Cluster(1)[0].GossipAddr())
 		const name = "cache.test" + harness.SimPort
 		for _, after := range []time.Duration{5 * time.Second, 20 * time.Second} {
@@ -89,7 +89,7 @@ func discovering(list []string) discoverFunc {
 func TestSimJoinAmongDeadAddresses(t *testing.T) {
 	slow.Test(t)
 	for dead, limit := range map[int]time.Duration{24: 3 * time.Second, 120: 3 * time.Second, 255: 3 * time.Second, 1023: 15 * time.Second} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			t.Logf("%d dead addresses", dead)
 			list := deadAddresses(s, dead-1)
 			list = append(list, s.Cluster(1)[0].GossipAddr())
@@ -101,7 +101,7 @@ func TestSimJoinAmongDeadAddresses(t *testing.T) {
 
 func TestSimNoStartAloneWithTooManyAddresses(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		n, err := startDiscovering(s, false, discovering(deadAddresses(s, 1025)))
 		if err == nil {
 			_ = n.Close()
@@ -113,7 +113,7 @@ func TestSimNoStartAloneWithTooManyAddresses(t *testing.T) {
 }
 
 func TestSimJoinBesideAnotherCluster(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), joinsBesideAnotherCluster)
+	harness.Simulate(t, 1, simnet.LAN(), joinsBesideAnotherCluster)
 }
 
 func joinsBesideAnotherCluster(s *harness.Simulation) {
@@ -141,7 +141,7 @@ func joinsBesideAnotherCluster(s *harness.Simulation) {
 
 // Tasks of Swarm register addresses that hold only on their own hosts. Those may differ, or all be the same.
 func TestSimNodeThatReachesNobodySaysSo(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		table := new(registry)
 		register := func(c *cluster.Config) { c.Discover = table.discover }

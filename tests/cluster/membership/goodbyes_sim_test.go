@@ -4,20 +4,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimStarvedNodesCollectGoodbyes(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.SwitchTakes = time.Second
 		var log harness.NodeLog
 		stayer := s.JoinWith(s.Host(), "stayer", harness.LogTo(&log))
 		leavers := s.Cluster(9)[2:]
 		for i, n := range leavers { // so the goodbyes arrive one by one
-			link := sim.LAN()
+			link := simnet.LAN()
 			link.Latency = time.Duration(1+i) * 5 * time.Millisecond
 			s.Net.SetLink(n.Host.Name(), stayer.Host.Name(), link)
 		}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -17,7 +17,7 @@ import (
 const hangUpWait = 5 * time.Second
 
 // proxy accepts connections at a host's gossip port, and passes each to serve.
-func proxy(s *harness.Simulation, h *sim.Host, serve func(net.Conn)) net.Listener {
+func proxy(s *harness.Simulation, h *simnet.Host, serve func(net.Conn)) net.Listener {
 	ln, err := h.Process().Listen(context.Background(), "tcp", h.Addr()+harness.SimPort)
 	if err != nil {
 		s.T.Fatal(err)
@@ -40,8 +40,8 @@ func TestSimSeedHangsUp(t *testing.T) {
 		"after reading": func(c net.Conn) { _, _ = c.Read(make([]byte, 1024)); hangUp(c) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
-				hosts := []*sim.Host{s.Host(), s.Host(), s.Host(), s.Host()}
+			harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
+				hosts := []*simnet.Host{s.Host(), s.Host(), s.Host(), s.Host()}
 				var join []string
 				for _, h := range hosts {
 					join = append(join, h.Addr()+harness.SimPort)
@@ -71,7 +71,7 @@ func TestSimSeedHangsUp(t *testing.T) {
 
 // A seed that accepts and stays silent may be a paused member. One that hangs up beside it changes nothing.
 func TestSimSilentSeedStillBlocks(t *testing.T) {
-	harness.Simulate(t, 4, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 4, simnet.LAN(), func(s *harness.Simulation) {
 		silent, closing, h := s.Host(), s.Host(), s.Host()
 		proxy(s, silent, func(net.Conn) {})
 		proxy(s, closing, hangUp)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -20,7 +20,7 @@ import (
 func TestSimAddressOfAnotherCluster(t *testing.T) {
 	slow.Long(t)
 	for _, secret := range []string{"", harness.TestSecret} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			ctx := context.Background()
 			s.Secret = secret
 			s.Change = func(c *cluster.Config) {
@@ -60,7 +60,7 @@ func TestSimAddressOfAnotherCluster(t *testing.T) {
 // A node whose Join names a node of another cluster hears why it does not start.
 func TestSimJoinAnotherCluster(t *testing.T) {
 	for _, secret := range []string{"", harness.TestSecret} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			s.Secret = secret
 			s.Change = func(c *cluster.Config) { c.Cluster = "shop" }
 			s.Cluster(1)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -18,7 +18,7 @@ func TestSimRightClocksAfterHundredsOfDepartures(t *testing.T) {
 	slow.Long(t)
 	for _, fence := range []int{0, 2} {
 		t.Run(fmt.Sprint("fence", fence), func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				var log harness.NodeLog
 				s.Change = func(c *cluster.Config) {
 					c.Fence, c.Logger = fence, log.Logger()

@@ -10,8 +10,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	caches "github.com/peercache/peercache/internal/node/state/registry"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A Leave that gives up entries has logged how many when it returns, since the process may end next.
@@ -27,7 +27,7 @@ func TestSimLeaveLogsWhatItGivesUp(t *testing.T) {
 		{name: "the last node, and the context has ended", nodes: 1, ended: true, warns: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				var log harness.NodeLog
 				s.Change = func(cfg *cluster.Config) { cfg.Logger, cfg.Backups = log.Logger(), 1 }
 				n := s.Cluster(c.nodes)[0]
@@ -65,7 +65,7 @@ func TestSimLeaveDoesNotWarnOfEndedEntries(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				var log harness.NodeLog
 				s.Change = harness.LogTo(&log)
 				n := s.Cluster(1)[0]
@@ -90,7 +90,7 @@ func TestSimLeaveDoesNotWarnOfEndedEntries(t *testing.T) {
 // The entries that the dashboard's sampler writes are no loss to the application.
 func TestSimLeaveDoesNotCountProbes(t *testing.T) {
 	for _, values := range []int{0, 30} {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			var log harness.NodeLog
 			s.Change = harness.LogTo(&log)
 			n := s.Cluster(1)[0]
@@ -110,7 +110,7 @@ func TestSimLeaveDoesNotCountProbes(t *testing.T) {
 
 // Near copies of other nodes' probes are not subtracted from the entries that are lost.
 func TestSimLeaveCountsEntriesBesideCopiedProbes(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = func(c *cluster.Config) {
 			harness.LogTo(&log)(c)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -25,18 +25,18 @@ func TestSimLeaveInTime(t *testing.T) {
 		},
 		"cut off": func(s *harness.Simulation, others []*harness.SimNode) {
 			for _, n := range others {
-				s.Net.Split([]string{"host1"}, []string{n.Host.Name()}, sim.BlackHole)
+				s.Net.Split([]string{"host1"}, []string{n.Host.Name()}, simnet.BlackHole)
 			}
 		},
 		"nothing comes back": func(s *harness.Simulation, others []*harness.SimNode) {
 			for _, n := range others {
-				s.Net.Cut(n.Host.Name(), "host1", sim.BlackHole)
+				s.Net.Cut(n.Host.Name(), "host1", simnet.BlackHole)
 			}
 		},
 		"one host has lost its power": func(_ *harness.Simulation, others []*harness.SimNode) { others[0].Host.Crash() },
 		"a slow way": func(s *harness.Simulation, others []*harness.SimNode) {
 			for _, n := range others {
-				l := sim.Link{Latency: 400 * time.Millisecond, Bandwidth: 20 << 10}
+				l := simnet.Link{Latency: 400 * time.Millisecond, Bandwidth: 20 << 10}
 				s.Net.SetLink("host1", n.Host.Name(), l)
 				s.Net.SetLink(n.Host.Name(), "host1", l)
 			}
@@ -45,7 +45,7 @@ func TestSimLeaveInTime(t *testing.T) {
 		for _, after := range []time.Duration{0, 3 * time.Second} {
 			for _, within := range []time.Duration{500 * time.Millisecond, 2 * time.Second, 10 * time.Second} {
 				t.Run(name, func(t *testing.T) {
-					harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+					harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 						s.Change = harness.Backups(1)
 						nodes := s.Cluster(4)
 						s.Fill(500)
@@ -84,7 +84,7 @@ func thaw(nodes []*harness.SimNode) {
 
 // Each call of Leave returns when its own context ends.
 func TestSimLeaveTwice(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.Fill(100)
 		for _, n := range nodes[1:] {
@@ -113,7 +113,7 @@ func TestSimLeaveTwice(t *testing.T) {
 
 // A Load that ignores its context keeps Close from returning, but not Leave.
 func TestSimLeaveBesideALoad(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		n := s.Cluster(1)[0]
 		loading, end := make(chan struct{}), make(chan struct{})
 		c := harness.Open(t, n.Node, "loaded", cluster.Options[string]{Load: func(context.Context, string) (string, error) {

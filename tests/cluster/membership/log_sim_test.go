@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Each thing that happens to the members is one line on every node.
 func TestSimLog(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = func(c *cluster.Config) {
 			if c.Name == "n1" {
@@ -47,7 +47,7 @@ level=INFO msg="cluster: member joined" member=n2 members=3
 		n3 := s.JoinOn(nodes[2].Host, "n3")
 		check("start after a crash", `level=INFO msg="cluster: member joined" member=n3 members=3
 `)
-		s.Net.Split([]string{nodes[0].Host.Name()}, harness.HostsOf([]*harness.SimNode{n2, n3}), sim.BlackHole)
+		s.Net.Split([]string{nodes[0].Host.Name()}, harness.HostsOf([]*harness.SimNode{n2, n3}), simnet.BlackHole)
 		time.Sleep(20 * time.Second)
 		for _, m := range nodes[0].Members() {
 			if !m.Self && m.State != "dead" {
@@ -99,7 +99,7 @@ level=INFO msg="cluster: left" name=n1
 // A node that leaves as soon as it has started logs its start first.
 func TestSimLogShortLife(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		for range 20 {
 			var log harness.NodeLog
 			h := s.Host()
@@ -126,7 +126,7 @@ func TestSimLogShortLife(t *testing.T) {
 // A wrong entry of Join beside a right one is one line, once the node has served for a while.
 func TestSimLogWrongSeed(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Join("n1")
 		var log harness.NodeLog
 		s.Use(s.StartOn(s.Host(), "n2", append(s.Addrs(), "cahce.test"), func(c *cluster.Config) { c.Logger, harness.Env(c).Resolver = log.Logger(), new(harness.Names) }))
@@ -142,7 +142,7 @@ func TestSimLogWrongSeed(t *testing.T) {
 
 // A process that was stopped says so, and says when it goes on.
 func TestSimLogStopped(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Join("n1")
 		var log harness.NodeLog
 		n2 := s.JoinWith(s.Host(), "n2", func(c *cluster.Config) { c.Logger = log.Logger() })

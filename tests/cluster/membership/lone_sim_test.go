@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/config/address"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimReadinessOfALoneNode(t *testing.T) {
@@ -35,7 +35,7 @@ func TestSimReadinessOfALoneNode(t *testing.T) {
 		rows = append(rows, row{"peers", own, ready})
 	}
 	for _, c := range rows {
-		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			var dns noRecords
 			start := func(name, join string) *cluster.Node {
 				h := s.Host()

@@ -20,9 +20,9 @@ import (
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/peers"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -413,7 +413,7 @@ func TestSimRefuserThatIsAlwaysNew(t *testing.T) {
 }
 
 // runStranger runs the gossip of another cluster for a second.
-func (d *deployment) runStranger(h *sim.Host, addr string) {
+func (d *deployment) runStranger(h *simnet.Host, addr string) {
 	g, err := gossip.Start(gossip.Config{
 		ID: "stranger", Bind: addr, Label: peers.Label(""), Keys: [][]byte{bytes.Repeat([]byte{1}, 32)},
 		Transport: h.Process().ForMemberlist, Logger: slog.New(slog.DiscardHandler),

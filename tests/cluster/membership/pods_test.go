@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // deployment starts pods, and starts them again if they fail. Each pod discovers all that were added.
@@ -25,7 +25,7 @@ type deployment struct {
 }
 
 type pod struct {
-	host *sim.Host
+	host *simnet.Host
 	log  harness.NodeLog
 
 	mu       sync.Mutex // guards what follows
@@ -42,7 +42,7 @@ type failedStart struct {
 
 func deploy(t *testing.T, seed uint64, f func(*deployment)) {
 	t.Helper()
-	harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 		s.Secret, s.Quiet = harness.TestSecret, true
 		life, end := context.WithCancel(context.Background())
 		d := &deployment{Simulation: s, life: life, restarts: harness.RestartPause}

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/marked"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // These stand in every key and value of the test below.
@@ -36,7 +36,7 @@ func (m unreadable) MarshalText() ([]byte, error) { return nil, errors.New("cann
 // No error and no log line has a key, a value or the secret in it, whatever fails.
 func TestSimErrorsAndLogsHideEntries(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var all harness.NodeLog
 		var errorCount atomic.Int64
 		tell := func(err error) {
@@ -105,7 +105,7 @@ func TestSimErrorsAndLogsHideEntries(t *testing.T) {
 			wg.Wait()
 		}
 		fail()
-		s.Net.Split([]string{nodes[0].Host.Name()}, []string{nodes[1].Host.Name(), nodes[2].Host.Name()}, sim.BlackHole)
+		s.Net.Split([]string{nodes[0].Host.Name()}, []string{nodes[1].Host.Name(), nodes[2].Host.Name()}, simnet.BlackHole)
 		fail()
 		time.Sleep(10 * time.Second)
 		fail()
@@ -117,7 +117,7 @@ func TestSimErrorsAndLogsHideEntries(t *testing.T) {
 		text := all.String()
 		raw, _ := base64.StdEncoding.DecodeString(harness.TestSecret)
 		for what, mark := range map[string]string{"key": markedKey, "value": markedValue, "secret": harness.TestSecret[8:20], "secret as bytes": string(raw[8:20])} {
-			if found := marked.In(text, mark); found != nil {
+			if found := testutil.FindMark(text, mark); found != nil {
 				at := strings.Index(strings.ToLower(text), strings.ToLower(found[0]))
 				t.Errorf("the %s is told as %q: …%s", what, found, text[max(0, at-300):min(len(text), at+100)])
 			}

@@ -9,8 +9,8 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -27,7 +27,7 @@ func TestSimRepairCosts(t *testing.T) {
 		warmFor        = 3 * time.Second // a member is no witness of a hang until it has run on time for a while
 	)
 	count := max(cmp.Or(*harness.Nodes, 12), 8)
-	harness.Simulate(t, cmp.Or(*harness.Seed, 1), sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, cmp.Or(*harness.Seed, 1), simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(count)
 		paused, leaver, crashed, readers := nodes[0], nodes[1], nodes[2], nodes[3:]
 		defer paused.Close() // in case that the test ends during the pause

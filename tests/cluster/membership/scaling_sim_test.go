@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -23,7 +23,7 @@ func TestSimGrowth(t *testing.T) {
 	slow.Long(t)
 	most := cmp.Or(*harness.Nodes, 10)
 	var b strings.Builder
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.Backups(0), -1
 		for i := range most {
 			began := time.Now()
@@ -154,7 +154,7 @@ func sent(s *harness.Simulation) (sum uint64) {
 func TestSimManyNodes(t *testing.T) {
 	slow.Long(t)
 	count := cmp.Or(*harness.Nodes, 40)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(1)
 		var longest time.Duration
 		for i := range count {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -55,7 +55,7 @@ func TestSimRemovedSecretCutsOff(t *testing.T) {
 // others log that once.
 func TestSimLogForgottenSecret(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Secret = wire.NewSecret()
 		var log harness.NodeLog
 		first := s.StartOn(s.Host(), "first", nil, func(c *cluster.Config) { c.Logger = log.Logger() })

@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -24,7 +24,7 @@ func TestSimSeedsDown(t *testing.T) {
 	slow.Long(t)
 	for _, name := range []bool{false, true} {
 		for _, later := range []time.Duration{10 * time.Second, 5 * time.Minute} {
-			harness.Simulate(t, 42, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 42, simnet.LAN(), func(s *harness.Simulation) {
 				ctx := context.Background()
 				var dns harness.Names
 				down := s.Host()
@@ -71,7 +71,7 @@ func TestSimSeedsDown(t *testing.T) {
 // to do, even if another seed would let it in.
 func TestSimLoopbackWithSeedElsewhere(t *testing.T) {
 	for _, entry := range []string{"10.1.2.3", "cache.test"} {
-		harness.Simulate(t, 45, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, 45, simnet.LAN(), func(s *harness.Simulation) {
 			first := s.Join("first")
 			h := s.Host()
 			cfg := s.Config("second", h, h.Process(), append(s.Addrs(), entry))
@@ -114,11 +114,11 @@ func (d *detour) DialTimeout(addr string, timeout time.Duration) (net.Conn, erro
 // That one was never found. So both know what the other has deleted when they meet.
 func TestSimSeedLeadsBack(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 42, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 42, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		here, there := s.Host(), s.Host()
 		s.Secret = harness.TestSecret
-		s.Net.Split([]string{here.Name()}, []string{there.Name()}, sim.BlackHole)
+		s.Net.Split([]string{here.Name()}, []string{there.Name()}, simnet.BlackHole)
 		b := s.StartOn(there, "b", nil, nil)
 		s.Use(b)
 		harness.WaitActive(t, b.Node)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -35,7 +35,7 @@ func TestSimNameOfAnother(t *testing.T) {
 		"it leaves later": {func(s *harness.Simulation, n *harness.SimNode) { time.AfterFunc(2*time.Second, func() { s.Leave(n) }) }, 3 * time.Second, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 46, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 46, simnet.LAN(), func(s *harness.Simulation) {
 				nodes := s.Cluster(3)
 				s.Fill(50)
 				seeds := s.Addrs()
@@ -61,7 +61,7 @@ func TestSimNameOfAnother(t *testing.T) {
 
 // Members get to know each other even if calls have very little time.
 func TestSimShortRequestTimeout(t *testing.T) {
-	harness.Simulate(t, 1, sim.Link{Latency: 5 * time.Millisecond}, func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.Link{Latency: 5 * time.Millisecond}, func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.RequestTimeout = time.Millisecond }
 		s.Cluster(3)
 		s.Agreed()

@@ -12,8 +12,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -29,7 +29,7 @@ type fleet struct {
 }
 
 func simulateFleet(t *testing.T, seed uint64, nodes, pages int, run func(f fleet)) {
-	harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 		f := fleet{s, pages}
 		s.Change = func(c *cluster.Config) { c.Memory = 256 << 20 }
 		f.change(1, nil)
@@ -70,15 +70,15 @@ func page(i int) string { return fmt.Sprint("page", i) }
 // begin starts a node, and does not wait for it.
 func (f fleet) begin() *harness.SimNode {
 	h := f.Host()
-	f.Net.SetUplink(h.Name(), sim.Uplink{Bandwidth: fastLink, Queue: 10 * time.Millisecond})
+	f.Net.SetUplink(h.Name(), simnet.Uplink{Bandwidth: fastLink, Queue: 10 * time.Millisecond})
 	n := f.StartOn(h, h.Name(), f.Addrs(), nil)
 	f.T.Cleanup(func() { _ = n.Close() })
 	return n
 }
 
 // throttle slows down all that the serving nodes send to a host.
-func (f fleet) throttle(to *sim.Host, bandwidth int) {
-	link := sim.LAN()
+func (f fleet) throttle(to *simnet.Host, bandwidth int) {
+	link := simnet.LAN()
 	link.Bandwidth = bandwidth
 	for _, n := range f.All() {
 		f.Net.SetLink(n.Host.Name(), to.Name(), link)
@@ -311,7 +311,7 @@ func TestSimCopiesForNoTableAreFreed(t *testing.T) {
 // The files of the old nodes would be of no use to the new ones.
 func TestSimNodesWithFoldersWaitForNewOnes(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		f := fleet{Simulation: s}
 		s.Change = func(c *cluster.Config) { c.DataDir = t.TempDir() }
 		old := s.Cluster(3)

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 var (
@@ -92,7 +92,7 @@ type run struct {
 func (p plan) execute(t *testing.T) *run {
 	given, meant := p.opens.options(p.options)
 	r := &run{model: newModel(meant), opens: p.opens, given: given, ctx: context.Background(), reads: map[string]seen{}}
-	harness.Simulate(t, p.seed, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, p.seed, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet, s.Full = true, p.full
 		r.o.Reserve = max(r.o.Reserve, s.Reserve())
 		s.Near = []time.Duration{0, 0, time.Second, -1}[p.seed%4]

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -54,7 +54,7 @@ func cutOffTwo(tr *trial, steps ...func(*trial)) {
 	ctx, cleared := context.Background(), tr.nodes[0].C
 	keys := harness.FillCache(tr.T, cleared, 100)
 	majority, minority := tr.nodes[:3], tr.nodes[3:]
-	tr.Net.Split(harness.HostsOf(majority), harness.HostsOf(minority), sim.BlackHole)
+	tr.Net.Split(harness.HostsOf(majority), harness.HostsOf(minority), simnet.BlackHole)
 	tr.Apart(majority)
 	writeSome(tr, 0, "second")
 	writeSome(tr, 1, "")

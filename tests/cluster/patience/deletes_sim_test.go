@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 

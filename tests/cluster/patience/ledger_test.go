@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 const (
@@ -56,7 +56,7 @@ func eachSeed(t *testing.T, sh shape, story func(*trial)) {
 
 func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.Simulation {
 	t.Helper()
-	return harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+	return harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
 		tr := &trial{Simulation: s, paused: make([]atomic.Bool, sh.nodes)}
 		if sh.folders {

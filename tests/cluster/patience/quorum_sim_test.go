@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // outwaited is longer than a node needs to lose its quorum and its patience.
@@ -119,7 +119,7 @@ func TestSimClientOfBothSidesUsesTheMajority(t *testing.T) {
 		client := tr.StartClient("client", tr.Addrs())
 		c, err := cluster.NewCache(client.Node, "ledger", cluster.Options[string]{})
 		tr.must(err)
-		tr.Net.Split(harness.HostsOf(tr.nodes[:1]), harness.HostsOf(tr.nodes[1:]), sim.BlackHole)
+		tr.Net.Split(harness.HostsOf(tr.nodes[:1]), harness.HostsOf(tr.nodes[1:]), simnet.BlackHole)
 		time.Sleep(2 * outwaited)
 		if !tr.nodes[0].Stats().InMinority {
 			tr.Errorf("the first node has a quorum")

@@ -3,8 +3,8 @@ package restart
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimTrustedNodeReturns(t *testing.T) { tellAll(t, returnStories) }
@@ -28,7 +28,7 @@ var returnStories = map[string]story{
 	}},
 	"the member without a folder is cut off meanwhile": {3, nil, func(s *site, m ...*machine) {
 		s.loseDeletions(m...)
-		s.Net.Split([]string{m[0].host.Name(), m[1].host.Name()}, []string{m[2].host.Name()}, sim.BlackHole)
+		s.Net.Split([]string{m[0].host.Name(), m[1].host.Name()}, []string{m[2].host.Name()}, simnet.BlackHole)
 		s.agreed(m[1])
 		s.start(m[0])
 		s.Net.Heal()

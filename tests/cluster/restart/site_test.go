@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 var ctx = context.Background()
@@ -30,7 +30,7 @@ type machine struct {
 	site *site
 	name string
 	dir  string
-	host *sim.Host
+	host *simnet.Host
 	log  harness.NodeLog
 	// change and disk count from the next start.
 	change func(*cluster.Config)
@@ -41,7 +41,7 @@ type machine struct {
 
 // run is one process on a machine.
 type run struct {
-	proc    *sim.Process
+	proc    *simnet.Process
 	cancel  func()
 	killed  atomic.Bool
 	started chan struct{} // closed when Start has returned, and the fields below are set
@@ -56,7 +56,7 @@ var errKilled = errors.New("the process is killed")
 // simulate runs f with machines that are called a, b, c and so on. No node runs yet.
 func simulate(t *testing.T, machines int, f func(s *site, m ...*machine)) {
 	t.Helper()
-	harness.Simulate(t, 1, sim.LAN(), func(simulation *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(simulation *harness.Simulation) {
 		s := &site{Simulation: simulation}
 		s.Quiet = true
 		for i := range machines {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -48,7 +48,7 @@ func tellAll(t *testing.T, stories map[string]story) {
 	}
 }
 
-func (s *site) cutOff(how sim.Cut, side []*machine, other ...*machine) {
+func (s *site) cutOff(how simnet.Cut, side []*machine, other ...*machine) {
 	hosts := func(list []*machine) (names []string) {
 		for _, m := range list {
 			names = append(names, m.host.Name())
@@ -121,7 +121,7 @@ func noFolder(c *cluster.Config) { c.DataDir = "" }
 
 // stopCutOff cuts the first machine off and stops it, so that it saves while the others go on.
 func (s *site) stopCutOff(m []*machine) {
-	s.cutOff(sim.BlackHole, m[:1], m[1:]...)
+	s.cutOff(simnet.BlackHole, m[:1], m[1:]...)
 	s.agreed(m[0])
 	s.agreed(m[1:]...)
 	time.Sleep(cluster.DefaultPatience) // until then Leave would wait for the others

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimFilesAfterAMishap(t *testing.T) { tellAll(t, strictStories) }
@@ -63,7 +63,7 @@ var strictStories = map[string]story{
 	"a node without a folder outlasts both sides": {3, harness.EachSideServes(nil), func(s *site, m ...*machine) {
 		m[2].change = noFolder
 		s.filled(m...)
-		s.cutOff(sim.BlackHole, m[:1], m[1:]...)
+		s.cutOff(simnet.BlackHole, m[:1], m[1:]...)
 		each(0, m[:2], func(m *machine) {
 			leaving, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
@@ -81,7 +81,7 @@ var strictStories = map[string]story{
 	"the majority has ended sessions, and restarts": {3, both(fenced, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.tagFirst(m[0], 20, "ada")
-		s.cutOff(sim.BlackHole, m[:1], m[1:]...)
+		s.cutOff(simnet.BlackHole, m[:1], m[1:]...)
 		s.agreed(m[1:]...)
 		time.Sleep(30 * time.Second)
 		_ = m[0].leave() // below the fence

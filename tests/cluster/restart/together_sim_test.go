@@ -8,8 +8,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestSimStopSavesEverything(t *testing.T) { tellAll(t, stopStories) }
@@ -33,7 +33,7 @@ var stopStories = map[string]story{
 	"five are 60 % full, 0.5 s apart":  nearlyFull(5, 60, 500*time.Millisecond),
 	"each node saves the copies that it had": {3, nil, func(s *site, m ...*machine) {
 		s.filled(m...)
-		slowLink := sim.LAN()
+		slowLink := simnet.LAN()
 		slowLink.Latency = 100 * time.Millisecond // so b hears late that c was told to leave
 		s.Net.SetLink(m[2].host.Name(), m[1].host.Name(), slowLink)
 		s.Net.SetLink(m[1].host.Name(), m[2].host.Name(), slowLink)

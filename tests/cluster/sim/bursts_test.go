@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	simulated "github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -55,7 +55,7 @@ func TestSimBursts(t *testing.T) {
 	harness.EachSeed(t, 20, func(t *testing.T, seed uint64) {
 		b := drawBurst(rand.New(rand.NewPCG(seed, 0)))
 		t.Logf("%+v", b)
-		harness.Simulate(t, seed, simulated.LAN(), b.play)
+		harness.Simulate(t, seed, simnet.LAN(), b.play)
 	})
 }
 
@@ -76,7 +76,7 @@ func (b burst) play(s *harness.Simulation) {
 	}
 	caches := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "images", o)
 	for _, n := range nodes {
-		s.Net.SetUplink(n.Host.Name(), simulated.Uplink{Bandwidth: b.bandwidth, Queue: 20 * time.Millisecond})
+		s.Net.SetUplink(n.Host.Name(), simnet.Uplink{Bandwidth: b.bandwidth, Queue: 20 * time.Millisecond})
 	}
 	var page []string
 	for i := range b.keys {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/peercache/peercache/internal/requestctx"
+	"github.com/peercache/peercache/internal/base/requestctx"
 )
 
 // Copy of Gin 1.9.1 reads the keys without their lock. Beside a Set, that ends the process.

@@ -13,7 +13,7 @@ import (
 	iris "github.com/kataras/iris/v12/context"
 	"github.com/labstack/echo/v5"
 
-	"github.com/peercache/peercache/internal/requestctx"
+	"github.com/peercache/peercache/internal/base/requestctx"
 )
 
 func TestPooledContextsAreNotKept(t *testing.T) {

@@ -25,7 +25,7 @@ import (
 	inner "github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/outbox"
-	"github.com/peercache/peercache/tests/tools/ports"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 const (
@@ -199,7 +199,7 @@ func startProgram(t testing.TB, self, database string, blocked []string, others 
 	for _, other := range others {
 		join += " " + other.addresses[0]
 	}
-	r := &replica{Cmd: exec.Command(self), addresses: []string{ports.Addr(ports.Free(t)), ports.Addr(ports.Free(t))}}
+	r := &replica{Cmd: exec.Command(self), addresses: []string{testutil.Loopback(testutil.FreePort(t)), testutil.Loopback(testutil.FreePort(t))}}
 	r.Env = append(os.Environ(), "REPLICA_DATABASE="+database, "REPLICA_JOIN="+join,
 		"REPLICA_ADDRESSES="+strings.Join(r.addresses, " "), "REPLICA_BLOCK="+strings.Join(blocked, " "))
 	r.Stderr = logFile

@@ -24,7 +24,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/wire"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 const (
@@ -71,7 +71,7 @@ func New(ctx context.Context, goTool string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.Program = filepath.Join(f.dir, system.Executable(Command))
+	f.Program = filepath.Join(f.dir, testutil.Executable(Command))
 	out, err := exec.CommandContext(ctx, goTool, "build", "-ldflags=-w", "-o", f.Program, "github.com/peercache/peercache/cmd/"+Command).CombinedOutput()
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("building cmd/%s: %w\n%s", Command, err, bytes.TrimSpace(out)), f.Close())

@@ -12,14 +12,14 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // Programs that do not behave like a node return errors, and are killed.
 func TestProcessMistakes(t *testing.T) {
-	system.NeedsUnix(t, "signals")
+	testutil.NeedsUnix(t, "signals")
 	sh, err := exec.LookPath("sh")
 	if err != nil {
 		t.Skip(err)

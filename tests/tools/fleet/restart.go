@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/tests/tools/ports"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // UseFolders says whether the nodes that start from now on have a data folder. Those of one name have the same one.
@@ -29,13 +29,13 @@ func (f *Fleet) StopAll(ctx context.Context, nodes []*Node, apart time.Duration)
 
 // StartAll starts a new process for each of the nodes, all at once, and returns when they serve.
 func (f *Fleet) StartAll(ctx context.Context, ended []*Node) ([]*Node, error) {
-	port, err := ports.Find()
+	port, err := testutil.FindPort()
 	if err != nil {
 		return nil, err
 	}
 	gossipPorts := make([]int, len(ended))
 	gossipPorts[0] = port
-	return f.startAt(ctx, ended, gossipPorts, []*Node{{Gossip: ports.Addr(port)}})
+	return f.startAt(ctx, ended, gossipPorts, []*Node{{Gossip: testutil.Loopback(port)}})
 }
 
 // StartAgain is StartAll at the old addresses for gossip, where the other members look for the nodes. It is for

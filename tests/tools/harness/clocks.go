@@ -6,11 +6,11 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/internal/simnet"
 )
 
 // Drift moves the clock of a node's host in steps that the node follows, as if it had drifted. A jump forward would be ignored.
-func Drift(h *sim.Host, n *cluster.Node, by time.Duration) {
+func Drift(h *simnet.Host, n *cluster.Node, by time.Duration) {
 	clock := node.Of(n).Parts().Clock
 	for by != 0 {
 		step := min(by, 4*time.Second)

@@ -16,8 +16,8 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // WaitBackedUp waits until Stats says that every slot has all its backups.
@@ -173,8 +173,8 @@ func OwnedKey(n *cluster.Node, cacheName string, owned bool) string {
 func (s *Simulation) MoveAway(n *SimNode, latency time.Duration) {
 	for _, o := range s.All() {
 		if o != n && latency > 0 {
-			s.Net.SetLink(n.Host.Name(), o.Host.Name(), sim.Link{Latency: latency})
-			s.Net.SetLink(o.Host.Name(), n.Host.Name(), sim.Link{Latency: latency})
+			s.Net.SetLink(n.Host.Name(), o.Host.Name(), simnet.Link{Latency: latency})
+			s.Net.SetLink(o.Host.Name(), n.Host.Name(), simnet.Link{Latency: latency})
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -197,18 +197,18 @@ func OpenAll(t testing.TB, nodes []*cluster.Node, name string) []*cluster.Cache[
 // a busy machine changes nothing. StartNode and what builds on it see to that.
 type Bubble struct {
 	*testing.T
-	Host  *sim.Host
-	Wrap  func(net.Conn) net.Conn // for what nodes dial and accept, if not nil
-	mu    sync.Mutex              // guards Procs while nodes start together
-	Procs map[string]*sim.Process // by the names of the nodes; the latest of each
+	Host  *simnet.Host
+	Wrap  func(net.Conn) net.Conn    // for what nodes dial and accept, if not nil
+	mu    sync.Mutex                 // guards Procs while nodes start together
+	Procs map[string]*simnet.Process // by the names of the nodes; the latest of each
 }
 
 // Virtual runs a test in a bubble. It cannot have subtests there.
 func Virtual(t *testing.T, f func(t *Bubble)) {
 	synctest.Test(t, func(t *testing.T) {
-		net := sim.New(sim.Config{})
+		net := simnet.New(simnet.Config{})
 		t.Cleanup(net.Close) // runs last: after the nodes are closed
-		f(&Bubble{T: t, Host: net.Host("localhost", "127.0.0.1"), Procs: make(map[string]*sim.Process)})
+		f(&Bubble{T: t, Host: net.Host("localhost", "127.0.0.1"), Procs: make(map[string]*simnet.Process)})
 	})
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/ring"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Simulation is a cluster of real nodes, memberlist and wire included, on a
@@ -25,7 +24,7 @@ import (
 type Simulation struct {
 	T       *testing.T
 	Seed    uint64
-	Net     *sim.Network
+	Net     *simnet.Network
 	History *CallLog
 	Start   time.Time
 	Hosts   int
@@ -56,8 +55,8 @@ type Simulation struct {
 // SimNode is a node, its process and its host.
 type SimNode struct {
 	*cluster.Node
-	Host  *sim.Host
-	Proc  *sim.Process
+	Host  *simnet.Host
+	Proc  *simnet.Process
 	Stall *Stall
 	C     *cluster.Cache[[]byte] // for random calls, and for clears
 	Keep  *cluster.Cache[[]byte] // for entries that must not be lost
@@ -70,7 +69,7 @@ var simRings = new(ring.Recent)
 
 // Simulate runs f in a bubble of virtual time, closes all nodes, and checks the calls. If a
 // goroutine is left then, synctest panics.
-func Simulate(t *testing.T, seed uint64, link sim.Link, f func(s *Simulation)) *Simulation {
+func Simulate(t *testing.T, seed uint64, link simnet.Link, f func(s *Simulation)) *Simulation {
 	t.Helper()
 	begin := time.Now()
 	var s *Simulation
@@ -78,7 +77,7 @@ func Simulate(t *testing.T, seed uint64, link sim.Link, f func(s *Simulation)) *
 	synctest.Test(t, func(t *testing.T) {
 		s = &Simulation{
 			T: t, Seed: seed, History: NewCallLog(), Start: time.Now(),
-			Net: sim.New(sim.Config{Seed: seed, Link: link}),
+			Net: simnet.New(simnet.Config{Seed: seed, Link: link}),
 		}
 		s.History.Expires = true
 		defer s.Net.Close()
@@ -119,7 +118,7 @@ func (s *Simulation) Errors() []string {
 }
 
 // ErrorsOf is like Simulate, but returns the errors instead of failing.
-func ErrorsOf(t *testing.T, seed uint64, link sim.Link, f func(s *Simulation)) []string {
+func ErrorsOf(t *testing.T, seed uint64, link simnet.Link, f func(s *Simulation)) []string {
 	t.Helper()
 	return Simulate(t, seed, link, func(s *Simulation) {
 		s.ExpectsErrors = true
@@ -177,14 +176,14 @@ func (s *Simulation) Addrs() []string {
 }
 
 // Host adds a host. Its address is a loopback address, because nodes without a secret need one.
-func (s *Simulation) Host() *sim.Host {
+func (s *Simulation) Host() *simnet.Host {
 	s.Hosts++
 	h := s.Net.Host(fmt.Sprint("host", s.Hosts), fmt.Sprintf("127.1.%d.%d", s.Hosts/250, s.Hosts%250+1))
 	return h
 }
 
 // Config lets a node live in a process.
-func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []string) cluster.Config {
+func (s *Simulation) Config(name string, h *simnet.Host, p *simnet.Process, join []string) cluster.Config {
 	cfg := cluster.Config{
 		Name: name, Bind: h.Addr() + SimPort, Join: join, NearTTL: s.Near, Secret: s.Secret, Memory: 64 << 20, Logger: testLogger(name),
 		RequestTimeout: cluster.DefaultRequestTimeout, // so that a fault shows as a failed call; see Patient
@@ -198,7 +197,7 @@ func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []str
 }
 
 // phaseOf returns how early a host's nodes beat. Half of the hosts beat together, as those with good clocks do.
-func (s *Simulation) phaseOf(h *sim.Host) time.Duration {
+func (s *Simulation) phaseOf(h *simnet.Host) time.Duration {
 	r := rand.New(rand.NewPCG(s.Seed, uint64(crc32.ChecksumIEEE([]byte(h.Name())))))
 	if r.IntN(2) == 0 {
 		return 0
@@ -208,7 +207,7 @@ func (s *Simulation) phaseOf(h *sim.Host) time.Duration {
 
 // StartOn starts a node on a host and returns before it is active. No calls are
 // made on it yet, but it is closed in the end.
-func (s *Simulation) StartOn(h *sim.Host, name string, join []string, change func(*cluster.Config)) *SimNode {
+func (s *Simulation) StartOn(h *simnet.Host, name string, join []string, change func(*cluster.Config)) *SimNode {
 	s.T.Helper()
 	p := h.Process()
 	cfg, stall := s.Config(name, h, p, join), new(Stall)
@@ -228,7 +227,7 @@ func (s *Simulation) StartOn(h *sim.Host, name string, join []string, change fun
 	return n
 }
 
-func (s *Simulation) SimNode(n *cluster.Node, h *sim.Host) *SimNode {
+func (s *Simulation) SimNode(n *cluster.Node, h *simnet.Host) *SimNode {
 	s.T.Helper()
 	keep := OpenEach(s.T, []*cluster.Node{n}, "keep", cluster.Options[[]byte]{Reserve: s.Reserve()})[0]
 	return &SimNode{Node: n, Host: h, C: OpenBytes(s.T, n, "c"), Keep: keep}
@@ -257,9 +256,9 @@ func (s *Simulation) Drop(n *SimNode) {
 // until it is active.
 func (s *Simulation) Join(name string) *SimNode { return s.JoinWith(s.Host(), name, nil) }
 
-func (s *Simulation) JoinOn(h *sim.Host, name string) *SimNode { return s.JoinWith(h, name, nil) }
+func (s *Simulation) JoinOn(h *simnet.Host, name string) *SimNode { return s.JoinWith(h, name, nil) }
 
-func (s *Simulation) JoinWith(h *sim.Host, name string, change func(*cluster.Config)) *SimNode {
+func (s *Simulation) JoinWith(h *simnet.Host, name string, change func(*cluster.Config)) *SimNode {
 	s.T.Helper()
 	n := s.StartOn(h, name, s.Addrs(), change)
 	s.Use(n)
@@ -288,7 +287,7 @@ func (s *Simulation) Cluster(count int) []*SimNode {
 }
 
 // TryClient starts a client on a host. It is closed when the simulation ends.
-func (s *Simulation) TryClient(h *sim.Host, name string, join []string, change func(*cluster.Config)) (*SimNode, error) {
+func (s *Simulation) TryClient(h *simnet.Host, name string, join []string, change func(*cluster.Config)) (*SimNode, error) {
 	p := h.Process()
 	cfg, stall := s.Config(name, h, p, join), new(Stall)
 	cfg.Client, Env(&cfg).Stall = true, stall.Wait
@@ -366,7 +365,7 @@ func (s *Simulation) Crash(silent bool, nodes ...*SimNode) {
 func (s *Simulation) Isolate(n *SimNode) {
 	for _, o := range s.All() {
 		if o != n {
-			s.Net.Split([]string{n.Host.Name()}, []string{o.Host.Name()}, sim.BlackHole)
+			s.Net.Split([]string{n.Host.Name()}, []string{o.Host.Name()}, simnet.BlackHole)
 		}
 	}
 }
@@ -395,17 +394,17 @@ func Backups(b int) func(*cluster.Config) {
 }
 
 // Gigabit is a LAN with a bandwidth.
-func Gigabit() sim.Link {
-	l := sim.LAN()
+func Gigabit() simnet.Link {
+	l := simnet.LAN()
 	l.Bandwidth = 125 << 20
 	return l
 }
 
 // Uneven makes ways that are as fast as a LAN's, or up to a hundred times
 // slower, so that messages between three nodes come in the oddest orders.
-func Uneven(r *rand.Rand) func() sim.Link {
-	return func() sim.Link {
+func Uneven(r *rand.Rand) func() simnet.Link {
+	return func() simnet.Link {
 		latency := time.Duration(200*math.Pow(100, r.Float64())) * time.Microsecond
-		return sim.Link{Latency: latency, Jitter: latency}
+		return simnet.Link{Latency: latency, Jitter: latency}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/base/backoff"
 	"github.com/peercache/peercache/internal/timing"
 
 	"golang.org/x/sync/errgroup"

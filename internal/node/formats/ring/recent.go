@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/peercache/peercache/internal/recent"
+	"github.com/peercache/peercache/internal/base/recent"
 )
 
 // Recent keeps the rings used last. Calls wait while a ring is made, so the node makes the

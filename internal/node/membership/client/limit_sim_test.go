@@ -10,16 +10,16 @@ import (
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/membership/peers"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A member takes 512 clients. It tells the next one so, and still has room for members.
 func TestSimTooManyClients(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx, member, p := context.Background(), s.Cluster(1)[0], s.Host().Process()
 		connect := func(id int) *wire.Conn {
 			cfg := wire.Config{Protocol: codec.Protocol, Hello: peers.Hello(protocol.Member(id), peers.Label(""), "job"), Dial: p.Dial}

@@ -5,10 +5,10 @@ package client_test
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // The search has no connections. So the mistakes of testdata/mistakes/client have simulations.
@@ -24,6 +24,6 @@ func TestSimNeedsRulesOfClients(t *testing.T) {
 		{"clear-confirmed-early", clientsClearWaitsForAll, "got <nil>, want that .* has not confirmed"},
 	} {
 		mistakes.Make("client/" + c.mistake)
-		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, simnet.LAN(), c.run), c.violation)
 	}
 }

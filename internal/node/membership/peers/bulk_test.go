@@ -10,8 +10,8 @@ import (
 
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func (s *side) replicate(size int) {
@@ -28,7 +28,7 @@ func (s *side) awaitGone() (arrived int) {
 }
 
 func TestSmallMessagePassesLargeValues(t *testing.T) {
-	withPair(t, nil, func(t *testing.T, network *sim.Network, low, high *side) {
+	withPair(t, nil, func(t *testing.T, network *simnet.Network, low, high *side) {
 		meet(low, high)
 		network.SetUplink("n1", slowUplink)
 		for range 40 {
@@ -46,9 +46,9 @@ func TestSmallMessagePassesLargeValues(t *testing.T) {
 }
 
 func TestValuesThatWaitedForAConnectionAreOnTheirWay(t *testing.T) {
-	withPair(t, nil, func(t *testing.T, network *sim.Network, low, high *side) {
+	withPair(t, nil, func(t *testing.T, network *simnet.Network, low, high *side) {
 		network.SetUplink("n1", slowUplink)
-		network.Cut("n1", "n2", sim.Refuse)
+		network.Cut("n1", "n2", simnet.Refuse)
 		meet(low)
 		for range 300 {
 			low.replicate(10_000)
@@ -72,7 +72,7 @@ func oneConnection(low, _ *side) {
 }
 
 func TestMainConnectionStandsInForALane(t *testing.T) {
-	withPair(t, oneConnection, func(t *testing.T, _ *sim.Network, low, high *side) {
+	withPair(t, oneConnection, func(t *testing.T, _ *simnet.Network, low, high *side) {
 		meet(low, high)
 		for _, want := range []int{1, 4} { // those that have waited for the first dial are lost, and may be repeated
 			for range 3 {
@@ -95,7 +95,7 @@ func TestWriteDoesNotOvertakeAnAbandonedOneOfItsSlot(t *testing.T) {
 			}
 		}
 	}
-	withPair(t, noting, func(t *testing.T, network *sim.Network, low, high *side) {
+	withPair(t, noting, func(t *testing.T, network *simnet.Network, low, high *side) {
 		meet(low, high)
 		low.replicate(largeValue) // opens the lane
 		time.Sleep(time.Second)
@@ -120,7 +120,7 @@ func TestWriteDoesNotOvertakeAnAbandonedOneOfItsSlot(t *testing.T) {
 }
 
 func TestLatePieceLeavesTheNetworkBeforeItIsAskedForAgain(t *testing.T) {
-	withPair(t, nil, func(t *testing.T, network *sim.Network, low, high *side) {
+	withPair(t, nil, func(t *testing.T, network *simnet.Network, low, high *side) {
 		meet(low, high)
 		network.SetUplink("n2", slowUplink)
 		high.flood()
@@ -133,9 +133,9 @@ func TestLatePieceLeavesTheNetworkBeforeItIsAskedForAgain(t *testing.T) {
 
 // No receipt has shown yet that the link is slow.
 func TestBurstOfSyncsHoldsUpNoRead(t *testing.T) {
-	withPair(t, nil, func(t *testing.T, network *sim.Network, low, high *side) {
+	withPair(t, nil, func(t *testing.T, network *simnet.Network, low, high *side) {
 		meet(low, high)
-		network.SetUplink("n1", sim.Uplink{Bandwidth: 1 << 20, Queue: 20 * time.Millisecond})
+		network.SetUplink("n1", simnet.Uplink{Bandwidth: 1 << 20, Queue: 20 * time.Millisecond})
 		m := protocol.Message{Kind: protocol.Sync, Content: []protocol.Item{{Value: make([]byte, 20_000)}}}
 		low.Send(slices.Repeat([]protocol.Envelope{{To: high.cfg.ID, Message: m}}, 100))
 		synctest.Wait()

@@ -8,11 +8,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/ports"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 func TestRefused(t *testing.T) {
-	_, err := net.Dial("tcp", ports.Addr(ports.Free(t)))
+	_, err := net.Dial("tcp", testutil.Loopback(testutil.FreePort(t)))
 	if !Refused(fmt.Errorf("wire: %w", err)) {
 		t.Errorf("%v is a refusal", err)
 	}

@@ -7,12 +7,12 @@ import (
 
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/internal/simnet"
 )
 
 // wantOrder checks that entries of these kinds arrive, and in this order.
 func wantOrder(t *testing.T, send func(*side), want ...byte) {
-	withPair(t, nil, func(t *testing.T, _ *sim.Network, low, high *side) {
+	withPair(t, nil, func(t *testing.T, _ *simnet.Network, low, high *side) {
 		meet(low, high)
 		low.replicate(largeValue) // opens the lane
 		time.Sleep(time.Second)
@@ -47,7 +47,7 @@ func TestLeasesFollowTheClears(t *testing.T) {
 
 // The copy on the lane overtakes the records.
 func TestOneCopyOfAPingFollowsTheRecord(t *testing.T) {
-	withPair(t, nil, func(t *testing.T, network *sim.Network, low, high *side) {
+	withPair(t, nil, func(t *testing.T, network *simnet.Network, low, high *side) {
 		meet(low, high)
 		network.SetUplink("n1", slowUplink)
 		low.flood()

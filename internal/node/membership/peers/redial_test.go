@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/internal/simnet"
 )
 
 func TestPeerIsMostlyConnectedBetweenResets(t *testing.T) {
 	const resets, period = 50, 600 * time.Millisecond
-	withPair(t, nil, func(t *testing.T, network *sim.Network, low, _ *side) {
+	withPair(t, nil, func(t *testing.T, network *simnet.Network, low, _ *side) {
 		meet(low)
 		connected := 0
 		for range resets {
@@ -35,7 +35,7 @@ func TestConnectionsThatEndAtOnceCauseFewDials(t *testing.T) {
 			p.Conn().Close()
 		}
 	}
-	withPair(t, closeAtOnce, func(t *testing.T, _ *sim.Network, low, _ *side) {
+	withPair(t, closeAtOnce, func(t *testing.T, _ *simnet.Network, low, _ *side) {
 		meet(low)
 		time.Sleep(time.Minute)
 		if n := dials.Load(); n < 60 || n > 4*60 {

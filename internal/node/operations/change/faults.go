@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // A Change runs while its caller holds locks in the database, and its marks send readers there. These rules keep a

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/base/backoff"
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/operations/loading"
 	"github.com/peercache/peercache/internal/node/operations/waiting"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Nothing happens to a key when its marks end, so a waiter also waits for the entries of the marks.

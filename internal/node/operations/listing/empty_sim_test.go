@@ -10,8 +10,8 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/formats/codec"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // listInParts asks a node for all slots, so many at a time, until it stalls.
@@ -46,7 +46,7 @@ func compareParts(s *harness.Simulation, n *harness.SimNode, when string, otherT
 }
 
 func TestSimSkippingEmptySlotsChangesNoAnswer(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.FencedCluster(3)
 		harness.FillCache(t, nodes[0].Keep, 10)
 		s.BackedUp(1)
@@ -73,7 +73,7 @@ func TestSimSkippingEmptySlotsChangesNoAnswer(t *testing.T) {
 }
 
 func TestSimSkippingEmptySlotsAwaitsSilentHolders(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(5)
 		harness.FillCache(t, nodes[0].Keep, 10)
 		s.BackedUp(1)

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/calls"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // A GetMany and a refresh each load several keys, which share one run of Options.LoadMany.

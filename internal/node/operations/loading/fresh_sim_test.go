@@ -12,8 +12,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/operations/loading"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -23,7 +23,7 @@ func TestSimFresh(t *testing.T) {
 	slow.Long(t)
 	for _, near := range []time.Duration{-1, cluster.DefaultNearTTL} {
 		t.Run(fmt.Sprint(near), func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near = near
 				f := &refreshing{Simulation: s}
 				f.run()

@@ -12,8 +12,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/operations/loading"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -110,7 +110,7 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 		{"the reader that has the turn", false, false, begin(0), time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near = cluster.DefaultNearTTL
 				l := newLoading(s, 5, takes, cluster.Options[string]{TTL: ttl})
 				s.Settled()
@@ -146,7 +146,7 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 }
 
 func TestSimShortLoadTimeoutOutlastsAFrozenLoader(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		l := newLoading(s, 3, 20*time.Millisecond, cluster.Options[string]{LoadTimeout: 50 * time.Millisecond})
 		s.Settled()
 		keys := s.OwnedBy(l.nodes[1], "loaded", 1)
@@ -163,7 +163,7 @@ func TestSimShortLoadTimeoutOutlastsAFrozenLoader(t *testing.T) {
 // However long a loader takes, it runs once for all readers of a cold key.
 func TestSimSlowLoadRunsOnce(t *testing.T) {
 	slow.Long(t)
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const takes = 3 * time.Second
 		l := newLoading(s, 7, takes, cluster.Options[string]{})
 		for i, key := range l.keys(3, func(w cluster.Where) bool { return true }) {
@@ -189,7 +189,7 @@ func TestSimSlowLoadRunsOnce(t *testing.T) {
 // While the owner is silent, the callers on one node share the runs of their loader. No caller gets
 // the result of a run that began before its call, and no result is stored.
 func TestSimLoadWithoutOwner(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		s.Settled()
 		owner, c := nodes[1], nodes[0].C
@@ -226,7 +226,7 @@ func TestSimLoadWithoutOwner(t *testing.T) {
 // A caller gives up while the owner's answer with its turn is on the way. The next caller gets the turn at once.
 func TestSimAbandonedTurnPassesOn(t *testing.T) {
 	const latency, takes = time.Millisecond, 20 * time.Millisecond
-	harness.Simulate(t, 1, sim.Link{Latency: latency}, func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.Link{Latency: latency}, func(s *harness.Simulation) {
 		s.Change = harness.Backups(-1)
 		l := newLoading(s, 3, takes, cluster.Options[string]{})
 		s.Settled()

@@ -10,13 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/recent"
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/quietlog"
-	"github.com/peercache/peercache/internal/recent"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/base/backoff"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/formats/ring"

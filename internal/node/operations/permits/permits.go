@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/formats/ring"
@@ -19,7 +20,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Config is what the package needs of the node. cluster.Config explains the settings.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/membership/peers"
 	"github.com/peercache/peercache/internal/node/requests/callback"
@@ -17,7 +18,6 @@ import (
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/internal/node/state/slots"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Clear clears a cache, or invalidates one of its tags, on every member.

@@ -7,12 +7,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/operations/listing"
 	"github.com/peercache/peercache/internal/node/requests/calls"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // backfillsAtATime is how many keys a listing backfills at once. It is low, so that other calls get through.

@@ -5,10 +5,10 @@ package typedcache_test
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/mistakes/found"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // The search has no time and no rounds. So these mistakes of testdata/mistakes/edit have simulations.
@@ -24,6 +24,6 @@ func TestSimNeedsRulesOfEdits(t *testing.T) {
 		{"edit/trusts-repeated-remove", removeLosesItsAnswer, "Remove returns false"},
 	} {
 		mistakes.Make(c.mistake)
-		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, sim.LAN(), c.run), c.violation)
+		found.Among(t, c.mistake, harness.ErrorsOf(t, 1, simnet.LAN(), c.run), c.violation)
 	}
 }

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A near copy that is renewed unchanged is not decoded again. A changed one is.
 func TestSimRenewedCopyIsNotDecodedAgain(t *testing.T) {
-	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		s.Near = 300 * time.Millisecond
 		s.Change = func(c *cluster.Config) { c.Backups = -1 } // a backup needs no near copy
 		nodes := s.Cluster(2)

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Neighbours log once how they have opened a cache differently.
 func TestSimCacheOptionsDiffer(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var logs [2]harness.NodeLog
 		for i := range logs {
 			n := s.StartOn(s.Host(), fmt.Sprint("n", i), s.Addrs(), harness.LogTo(&logs[i]))

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/requests/calls"
 	"github.com/peercache/peercache/internal/node/requests/failure"

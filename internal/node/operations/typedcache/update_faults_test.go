@@ -12,8 +12,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/operations/typedcache"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -55,7 +55,7 @@ func (a *appends) add(c *cluster.Cache[string], key, word string, r *rand.Rand) 
 func TestSimUpdateWhileTheOwnerGoes(t *testing.T) {
 	slow.Test(t)
 	for seed := range uint64(6) {
-		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+		harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 			nodes := s.Cluster(3)
 			s.Settled()
 			caches := harness.OpenEach(s.T, []*cluster.Node{nodes[0].Node, nodes[1].Node, nodes[2].Node}, "texts", cluster.Options[string]{})

@@ -11,8 +11,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // race is what callers on several nodes have achieved who update one key all the time.
@@ -68,7 +68,7 @@ func TestSimUpdateIsFair(t *testing.T) {
 		{21, cluster.DefaultNearTTL, 5 * time.Millisecond},
 	} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near = tt.near
 				nodes, caches, key := s.Numbers()
 				s.MoveAway(nodes[2], tt.far)
@@ -83,7 +83,7 @@ func TestSimUpdateIsFair(t *testing.T) {
 
 // A node near the owner never loses a race against one far away. It must notice that one all the same.
 func TestSimUpdateOfAFarNodeGetsThrough(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Near, s.Change = -1, harness.Backups(0)
 		nodes, caches, key := s.Numbers()
 		s.MoveAway(nodes[2], 5*time.Millisecond)
@@ -95,7 +95,7 @@ func TestSimUpdateOfAFarNodeGetsThrough(t *testing.T) {
 
 // A node that never gives its permit back holds up the others once.
 func TestSimUpdateAfterALostPermit(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		_, caches, key := s.Numbers()
 		ns, _ := register(caches[0])
 		node.Of(harness.NodeOf(caches[0])).Parts().Permits.AwaitPermit(context.Background(), ns, ns.Hasher.Hash(key)) // and never gives it back
@@ -108,7 +108,7 @@ func TestSimUpdateAfterALostPermit(t *testing.T) {
 
 // Permits are not needed for correct results.
 func TestSimUpdateWithoutPermits(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		_, caches, key := s.Numbers()
 		ns, _ := register(caches[0])
 		for i := range uint64(tasks.MaxClaims) { // they expire one after the other
@@ -120,7 +120,7 @@ func TestSimUpdateWithoutPermits(t *testing.T) {
 
 // While the owner is paused, the callers in a queue do not wait for one timeout after the other.
 func TestSimUpdateAtAPausedOwner(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.RequestTimeout = 100 * time.Millisecond }
 		nodes, caches, key := s.Numbers()
 		nodes[0].Freeze()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/operations/change"
@@ -17,7 +18,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/node/state/registry"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 func (c *Core) wait(ctx context.Context, key string, read Version) (Item[Value], error) {

@@ -15,8 +15,8 @@ import (
 	"github.com/peercache/peercache/internal/node/operations/waiting"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/server"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -76,7 +76,7 @@ func TestWaitRunsNoLoaderAndSleepsOnUndecodable(t *testing.T) {
 // An owner without room for more waits still answers calls, and further waiters poll it.
 func TestSimWaitAtFullOwner(t *testing.T) {
 	slow.Test(t)
-	harness.Simulate(t, 6, sim.LAN(), func(s *harness.Simulation) {
+	harness.Simulate(t, 6, simnet.LAN(), func(s *harness.Simulation) {
 		t, nodes := s.T, s.Cluster(2)
 		c, conn := nodes[0].C, node.Of(nodes[0]).Parts().Peers.Get(node.Of(nodes[1]).Parts().ID).Conn()
 		key := "0"

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/membership/members"
@@ -20,7 +21,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/node/requests/server"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Config is what the package needs of the node.

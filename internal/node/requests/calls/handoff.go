@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/formats/ring"
@@ -13,7 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/state/slots"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // A read waits at a new owner until that has the slot. So the hedge of such a read also goes to the slot's earlier

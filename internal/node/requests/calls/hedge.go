@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/formats/ring"
@@ -16,7 +17,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // A read whose owner is slow also goes to the key's backup (Dean and Barroso, The Tail at Scale, 2013). The

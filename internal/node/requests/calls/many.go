@@ -6,13 +6,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/node/state/registry"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // ManyRead is a GetMany on this node. Hashes, Got and Errs are beside Keys.

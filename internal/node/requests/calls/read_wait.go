@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/node/requests/retry"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // While a member hangs, no backup may answer some reads: uncertain misses, and keys in the middle of a write.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/base/backoff"
 	"github.com/peercache/peercache/internal/node/base/hlc"
 	"github.com/peercache/peercache/internal/node/formats/ring"
 	"github.com/peercache/peercache/internal/node/membership/members"

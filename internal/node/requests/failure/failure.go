@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/base/miss"
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/internal/wire"
 )

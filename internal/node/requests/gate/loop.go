@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/peercache/peercache/internal/backoff"
+	"github.com/peercache/peercache/internal/base/backoff"
 	"github.com/peercache/peercache/internal/node/membership/members"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/retry"

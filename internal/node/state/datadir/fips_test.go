@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/tests/tools/slow"
-	"github.com/peercache/peercache/tests/tools/system"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // A process with fips140=only reads all earlier folders, and a process without it reads what that one writes.
 func TestFolderWithFIPS(t *testing.T) {
 	slow.Test(t)
-	if system.IsFIPS() {
+	if testutil.IsFIPS() {
 		TestSamplesOfAllFormats(t)
 		TestValuesOfAllSizes(t)
 		TestEveryChangeIsNoticed(t)
@@ -19,6 +19,6 @@ func TestFolderWithFIPS(t *testing.T) {
 		return
 	}
 	dir := t.TempDir()
-	system.RerunWithFIPS(t, "FOLDER="+dir)
+	testutil.RerunWithFIPS(t, "FOLDER="+dir)
 	restores(t, open(t, config(dir)), sample(t))
 }

@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/busy"
+	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // BenchmarkYieldOfARefusal measures how long a goroutine at the back of the run queue waits, as the reader of a
 // connection does, while 16 callers repeat their refused calls at once.
 func BenchmarkYieldOfARefusal(b *testing.B) {
-	busy.Each(b, func(b *testing.B, goroutines int) {
+	testutil.IdleAndBusy(b, func(b *testing.B, goroutines int) {
 		for _, yields := range []bool{false, true} {
 			b.Run(fmt.Sprint("yield=", yields), func(b *testing.B) {
 				var w Waiting
@@ -33,7 +33,7 @@ func BenchmarkYieldOfARefusal(b *testing.B) {
 						}
 					})
 				}
-				busy.Measure(b, goroutines, func() error {
+				testutil.MeasureBusy(b, goroutines, func() error {
 					runtime.Gosched()
 					return nil
 				})

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/internal/jsonscan"
+	"github.com/peercache/peercache/internal/node/values/jsonscan"
 )
 
 // Fit says how JSON that was written for another version of a type differs from it.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/peercache/peercache/internal/jsonscan"
+	"github.com/peercache/peercache/internal/node/values/jsonscan"
 )
 
 // In an interface, encoding/json reads every number as a float64. Here it does so only if the number

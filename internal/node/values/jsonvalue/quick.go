@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/peercache/peercache/internal/jsonscan"
+	"github.com/peercache/peercache/internal/node/values/jsonscan"
 )
 
 // The quick decoder checks and decodes in one pass, where encoding/json takes two. It either gives

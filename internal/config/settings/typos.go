@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 // MaxTypo is how many edits count as a typo. Two swapped letters are two.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 // Docker's --env-file and systemd pass on a single quote or a ~, where a shell would complain of it or expand it.

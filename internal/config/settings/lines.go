@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 // If a closing quote is missing in a file of variables, systemd gives that variable the following lines, and these may

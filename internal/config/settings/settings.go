@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 const (

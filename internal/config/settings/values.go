@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
 )
 
 // The functions of this file return the set of an option. Unless they say otherwise, they ignore

@@ -1,6 +1,4 @@
-// Package marked finds a secret in a text, in whatever encoding. Tests use it on errors and
-// logs.
-package marked
+package testutil
 
 import (
 	"encoding/base64"
@@ -9,9 +7,9 @@ import (
 	"strings"
 )
 
-// In returns the forms in which a mark occurs in text. The mark is a part of the secret, of
+// FindMark returns the forms in which a mark occurs in text. The mark is a part of the secret, of
 // letters and digits that occur nowhere else. It does not matter what surrounds the mark.
-func In(text, mark string) (found []string) {
+func FindMark(text, mark string) (found []string) {
 	plain := strings.ToLower(text)
 	for _, form := range []string{mark, hex.EncodeToString([]byte(mark)), bytesOf(mark, "%d"), bytesOf(mark, "0x%x,")} {
 		if strings.Contains(plain, strings.ToLower(form)) {

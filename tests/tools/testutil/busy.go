@@ -1,5 +1,4 @@
-// Package busy runs benchmarks beside an application that never waits. Run them with -cpu 1.
-package busy
+package testutil
 
 import (
 	"fmt"
@@ -8,16 +7,16 @@ import (
 	"testing"
 )
 
-// Each runs a benchmark for an idle application, and for one with four goroutines.
-func Each(b *testing.B, run func(b *testing.B, goroutines int)) {
+// IdleAndBusy runs a benchmark for an idle application, and for one with four goroutines. Run it with -cpu 1.
+func IdleAndBusy(b *testing.B, run func(b *testing.B, goroutines int)) {
 	for _, goroutines := range []int{0, 4} {
 		b.Run(fmt.Sprint("busy=", goroutines), func(b *testing.B) { run(b, goroutines) })
 	}
 }
 
-// Measure is a benchmark of call while so many goroutines compute. These get the processor at
+// MeasureBusy is a benchmark of call while so many goroutines compute. These get the processor at
 // each yield and each wait for a socket, so turns/op counts those even on a busy machine.
-func Measure(b *testing.B, goroutines int, call func() error) {
+func MeasureBusy(b *testing.B, goroutines int, call func() error) {
 	var running, turns atomic.Int64
 	var stop atomic.Bool
 	var computing sync.WaitGroup

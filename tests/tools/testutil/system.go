@@ -1,5 +1,6 @@
-// Package system has what tests need to run on other systems than plain Linux.
-package system
+// Package testutil has small tools for the tests of any package: free ports, other operating systems, the search for
+// a secret in a text, and benchmarks beside a busy application.
+package testutil
 
 import (
 	"os"

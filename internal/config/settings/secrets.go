@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/internal/config/typed"
 	"github.com/peercache/peercache/internal/wire"
 )
 

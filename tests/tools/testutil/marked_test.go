@@ -1,4 +1,4 @@
-package marked
+package testutil
 
 import (
 	"encoding/base64"
@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestIn(t *testing.T) {
+func TestFindMark(t *testing.T) {
 	const mark = "Mark3d0fK7"
 	for before := range 4 {
 		secret := "\"é\n/"[:before] + mark + "\x00 and more"
@@ -18,12 +18,12 @@ func TestIn(t *testing.T) {
 			secret, fmt.Sprintf("%q", secret), fmt.Sprintf("%x", secret), fmt.Sprintf("%X", secret), hex.EncodeToString(b),
 			fmt.Sprint(b), fmt.Sprintf("%#v", b), base64.StdEncoding.EncodeToString(b), base64.RawURLEncoding.EncodeToString(b), string(asJSON),
 		} {
-			if len(In("before "+text+" after", mark)) == 0 {
+			if len(FindMark("before "+text+" after", mark)) == 0 {
 				t.Errorf("not found in %s", text)
 			}
 		}
 	}
-	if found := In("a text with Mark3d0fK8, [77 97 114] and a long wGFya1234567890", mark); found != nil {
+	if found := FindMark("a text with Mark3d0fK8, [77 97 114] and a long wGFya1234567890", mark); found != nil {
 		t.Errorf("found %q", found)
 	}
 }
