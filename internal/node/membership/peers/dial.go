@@ -103,23 +103,3 @@ func (s *Peers) ReachDirectly(ctx context.Context, id protocol.Member, addr stri
 	}
 	return err
 }
-
-// ReachSlowly is ReachDirectly for a dropped member whose round trips may take seconds. It keeps the connection for the member's
-// next Peer. A new dial would take so long that the member would be dropped again.
-func (s *Peers) ReachSlowly(ctx context.Context, id protocol.Member, addr string) error {
-	c, err := s.dialPatiently(ctx, id, addr, slowDialFor)
-	if err != nil {
-		return err
-	}
-	if earlier, ok := s.reached.Swap(id, c); ok {
-		earlier.(*wire.Conn).Close()
-	}
-	unused, cancel := context.WithTimeout(s.cfg.Tasks.Context(), slowDialFor+lastRedial)
-	context.AfterFunc(unused, func() {
-		cancel()
-		if s.reached.CompareAndDelete(id, c) {
-			c.Close()
-		}
-	})
-	return nil
-}

@@ -23,8 +23,8 @@ const (
 // dial connects to the peer, or has another one relay if the direct way is blocked. The error is
 // that of the direct way.
 func (p *Peer) dial(ctx context.Context, timeout time.Duration) (c *wire.Conn, relayed bool, err error) {
-	if kept, ok := p.peers.reached.LoadAndDelete(p.ID); ok {
-		return kept.(*wire.Conn), false, nil
+	if p.slowLink.Load() && p.failed.Load() != nil { // the first dial stays short, because a relay may be faster
+		timeout = slowDialFor
 	}
 	if c, err = p.peers.dialPatiently(ctx, p.ID, p.Addr, timeout); err == nil {
 		return c, false, nil
