@@ -13,6 +13,9 @@ func (m *Members) CountLostTogether() (most int) {
 	together := 2 * m.View().Times.Failover
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.roster.Quorum.CallRoll(m.cfg.Clock.Uptime()).Voters > 0 { // only the side with the quorum serves
+		return 0
+	}
 	var ends []time.Duration // of their absences, which all last as long
 	for _, missing := range m.roster.Missing.List(m.cfg.Clock.Uptime()) {
 		if !m.roster.Members.AnswersNoMore(missing.ID) {
