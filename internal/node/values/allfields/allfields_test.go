@@ -51,7 +51,7 @@ func pointerTo[T any](v T) *T { return &v }
 
 func encode(t testing.TB, v any) []byte {
 	t.Helper()
-	b, err := New().Append(nil, pointerToCopy(reflect.ValueOf(v)).Interface())
+	b, err := New().Append(nil, pointerToCopy(reflect.ValueOf(v)).Interface(), math.MaxInt)
 	if err != nil {
 		t.Fatalf("%T: %v", v, err)
 	}
@@ -149,7 +149,7 @@ func TestErrorNamesTheField(t *testing.T) {
 		"field F is a struct":           &field[struct{ *masked }]{struct{ *masked }{&masked{}}},
 		"field Next contains itself":    cycle,
 	} {
-		if _, err := New().Append(nil, v); err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+		if _, err := New().Append(nil, v, math.MaxInt); err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

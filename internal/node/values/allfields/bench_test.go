@@ -3,6 +3,7 @@ package allfields
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"testing"
 	"time"
 )
@@ -40,7 +41,7 @@ func BenchmarkList(b *testing.B) {
 			}
 		})
 	}
-	run("encode", func() (any, error) { return coder.Append(nil, &list) })
+	run("encode", func() (any, error) { return coder.Append(nil, &list, math.MaxInt) })
 	run("encodeJSON", func() (any, error) { return json.Marshal(list) })
 	run("decode", func() (any, error) { return coder.Decode(stored, new([]product)) })
 	run("decodeJSON", func() (any, error) { return nil, json.Unmarshal(asJSON, new([]product)) })
@@ -49,7 +50,7 @@ func BenchmarkList(b *testing.B) {
 func TestAllocationsAreNearThoseOfJSON(t *testing.T) {
 	coder, list := New(), catalogue()[:500]
 	ours := testing.AllocsPerRun(3, func() {
-		b, _ := coder.Append(nil, &list)
+		b, _ := coder.Append(nil, &list, math.MaxInt)
 		_, _ = coder.Decode(b, new([]product))
 	})
 	theirs := testing.AllocsPerRun(3, func() {

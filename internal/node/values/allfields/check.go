@@ -3,6 +3,7 @@ package allfields
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,7 +16,7 @@ func (c *Coder) Check(t reflect.Type, outer ...reflect.Type) error {
 		return nil
 	}
 	outer = append(outer, t)
-	if _, err := c.Append(nil, reflect.New(t).Interface()); err != nil { // it has a part without any encoding
+	if _, err := c.Append(nil, reflect.New(t).Interface(), math.MaxInt); err != nil { // it has a part without any encoding
 		return err
 	}
 	switch t.Kind() {

@@ -2,6 +2,7 @@ package allfields
 
 import (
 	"encoding/json"
+	"math"
 	"math/big"
 	"reflect"
 	"slices"
@@ -117,7 +118,7 @@ func TestJSONColumnMayChangeItsForm(t *testing.T) {
 		&column[map[string]any]{map[string]any{"a": noon}},
 		&column[*masked]{&masked{"secret"}},
 	} {
-		if _, err := New().Append(nil, lossy); err == nil {
+		if _, err := New().Append(nil, lossy, math.MaxInt); err == nil {
 			t.Errorf("%T was stored", lossy)
 		}
 	}

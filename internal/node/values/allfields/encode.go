@@ -52,6 +52,9 @@ const orLocal = ", or use package local, which encodes nothing"
 
 var errTooDeep = fmt.Errorf("contains itself, or is nested more than %d levels deep. Set the back reference to nil%s", maxDepth, orLocal)
 
+// ErrTooLong is in the error of a value whose encoding has passed the caller's limit.
+var ErrTooLong = errors.New("contains itself, or makes the value too long")
+
 func errMessage(t reflect.Type) error {
 	return fmt.Errorf("is the protobuf message %v. Use a Codec that calls proto.Marshal (docs/guide.md#protobuf)%s", t, orLocal)
 }
@@ -70,17 +73,21 @@ func New() *Coder {
 	return c
 }
 
-// Append appends the encoding of *p to dst.
-func (c *Coder) Append(dst []byte, p any) ([]byte, error) { return c.encode(dst, p, false) }
+// Append appends the encoding of *p to dst. It begins no further part of the value once it has limit bytes.
+func (c *Coder) Append(dst []byte, p any, limit int) ([]byte, error) {
+	return c.encode(dst, p, limit, false)
+}
 
 // AppendLoaded is Append for the result of a loader. Its interfaces may also hold named types with methods, such as pgx's
 // numeric. Go cannot make a type from its name, so another Coder returns ErrNotLearned until it has encoded that type itself.
-func (c *Coder) AppendLoaded(dst []byte, p any) ([]byte, error) { return c.encode(dst, p, true) }
+func (c *Coder) AppendLoaded(dst []byte, p any, limit int) ([]byte, error) {
+	return c.encode(dst, p, limit, true)
+}
 
-func (c *Coder) encode(dst []byte, p any, learns bool) ([]byte, error) {
+func (c *Coder) encode(dst []byte, p any, limit int, learns bool) ([]byte, error) {
 	e := c.encoders.Get().(*encoder)
 	defer c.encoders.Put(e)
-	*e = encoder{coder: c, tree: e.tree[:0], names: e.names[:0], learns: learns}
+	*e = encoder{coder: c, tree: e.tree[:0], names: e.names[:0], limit: limit, learns: learns}
 	if err := e.write(reflect.ValueOf(p).Elem(), 0); err != nil {
 		return dst, err
 	}
@@ -93,6 +100,7 @@ func (c *Coder) encode(dst []byte, p any, learns bool) ([]byte, error) {
 type encoder struct {
 	coder       *Coder
 	tree, names writer
+	limit       int
 	learns      bool
 }
 
@@ -100,6 +108,8 @@ func (e *encoder) write(v reflect.Value, depth int) error {
 	switch kind := v.Kind(); {
 	case depth > maxDepth:
 		return errTooDeep
+	case len(e.tree)+len(e.names) > e.limit:
+		return ErrTooLong
 	case canBeNil(kind) && v.IsNil():
 		e.tree.putCode(codeNil)
 	case kind == reflect.Bool && v.Bool():
@@ -228,13 +238,15 @@ func (e *encoder) writeFields(v reflect.Value, layout *layout, depth int) error 
 	return nil
 }
 
-// inField adds a field's name to the front of an error's path. For a cycle, only the outermost name stays.
+// inField adds a field's name to the front of an error's path. For what may be a cycle, only the outermost name stays.
 func inField(name string, err error) error {
 	if errors.Is(err, ErrNotLearned) {
 		return err
 	}
 	if errors.Is(err, errTooDeep) {
 		err = errTooDeep
+	} else if errors.Is(err, ErrTooLong) {
+		err = ErrTooLong
 	}
 	if rest, hasPath := strings.CutPrefix(err.Error(), "field "); hasPath {
 		return fmt.Errorf("field %s.%s", name, rest)

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"math"
 	"math/big"
 	"math/rand/v2"
 	"reflect"
@@ -54,7 +55,7 @@ func checkTrip(v reflect.Value, risky bool) (outcome string, _ error) {
 	}
 	worked := oldErr == nil && sameNumbers(old, v)
 
-	text, err := typ.Marshal(v.Interface())
+	text, err := typ.Marshal(v.Interface(), math.MaxInt)
 	if err != nil {
 		if worked || !risky || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "makes encoding/json fail") {
 			return "", fmt.Errorf("%s is refused: %w", oldText, err)

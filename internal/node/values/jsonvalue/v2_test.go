@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
+	"math"
 	"math/big"
 	"reflect"
 	"strings"
@@ -78,7 +79,7 @@ func TestMethodsAndTagsOfV2(t *testing.T) {
 		}{part{1, 2}, map[string]int{"c": 3}},
 	} {
 		typ, got := For(reflect.TypeOf(v)), reflect.New(reflect.TypeOf(v))
-		text, err := typ.Marshal(v)
+		text, err := typ.Marshal(v, math.MaxInt)
 		if err != nil {
 			t.Errorf("%T: %v", v, err)
 			continue

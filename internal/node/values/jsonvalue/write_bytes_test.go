@@ -13,7 +13,7 @@ import (
 // writesAlike fails unless Marshal has the bytes of encoding/json, or both refuse the value.
 func writesAlike(t *testing.T, v any) {
 	t.Helper()
-	got, err := For(reflect.TypeOf(v)).Marshal(v)
+	got, err := For(reflect.TypeOf(v)).Marshal(v, math.MaxInt)
 	if want, wantErr := json.Marshal(v); (err == nil) != (wantErr == nil) || !bytes.Equal(got, want) {
 		t.Fatalf("a %T is written as\n%q, %v, but encoding/json gives\n%q, %v", v, got, err, want, wantErr)
 	}
@@ -80,10 +80,11 @@ func TestSessionsAreWrittenAsByEncodingJSON(t *testing.T) {
 }
 
 func BenchmarkWriteSession(b *testing.B) {
+	typ := For(reflect.TypeFor[*shopSession]())
 	sessions := decodedShopSessions(b)
 	for name, write := range map[string]func(any) ([]byte, error){
 		"encoding/json": json.Marshal,
-		"jsonvalue":     For(reflect.TypeFor[*shopSession]()).Marshal,
+		"jsonvalue":     func(v any) ([]byte, error) { return typ.Marshal(v, math.MaxInt) },
 	} {
 		b.Run(name, func(b *testing.B) {
 			for i := 0; b.Loop(); i++ {

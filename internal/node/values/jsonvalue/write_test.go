@@ -21,7 +21,7 @@ func of[V any](v V) trip { return trip{reflect.TypeFor[V](), v} }
 
 func (p trip) back() (any, error) {
 	typ, into := For(p.t), reflect.New(p.t)
-	b, err := typ.Marshal(p.value)
+	b, err := typ.Marshal(p.value, math.MaxInt)
 	if err != nil {
 		return nil, err
 	}
@@ -195,10 +195,10 @@ func BenchmarkAgainstJSON(b *testing.B) {
 		"methods": of(priced{"A book", big.NewInt(1001)}),
 	} {
 		typ := For(p.t)
-		text, _ := typ.Marshal(p.value)
+		text, _ := typ.Marshal(p.value, math.MaxInt)
 		for way, f := range map[string]func(){
 			"write/json": func() { _, _ = json.Marshal(p.value) },
-			"write/here": func() { _, _ = typ.Marshal(p.value) },
+			"write/here": func() { _, _ = typ.Marshal(p.value, math.MaxInt) },
 			"read/json":  func() { _ = json.Unmarshal(text, reflect.New(p.t).Interface()) },
 			"read/here":  func() { _, _ = typ.Unmarshal(text, reflect.New(p.t).Interface()), typ.fit(text) },
 		} {

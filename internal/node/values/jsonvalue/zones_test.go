@@ -3,6 +3,7 @@ package jsonvalue
 import (
 	"database/sql"
 	"encoding/json"
+	"math"
 	"reflect"
 	"regexp"
 	"testing"
@@ -46,7 +47,7 @@ func TestTimeKeepsItsInstant(t *testing.T) {
 			of(embeddedTime{when}), of[any](pointedTime{&when}),
 			of([]deletedAt{{Time: when}}), of(definedTime(when)), of((*definedTime)(&when)),
 		} {
-			text, err := For(p.t).Marshal(p.value)
+			text, err := For(p.t).Marshal(p.value, math.MaxInt)
 			if err != nil || string(timeInJSON.Find(text)) != want || json.Unmarshal(text, reflect.New(p.t).Interface()) != nil {
 				t.Errorf("%v: %s, %v, want %s in it", p.t, text, err, want)
 			}
@@ -58,7 +59,7 @@ func TestTimeKeepsItsInstant(t *testing.T) {
 }
 
 func TestMarshalerWithoutZoneKeepsItsWallClock(t *testing.T) {
-	text, err := For(reflect.TypeFor[wallClock]()).Marshal(wallClock{time.Date(1, 1, 1, 9, 30, 0, 0, berlin)})
+	text, err := For(reflect.TypeFor[wallClock]()).Marshal(wallClock{time.Date(1, 1, 1, 9, 30, 0, 0, berlin)}, math.MaxInt)
 	if string(text) != `"09:30:00"` {
 		t.Errorf("got %s, %v", text, err)
 	}
