@@ -10,7 +10,9 @@ package tasks
 
 import (
 	"context"
+	"hash/maphash"
 	"iter"
+	"math/bits"
 	"sync"
 	"time"
 
@@ -139,4 +141,32 @@ func EachKey(count int, f func(i int)) {
 		})
 	}
 	_ = g.Wait()
+}
+
+// Distinct returns each key once, in the order of their first places, so that a batch does no work twice.
+// Without a repeated key it returns its argument. A map would take as long as a batch of hits.
+func Distinct[K comparable](keys []K) []K {
+	if len(keys) < 2 {
+		return keys
+	}
+	seed := maphash.MakeSeed()
+	places := make([]int32, 2<<bits.Len(uint(len(keys)))) // a hash table of indexes plus 1
+	mask := uint64(len(places) - 1)
+	distinct := keys[:0:0]
+	for i, key := range keys {
+		at := maphash.Comparable(seed, key) & mask
+		for places[at] != 0 && keys[places[at]-1] != key {
+			at = (at + 1) & mask
+		}
+		if places[at] != 0 {
+			continue
+		}
+		places[at] = int32(i + 1)
+		if len(distinct) == i {
+			distinct = keys[: i+1 : i+1] // without room, so that append leaves the caller's keys alone
+		} else {
+			distinct = append(distinct, key)
+		}
+	}
+	return distinct
 }

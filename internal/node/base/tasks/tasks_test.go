@@ -56,3 +56,12 @@ func TestRetry(t *testing.T) {
 		}
 	})
 }
+
+func TestDistinct(t *testing.T) {
+	for given, want := range map[string]string{"": "", "a": "a", "abc": "abc", "aab": "ab", "abacbdd": "abcd"} {
+		keys := []byte(given)
+		if got := Distinct(keys); string(got) != want || string(keys) != given {
+			t.Errorf("%q gives %q, and is left as %q", given, got, keys)
+		}
+	}
+}

@@ -63,7 +63,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 	if err != nil {
 		return nil, err
 	}
-	values := make(resultMap[V], len(keys))
+	values := make(resultMap[V], min(len(keys), calls.KeysPerRead))
 	return values, c.Core().getMany(ctx, ns, keys, values)
 }
 

@@ -1,7 +1,6 @@
 package typedcache
 
 import (
-	"context"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/operations/loading"
@@ -52,28 +51,8 @@ func (c *Core) limitEdit(key string, v Value, w *result) {
 	c.parts.Calls.Bound(&w.WriteOp, max(time.Until(w.expires), protocol.AtOnce))
 }
 
-// hasEnded reports whether a value has expired since the call has got it. One that was never kept does not count.
-func hasEnded(f *calls.Found, now time.Duration) bool {
-	return f.Expires != 0 && now >= f.Expires && f.Basis != loading.UnfitBasis
-}
+// hasEnd reports whether a value expires. One that was never kept does not count.
+func hasEnd(f *calls.Found) bool { return f.Expires != 0 && f.Basis != loading.UnfitBasis }
 
-// replaceEnded reads those keys of a GetMany once more whose values have expired while it waited for loaders.
-func (c *Core) replaceEnded(ctx context.Context, r *calls.ManyRead, values results) {
-	var keys []string
-	var indexes []int
-	now := c.parts.Clock.Uptime()
-	for i, key := range r.Keys {
-		if r.Errs[i] == nil && hasEnded(&r.Got[i], now) {
-			keys, indexes = append(keys, key), append(indexes, i)
-			values.remove(key)
-		}
-	}
-	if len(keys) == 0 {
-		return
-	}
-	again := c.readValues(ctx, r.Namespace, keys, values)
-	defer again.Release()
-	for j, i := range indexes {
-		r.Errs[i] = again.Errs[j]
-	}
-}
+// hasEnded reports whether a value has expired since the call has got it.
+func hasEnded(f *calls.Found, now time.Duration) bool { return hasEnd(f) && now >= f.Expires }

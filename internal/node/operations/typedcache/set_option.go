@@ -49,11 +49,25 @@ func hasTTL(opts []SetOption) bool {
 	return slices.ContainsFunc(opts, func(o SetOption) bool { return o.hasTTL })
 }
 
+// maxTag is the longest tag of a new value, in bytes. It leaves room for a tag that is made from a key.
+const maxTag = 4 * gate.MaxKey
+
+// CheckTag refuses a tag that a new value cannot have. Invalidations and listings take longer ones, which stored values may have.
+func CheckTag(tag string) error {
+	if tag == "" {
+		return errEmptyTag
+	}
+	if len(tag) > maxTag {
+		return failure.TooLarge("a tag", len(tag), maxTag)
+	}
+	return nil
+}
+
 // appendTags appends the hashes of tags. The result has each one once.
 func appendTags(ns *registry.Namespace, dst []uint64, tags []string) ([]uint64, error) {
 	for _, t := range tags {
-		if t == "" {
-			return nil, errors.New("cluster: a tag is empty")
+		if err := CheckTag(t); err != nil {
+			return nil, err
 		}
 		dst = append(dst, ns.Tag(t))
 	}

@@ -26,8 +26,12 @@ type ManyRead struct {
 	Errs      []error
 }
 
-// keptKeys is for how many keys a ManyRead may have room and be used again.
-const keptKeys = 1024
+const (
+	// KeysPerRead is how many keys a caller should give to one ReadMany at most.
+	KeysPerRead = 4096
+	// keptKeys is for how many keys a ManyRead may have room and be used again.
+	keptKeys = KeysPerRead
+)
 
 // newManyRead returns a ManyRead whose lists are zero. They take more memory than small values do, so
 // they are used again.

@@ -1,0 +1,131 @@
+package typedcache
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/node/requests/calls"
+	"github.com/peercache/peercache/internal/node/requests/failure"
+	"github.com/peercache/peercache/internal/node/state/registry"
+)
+
+// manyGet is a GetMany. A read in flight takes far more memory than its key, so the keys are read in parts.
+type manyGet struct {
+	*Core
+	ns     *registry.Namespace
+	values results
+
+	ends   []keyEnd // of the values, if they must not outlive Options.TTLOf or Fresh
+	failed []string
+	errs   []error // beside failed
+}
+
+type keyEnd struct {
+	key string
+	at  time.Duration
+}
+
+// getMany is the rest of Cache.GetMany. It reads those keys once more whose values have expired while it waited for loaders.
+func (c *Core) getMany(ctx context.Context, ns *registry.Namespace, keys []string, values results) error {
+	g := manyGet{Core: c, ns: ns, values: values}
+	g.readParts(ctx, tasks.Distinct(keys))
+	var ended []string
+	for _, end := range g.ends {
+		if c.parts.Clock.Uptime() >= end.at {
+			ended = append(ended, end.key)
+			values.remove(end.key)
+		}
+	}
+	g.readParts(ctx, ended)
+	return c.parts.Errors.KeysError(g.failed, g.errs)
+}
+
+// readParts gives each part the time of a whole call. Once a part has failed after that time, the remaining keys
+// share its error, so that an outage is not waited for again and again. A loader can answer during an outage.
+func (g *manyGet) readParts(ctx context.Context, keys []string) {
+	deadline := g.parts.Clock.Uptime() + g.parts.Gate.TimeoutWith(ctx, g.callWait())
+	for len(keys) > 0 {
+		count := min(len(keys), calls.KeysPerRead)
+		outage := g.readPart(ctx, keys[:count])
+		keys = keys[count:]
+		if outage != nil && g.loader == nil && g.parts.Clock.Uptime() >= deadline {
+			g.failed = append(g.failed, keys...)
+			for range keys {
+				g.errs = append(g.errs, g.FailRead(outage))
+			}
+			return
+		}
+	}
+}
+
+// readPart returns an error of a key whose owner is unavailable, if there is one.
+func (g *manyGet) readPart(ctx context.Context, keys []string) (outage error) {
+	r := g.readValues(ctx, g.ns, keys, g.values)
+	defer r.Release()
+	notesEnds := g.loader != nil && (g.o.TTLOf != nil || g.o.Fresh > 0)
+	for i, err := range r.Errs {
+		switch {
+		case err == nil && notesEnds && hasEnd(&r.Got[i]):
+			g.ends = append(g.ends, keyEnd{keys[i], r.Got[i].Expires})
+		case err != nil && !failure.IsMiss(err):
+			g.failed, g.errs = append(g.failed, keys[i]), append(g.errs, err)
+			if errors.Is(err, failure.ErrUnavailable) {
+				outage = err
+			}
+		}
+	}
+	return outage
+}
+
+// results is the map that a GetMany returns.
+type results interface {
+	put(t *valueType, key string, v Value)
+	remove(key string)
+}
+
+// namespaceForMany returns an error if a GetMany cannot be made.
+func (c *Core) namespaceForMany(ctx context.Context) (*registry.Namespace, error) {
+	ns := c.known()
+	if err := c.parts.Gate.Check(ctx); err != nil {
+		return nil, calls.Counted(ns, nil, err)
+	}
+	if c.loader != nil {
+		var err error
+		if ns, err = c.Register(); err != nil {
+			return nil, calls.Counted(c.namespace(), nil, err)
+		}
+	}
+	return ns, nil
+}
+
+// readValues adds the values of some keys to a map. The caller must release the result.
+func (c *Core) readValues(ctx context.Context, ns *registry.Namespace, keys []string, values results) *calls.ManyRead {
+	var load func(context.Context, *calls.ManyRead, []int)
+	if c.loader != nil {
+		load = func(ctx context.Context, r *calls.ManyRead, missing []int) {
+			c.parts.Loads.LoadMissing(ctx, r, missing, c.loader)
+		}
+	}
+	r := c.parts.Calls.ReadMany(ctx, ns, keys, c.callWait(), load)
+	var unusable []int
+	for i, key := range keys {
+		if r.Errs[i] != nil {
+			continue
+		}
+		if v, err := c.value(r.Hashes[i], key, c.loader, &r.Got[i]); err == nil {
+			values.put(&c.values, key, v)
+		} else {
+			c.countUnusable(&r.Got[i])
+			unusable = append(unusable, i)
+		}
+	}
+	if c.loader != nil && len(unusable) > 0 {
+		c.reloadMany(ctx, r, unusable, values)
+	}
+	if c.loader != nil {
+		c.refreshMany(ctx, r, values)
+	}
+	return r
+}
