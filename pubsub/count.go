@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/redis/glob"
 )
 
 // The questions about the whole cluster. They go over the wire.
@@ -54,7 +56,7 @@ func (b *Bus) subscribers(ctx context.Context, question string, channels []strin
 }
 
 // Channels returns the channels that match a pattern and have a subscriber on any node, in order. "*" matches
-// all. It fails as Subscribers does.
+// all. It fails as Subscribers does, and with cluster.ErrTooLarge if matching takes over 5 s.
 func (b *Bus) Channels(ctx context.Context, pattern string) ([]string, error) {
 	found, err := b.census(ctx, askChannels, []string{pattern})
 	return slices.Sorted(maps.Keys(found)), err
@@ -78,10 +80,30 @@ func (b *Bus) census(ctx context.Context, question string, names []string) (map[
 		return nil, err
 	}
 	all, err := b.gather(ctx, question, names)
-	if !asksForCounts(question) { // without the lock, since there may be many
-		maps.DeleteFunc(all, func(name string, _ int) bool { return !matches(names[0], name) })
+	if err != nil || asksForCounts(question) {
+		return all, err
 	}
-	return all, err
+	return b.keepMatches(ctx, all, names[0])
+}
+
+// maxMatching bounds a pattern that backtracks. Redis clients have no deadline, and a member does not know that of a client node.
+const maxMatching = 5 * time.Second
+
+// keepMatches removes the names that do not match. It runs without the lock, since there may be many.
+func (b *Bus) keepMatches(ctx context.Context, all map[string]int, pattern string) (map[string]int, error) {
+	deadline := b.now() + maxMatching
+	for name := range all {
+		if err := ctx.Err(); err != nil {
+			return nil, fmt.Errorf("pubsub: matching: %w", err)
+		}
+		if b.now() > deadline {
+			return nil, fmt.Errorf("pubsub: a pattern may take %v to match all channels: %w", maxMatching, cluster.ErrTooLarge)
+		}
+		if !glob.Match([]byte(pattern), []byte(name)) {
+			delete(all, name)
+		}
+	}
+	return all, nil
 }
 
 // gather adds up the copies of all nodes' interest, once these are known to be up to date.
