@@ -4,15 +4,21 @@ import "slices"
 
 // AppendKeys appends the names of the live, owned values that a cache has in a slot, in no order.
 // That does not count as their use. A key shares the memory of its entry, so copy it to keep it.
-// The work depends on the entries of all caches in the slot: examined says how many it has looked at.
+// The first call for a cache and a slot looks at the entries of all caches there, and so does one that finds a key.
+// examined says how many these are.
 func (s *Store) AppendKeys(dst []Ref, slot int, cacheNumber uint32) (keys []Ref, examined int) {
 	if cacheNumber >= MaxCaches {
 		return dst, 0
 	}
 	sh, sl := s.lockSlot(slot)
 	defer sh.unlock()
-	if s.caches.of(cacheNumber).entries.Load() == 0 { // this shard's part of the sum is exact under its lock
+	c := s.caches.of(cacheNumber)
+	if c.entries.Load() == 0 { // this shard's part of the sum is exact under its lock
 		return dst, 0
+	}
+	t, examined := sh.tally(c, cacheNumber, slot)
+	if t.keys == 0 && t.generation <= c.generation.Load() { // a tally that is ahead of its cache leaves out live values
+		return dst, examined
 	}
 	sh.each(slot, Owned, func(r *record) {
 		if r.cache() == cacheNumber && !r.negative() && sh.ended(r) == live {

@@ -54,3 +54,19 @@ func TestAppendKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestAppendKeysSkipsASlotWithoutKeysOfTheCache(t *testing.T) {
+	s, _ := open(t, Config{})
+	expect := func(when string, keys, work int) {
+		t.Helper()
+		if refs, examined := s.AppendKeys(nil, 0, 1); len(refs) != keys || examined != work {
+			t.Errorf("%s: %d keys and %d examined, want %d and %d", when, len(refs), examined, keys, work)
+		}
+	}
+	put(t, s, Ref{Hash: 1, Cache: 1, Key: "in another slot"}, Entry{Version: 1})
+	put(t, s, Ref{Hash: 0, Cache: 2, Key: "of another cache"}, Entry{Version: 1})
+	expect("at first", 0, 1)
+	expect("again", 0, 0)
+	put(t, s, Ref{Hash: Slots, Cache: 1, Key: "new"}, Entry{Version: 1})
+	expect("with a key", 1, 2)
+}

@@ -59,7 +59,7 @@ func (s *Store) Tally(sums []Tally, slot int, cacheNumbers []uint32, sweep bool)
 		if c.entries.Load() == 0 { // this shard's part of the sum is exact under its lock
 			continue
 		}
-		if t := sh.tally(c, number, slot); t.generation >= c.generation.Load() {
+		if t, _ := sh.tally(c, number, slot); t.generation >= c.generation.Load() {
 			sums[i].Keys += int(t.keys)
 			if sums[i].Expiring += int(t.expiring); t.expiring > 0 {
 				sums[i].Left += float64(max(0, t.ends-int64(t.expiring)*sh.now().Milliseconds()))
@@ -69,18 +69,20 @@ func (s *Store) Tally(sums []Tally, slot int, cacheNumbers []uint32, sweep bool)
 	return examined
 }
 
-func (s *shard) tally(c *cacheState, number uint32, slot int) *slotTally {
+// tally also returns how many entries it has read.
+func (s *shard) tally(c *cacheState, number uint32, slot int) (t *slotTally, examined int) {
 	if c.bySlot.Load() == nil {
 		c.bySlot.CompareAndSwap(nil, new(tallies))
 	}
-	t := c.bySlot.Load().of(s, uint64(slot))
+	t = c.bySlot.Load().of(s, uint64(slot))
 	if !t.kept {
 		t.kept = true
 		s.each(slot, Owned, func(r *record) {
+			examined++
 			if r.cache() == number {
 				t.count(r, 1)
 			}
 		})
 	}
-	return t
+	return t, examined
 }

@@ -42,15 +42,17 @@ func TestTallyAgreesWithTheKeys(t *testing.T) {
 		var want Tally
 		slot := r.IntN(3)
 		s.Tally(got[:], slot, []uint32{1, 2, MaxCaches}, true)
-		refs, _ := s.AppendKeys(nil, slot, 1)
-		for _, ref := range refs {
-			e, _ := s.Peek(ref, Owned)
+		for _, item := range s.AppendSlot(nil, slot, OwnedOnly) {
+			e := item.Entry
+			if item.Ref.Cache != 1 || e.Tombstone {
+				continue
+			}
 			if want.Keys++; e.Expires != 0 {
 				want.Expiring, want.Left = want.Expiring+1, want.Left+float64((e.Expires-clock.at).Milliseconds())
 			}
 		}
-		if got != [3]Tally{want} {
-			t.Fatalf("step %d: %v, want %v", step, got, want)
+		if refs, _ := s.AppendKeys(nil, slot, 1); got != [3]Tally{want} || len(refs) != want.Keys {
+			t.Fatalf("step %d: %v and %d keys listed, want %v", step, got, len(refs), want)
 		}
 	}
 }

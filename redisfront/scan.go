@@ -108,23 +108,14 @@ func (c *conn) scan(args [][]byte) resp.Reply {
 	return reply
 }
 
-// eachPage calls f with all keys that match. It returns the first error, also of f, or null.
-func (c *conn) eachPage(pattern []byte, f func(keys [][]byte) resp.Reply) resp.Reply {
-	for cursor := uint64(0); ; {
-		keys, next, problem := c.page(cursor, pattern, maxCount)
-		if !failed(problem) {
-			problem = f(keys)
-		}
-		if cursor = next; next == 0 || failed(problem) {
-			return problem
-		}
-	}
-}
-
 func (c *conn) keys(args [][]byte) resp.Reply {
 	var items []resp.Reply
-	size := 0
-	problem := c.eachPage(append([]byte{}, args[1]...), func(keys [][]byte) resp.Reply {
+	pattern, size := append([]byte{}, args[1]...), 0
+	for cursor := uint64(0); ; {
+		keys, next, problem := c.page(cursor, pattern, maxCount)
+		if failed(problem) {
+			return problem
+		}
 		before := size
 		for _, key := range keys {
 			items = append(items, resp.Bulk(key))
@@ -135,23 +126,25 @@ func (c *conn) keys(args [][]byte) resp.Reply {
 			return c.replyTooLarge()
 		case !c.p.batch.Hold(size - before):
 			return c.noMemory()
+		case next == 0:
+			return resp.Array(items...)
 		}
-		return resp.Reply{}
-	})
-	if failed(problem) {
-		return problem
+		cursor = next
 	}
-	return resp.Array(items...)
 }
 
+// dbSize also counts the keys that a longer prefix hides, because it does not look at any key.
 func (c *conn) dbSize([][]byte) resp.Reply {
-	var count int64
-	problem := c.eachPage(nil, func(keys [][]byte) resp.Reply {
-		count += int64(len(keys))
-		return resp.Reply{}
-	})
-	if failed(problem) {
-		return problem
+	if err := c.agreement.undisputed(c.db, nil); err != nil {
+		return c.failure(err)
+	}
+	var caches []string
+	for _, s := range c.database() {
+		caches = append(caches, s.Cache.Name())
+	}
+	count, err := c.database().Find(nil).Core().CountKeys(c.runner.Context(), caches)
+	if err != nil {
+		return c.failure(err)
 	}
 	return resp.Int(count)
 }

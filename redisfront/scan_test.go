@@ -2,11 +2,14 @@ package redisfront
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -53,13 +56,44 @@ func TestScanCoversAllCachesOfADatabase(t *testing.T) {
 		}
 	}
 	b.talk(`
-		DBSIZE       => :90
+		DBSIZE       => :91
 		KEYS *b:29   => [a:b:29]
 		KEYS ""      => []
 		HSET a:h f v => :1`)
 	if got, _ := scanAll(t, []*client{a}, "TYPE", "HASH"); !slices.Equal(got, []string{"a:h"}) {
 		t.Errorf("the hashes are %q", got)
 	}
+}
+
+func TestDBSizeCountsLiveKeysWithoutListingThem(t *testing.T) {
+	slow.Test(t)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		const count = 30_000 // more than CountKeys examines on a node
+		clients := dialVirtual(t, 3)
+		for thousand := range count / 1000 {
+			command := []string{"MSET"}
+			for i := range 1000 {
+				command = append(command, fmt.Sprint(thousand, ":", i), "v")
+			}
+			clients[0].expect("MSET", clients[0].do(command...), "+OK")
+		}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		clients[1].talk(fmt.Sprint("DBSIZE => :", count))
+		runtime.ReadMemStats(&after)
+		if perKey := (after.TotalAlloc - before.TotalAlloc) / count; perKey > 50 {
+			t.Errorf("DBSIZE allocates %d bytes for each key", perKey)
+		}
+		var expire strings.Builder
+		for i := range count / 5 { // so that nearly all slots have a key that ends
+			fmt.Fprintf(&expire, "PEXPIRE %d:%d 100 => :1\n", i%(count/1000), i/(count/1000))
+		}
+		clients[0].pipe(expire.String())
+		time.Sleep(101 * time.Millisecond)
+		for _, c := range clients {
+			c.talk(fmt.Sprint("DBSIZE => :", count-count/5))
+		}
+	})
 }
 
 func TestBadScan(t *testing.T) {

@@ -9,11 +9,26 @@ import (
 const MaxTallied = 1024
 
 // Tally asks a member how many keys some caches have in its slots.
-type Tally struct{ Caches [][]byte }
+type Tally struct {
+	Caches [][]byte
+	Exact  bool // free all entries that have ended first; members of protocol 5.11 ignore it
+}
 
 func (x *Tally) fields(c *coder) {
+	x.caches(c)
+	x.exact(c)
+}
+
+func (x *Tally) caches(c *coder) {
 	for i := range list(c, &x.Caches, 1, MaxTallied) {
 		c.bytes(&x.Caches[i])
+	}
+}
+
+// exact is the last field of a message.
+func (x *Tally) exact(c *coder) {
+	if x.Exact || !c.writes && c.More() {
+		c.flags(&x.Exact)
 	}
 }
 
@@ -66,10 +81,11 @@ type TallyCopies struct {
 }
 
 func (x *TallyCopies) fields(c *coder) {
-	x.Tally.fields(c)
+	x.caches(c)
 	fixed(c, &x.Table)
 	for i := range list(c, &x.Slots, 1, cache.Slots) {
 		c.slot(&x.Slots[i])
 	}
 	c.keyCounts(&x.Counts)
+	x.exact(c)
 }
