@@ -35,7 +35,7 @@ func (s *Storage) Sessions(ctx context.Context, user, current string) (list []Se
 			return err
 		}
 		for _, l := range found {
-			if values, err := s.values(l.Value); err != nil || s.o.User(values) == user {
+			if values, err := s.values(l.Value); err != nil || s.isOf(values, user) {
 				list = append(list, Session{usersessions.ID(l.Token), slices.Contains(keys, l.Token), l.Expires, values})
 			}
 		}
@@ -70,10 +70,10 @@ func (s *Storage) EndSession(ctx context.Context, user, id string) error {
 	return s.forUser("ending", func() error { return s.sessions.EndOne(ctx, user, id) })
 }
 
-// forUser makes a call that needs Options.User.
+// forUser makes a call that needs Options.UserKey.
 func (s *Storage) forUser(doing string, call func() error) error {
-	if s.o.User == nil {
-		return errors.New("fiberstore: set Options.User to list or end the sessions of a user")
+	if !s.hasUsers() {
+		return errors.New("fiberstore: set Options.UserKey to list or end the sessions of a user")
 	}
 	if err := call(); err != nil {
 		return fmt.Errorf("fiberstore: %s a user's sessions: %w", doing, err)
@@ -138,8 +138,23 @@ func (s *Storage) values(b []byte) (values map[any]any, err error) {
 }
 
 func (s *Storage) userOf(b []byte) (user string, ok bool) {
-	if values, err := s.values(b); err == nil {
-		return s.o.User(values), true
+	values, err := s.values(b)
+	if err == nil {
+		user, err = s.userIn(values)
 	}
-	return "", false
+	return user, err == nil
+}
+
+func (s *Storage) hasUsers() bool { return s.o.UserKey != "" || s.o.User != nil }
+
+func (s *Storage) userIn(values map[any]any) (string, error) {
+	if s.o.User != nil {
+		return s.o.User(values), nil
+	}
+	return usersessions.UserName(values[s.o.UserKey])
+}
+
+func (s *Storage) isOf(values map[any]any, user string) bool {
+	of, err := s.userIn(values)
+	return err == nil && of == user
 }

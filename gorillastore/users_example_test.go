@@ -29,10 +29,7 @@ func ExampleStore_EndOtherSessions() {
 	if err != nil {
 		log.Panic(err)
 	}
-	store.User = func(values map[any]any) string {
-		user, _ := values["user"].(string)
-		return user
-	}
+	store.UserKey = "user"
 
 	var session *sessions.Session
 	for _, device := range []string{"phone", "laptop"} {

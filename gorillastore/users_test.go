@@ -29,7 +29,7 @@ func TestUsers(t *testing.T) {
 		user, _ := values["user"].(string)
 		return user
 	}
-	b.User = a.User
+	b.UserKey = "user"
 	want := func(user any, cookies ...*http.Cookie) {
 		t.Helper()
 		for _, cookie := range cookies {

@@ -22,13 +22,13 @@ type Session struct {
 // Sessions lists the sessions of a user on all replicas, the one that expires last first. current is the
 // token of the caller's session, from SessionManager.Token, or "". After an error there is no list.
 func (s *Store) Sessions(ctx context.Context, user, current string) ([]Session, error) {
-	if s.o.User == nil {
+	if !s.hasUsers() {
 		return nil, errNoUsers
 	}
 	found, err := s.sessions.List(ctx, user)
 	var list []Session
 	for _, l := range found {
-		if values, ok := s.decode(l.Value); !ok || s.o.User.UserOf(values) == user {
+		if values, ok := s.decode(l.Value); !ok || s.isOf(values, user) {
 			list = append(list, Session{usersessions.ID(l.Token), l.Token == current || l.Token == usersessions.Hashed(current), l.Expires, values})
 		}
 	}
@@ -47,7 +47,7 @@ func (s *Store) EndSessions(ctx context.Context, user string) error {
 // EndOtherSessions is EndSessions, but it spares the session with the token current, from
 // SessionManager.Token.
 func (s *Store) EndOtherSessions(ctx context.Context, user, current string) error {
-	if s.o.User == nil {
+	if !s.hasUsers() {
 		return errNoUsers
 	}
 	return wrap("ending", s.sessions.EndOthers(ctx, user, current, usersessions.Hashed(current)))
@@ -56,13 +56,13 @@ func (s *Store) EndOtherSessions(ctx context.Context, user, current string) erro
 // EndSession is EndSessions for the session with this Session.ID. It does nothing if the user has no
 // such session, so id may come from a form.
 func (s *Store) EndSession(ctx context.Context, user, id string) error {
-	if s.o.User == nil {
+	if !s.hasUsers() {
 		return errNoUsers
 	}
 	return wrap("ending", s.sessions.EndOne(ctx, user, id))
 }
 
-var errNoUsers = errors.New("scsstore: set Options.User to list or end the sessions of a user")
+var errNoUsers = errors.New("scsstore: set Options.UserKey to list or end the sessions of a user")
 
 func wrap(doing string, err error) error {
 	if err == nil {
@@ -89,5 +89,20 @@ func (s *Store) userOf(b []byte) (user string, ok bool) {
 	if !ok {
 		return "", false
 	}
-	return s.o.User.UserOf(values), true
+	user, err := s.userIn(values)
+	return user, err == nil
+}
+
+func (s *Store) hasUsers() bool { return s.o.UserKey != "" || s.o.User != nil }
+
+func (s *Store) userIn(values map[string]any) (string, error) {
+	if s.o.User != nil {
+		return s.o.User.UserOf(values), nil
+	}
+	return usersessions.UserName(values[s.o.UserKey])
+}
+
+func (s *Store) isOf(values map[string]any, user string) bool {
+	of, err := s.userIn(values)
+	return err == nil && of == user
 }

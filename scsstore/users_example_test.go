@@ -23,10 +23,7 @@ func ExampleStore_EndOtherSessions() {
 			log.Print(err)
 		}
 	}()
-	store, err := scsstore.New(node, scsstore.Options{User: scsstore.UserFunc(func(values map[string]any) string {
-		user, _ := values["user"].(string)
-		return user
-	})})
+	store, err := scsstore.New(node, scsstore.Options{UserKey: "user"})
 	if err != nil {
 		log.Panic(err)
 	}

@@ -48,7 +48,7 @@ func (r replica) sessions(user, current string, want int) []Session {
 	return list
 }
 
-// All tests share one cluster. a and b have Options.User, and old runs the application from before that.
+// All tests share one cluster. a has Options.User, b has UserKey, and old runs the application from before that.
 func TestUsers(t *testing.T) {
 	nodes := clustertest.Start(t, 3)
 	for name, test := range map[string]func(t *testing.T, a, b, old replica){
@@ -60,8 +60,8 @@ func TestUsers(t *testing.T) {
 		"invalidated tag": invalidatedTag,
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := Options{User: UserFunc(userOf)}
-			test(t, replicaWith(t, nodes[0], o), replicaWith(t, nodes[1], o), replicaWith(t, nodes[2], Options{}))
+			a, b := replicaWith(t, nodes[0], Options{User: UserFunc(userOf)}), replicaWith(t, nodes[1], Options{UserKey: "user"})
+			test(t, a, b, replicaWith(t, nodes[2], Options{}))
 		})
 	}
 }

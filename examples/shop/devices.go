@@ -14,12 +14,6 @@ var devicesText string
 
 var devicesPage = template.Must(template.New("devices").Parse(devicesText))
 
-// userOf tells the session store whose session it is.
-func userOf(values map[string]any) string {
-	login, _ := values["login"].(string)
-	return login
-}
-
 // noteDevice keeps in a new session what the list of devices shows.
 func (s *shop) noteDevice(r *http.Request) {
 	s.sessions.Put(r.Context(), "device", r.UserAgent()[:min(len(r.UserAgent()), 200)])

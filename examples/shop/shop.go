@@ -36,7 +36,7 @@ func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
 	if err != nil {
 		return nil, err
 	}
-	store, err := scsstore.New(node, scsstore.Options{User: scsstore.UserFunc(userOf)})
+	store, err := scsstore.New(node, scsstore.Options{UserKey: "login"})
 	if err != nil {
 		return nil, err
 	}

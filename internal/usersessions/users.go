@@ -2,9 +2,14 @@ package usersessions
 
 import (
 	"context"
+	"encoding"
 	"errors"
+	"fmt"
 	"iter"
+	"math"
+	"reflect"
 	"slices"
+	"strconv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -21,6 +26,31 @@ import (
 
 // ErrNoUser is the error of a call for the sessions of the user "".
 var ErrNoUser = errors.New("the user is empty")
+
+// UserName returns the user that a session's value names, or "" for nil. The error has no part of the value.
+func UserName(id any) (string, error) {
+	if marshaler, ok := id.(encoding.TextMarshaler); ok {
+		text, err := marshaler.MarshalText()
+		if err != nil {
+			return "", fmt.Errorf("the session's value under UserKey is a %T whose MarshalText fails", id)
+		}
+		return string(text), nil
+	}
+	switch v := reflect.ValueOf(id); {
+	case id == nil:
+		return "", nil
+	case v.Kind() == reflect.String:
+		return v.String(), nil
+	case v.CanInt():
+		return strconv.FormatInt(v.Int(), 10), nil
+	case v.CanUint():
+		return strconv.FormatUint(v.Uint(), 10), nil
+	}
+	if n, ok := id.(float64); ok && n == math.Trunc(n) && math.Abs(n) < 1<<53 { // an integer that JSON has decoded exactly
+		return strconv.FormatInt(int64(n), 10), nil
+	}
+	return "", fmt.Errorf("the session's value under UserKey is a %T: want a string, an encoding.TextMarshaler, or an integer (with JSON, below 2^53)", id)
+}
 
 // tag returns the tag of a user's sessions. Without a database, sessions of nobody have a tag too, because
 // a listing has to read every session that has none.
