@@ -302,23 +302,18 @@ func ExampleCache_InvalidateTags() {
 	// map[tablet:user 43] <nil>
 }
 
-// Three attempts to log in a minute, counted over all replicas.
+// The views of a page, counted over all replicas.
 func ExampleAdd() {
 	ctx := context.Background()
-	attempts, end := open("attempts", cluster.Options[int]{TTL: time.Minute})
+	views, end := open("views", cluster.Options[int]{TTL: time.Hour})
 	defer end()
-	for range 4 {
-		n, err := cluster.Add(ctx, attempts, "192.0.2.7", 1)
-		if err != nil {
-			log.Panic(err)
-		}
-		fmt.Println(n, n <= 3)
+	for range 3 {
+		fmt.Println(cluster.Add(ctx, views, "/tea", 1))
 	}
 	// Output:
-	// 1 true
-	// 2 true
-	// 3 true
-	// 4 false
+	// 1 <nil>
+	// 2 <nil>
+	// 3 <nil>
 }
 
 // The error names the members that did not answer in time. The work goes on.

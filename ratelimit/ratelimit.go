@@ -4,7 +4,7 @@
 //	if err != nil {
 //		return err
 //	}
-//	handler = limiter.Middleware(ratelimit.RemoteIP)(handler)
+//	handler = limiter.Middleware(tenantOf)(handler) // tenantOf returns the key of a request
 //
 // # The bound
 //

@@ -66,8 +66,8 @@ func httpCall(t *testing.T, method, url string) string {
 	return ""
 }
 
-// Every Go code block of the README and of the documents compiles. The blocks of a document that
-// are no programs are one package together, so later ones may use what earlier ones declare.
+// Every Go code block of the documents compiles. The blocks of a document that are no programs are one package
+// together, so later ones may use what earlier ones declare. TestReadmeService runs those of the README.
 func TestDocumentCode(t *testing.T) {
 	slow.Long(t)
 	slow.Programs(t)
@@ -75,7 +75,7 @@ func TestDocumentCode(t *testing.T) {
 	if err != nil || len(documents) == 0 {
 		t.Fatalf("%d documents, %v", len(documents), err)
 	}
-	for _, document := range append(documents, "../../README.md") {
+	for _, document := range documents {
 		if page := filepath.ToSlash(document); page == frameworksPage || page == databasePage {
 			continue
 		}
@@ -125,7 +125,7 @@ func withImports(source string) string {
 		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront", "github.com/peercache/peercache/lock",
 		"github.com/peercache/peercache/scsstore", "github.com/peercache/peercache/gorillastore", "github.com/alexedwards/scs/v2",
 		"github.com/peercache/peercache/pubsub", "github.com/peercache/peercache/outbox", "github.com/peercache/peercache/local",
-		"google.golang.org/protobuf/proto",
+		"github.com/peercache/peercache/ratelimit", "database/sql/driver", "google.golang.org/protobuf/proto",
 	} {
 		if regexp.MustCompile(`\b` + filepath.Base(strings.TrimSuffix(path, "/v2")) + `\.`).MatchString(source) {
 			imports += fmt.Sprintf("import %q\n", path)
