@@ -47,7 +47,7 @@ func (c *crowd) callOn(n *harness.SimNode) {
 	c.stops[n] = stop
 	for i := range crowdKeys {
 		c.callers.Go(func() {
-			for key := fmt.Sprint(i); running.Err() == nil; time.Sleep(c.o.Per / time.Duration(c.o.Limit+i)) {
+			for key := fmt.Sprint(i); running.Err() == nil; time.Sleep(c.o.Per / time.Duration(c.o.Limit+i+2)) {
 				begun := time.Now()
 				r, err := l.Allow(context.Background(), key)
 				c.mu.Lock()
@@ -136,11 +136,6 @@ func TestSimBoundHolds(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			n.Host.JumpClock(-20 * time.Minute)
 		},
-		"full nodes and a crash": func(s *harness.Simulation, c *crowd, n *harness.SimNode) {
-			s.TurnOver()
-			c.stopOn(n)
-			s.Crash(false, n)
-		},
 	}
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
@@ -150,7 +145,6 @@ func TestSimBoundHolds(t *testing.T) {
 			harness.EachSeed(t, 6, func(t *testing.T, seed uint64) {
 				harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 					s.Change = func(c *cluster.Config) { c.RequestTimeout = 0 } // the default
-					s.Full = name == "full nodes and a crash"
 					nodes := s.Cluster(3)
 					c := newCrowd(s, Options{Limit: []int{5, 20}[seed%2], Per: 10 * time.Second}, nodes)
 					time.Sleep(c.o.Per + time.Duration(seed%4)*c.o.Per/15) // so calls are in flight
@@ -225,10 +219,15 @@ func TestSimSteadyCallerIsNeverRefused(t *testing.T) {
 
 // A scan fills the cache, and takes each place that becomes free.
 func TestSimScan(t *testing.T) {
+	scanBeside(t, 1)
+	scanBeside(t, 20)
+}
+
+func scanBeside(t *testing.T, limit int) {
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Memory = 8 << 20 }
 		nodes := s.Cluster(3)
-		o := Options{Limit: 20, Per: 2 * time.Second, Reserve: 1.0 / 1024}
+		o := Options{Limit: limit, Per: 2 * time.Second, Reserve: 1.0 / 1024}
 		c := newCrowd(s, o, nodes)
 		time.Sleep(o.Per / 2)
 		scan, refused := open(s.T, nodes[0].Node, o), 0
@@ -248,5 +247,36 @@ func TestSimScan(t *testing.T) {
 		if r, err := scan.Allow(s.T.Context(), "later"); !r.Allowed {
 			s.Errorf("after the scan, a new key gets %v", err)
 		}
+	})
+}
+
+// Another cache fills the nodes before and after a crash. A new limiter, which remembers no refusal, asks afterwards.
+func TestSimFullNodesResetNoCount(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.Memory = 8 << 20 }
+		nodes := s.Cluster(3)
+		expect := func(allowed bool) {
+			l := open(s.T, nodes[0].Node, Options{Limit: 1, Per: time.Hour})
+			for i := range 100 {
+				if r, err := l.Allow(s.T.Context(), fmt.Sprint(i)); err != nil || r.Allowed != allowed {
+					s.T.Fatalf("key %d gets %+v, %v", i, r, err)
+				}
+			}
+		}
+		pages := harness.OpenBytes(s.T, nodes[0].Node, "pages")
+		fill := func(round string) {
+			for i := range 500 {
+				if err := pages.Set(s.T.Context(), fmt.Sprint(round, i), make([]byte, 64<<10)); err != nil {
+					s.T.Fatal(err)
+				}
+			}
+		}
+		expect(true)
+		fill("before")
+		s.Crash(false, nodes[2])
+		s.Agreed()
+		fill("after")
+		expect(false)
 	})
 }
