@@ -33,6 +33,7 @@ const (
 	usesKeys                       // in a block, too, all commands before it have run
 	fromHTTP                       // closes the connection
 	changesNames                   // of a subscription; see confirm.go
+	fills                          // adds to a collection, and has a short reply
 )
 
 // maxName is longer than the name of any command.
@@ -43,6 +44,9 @@ func commandTable() map[string]*command {
 	for _, name := range keyop.Names() {
 		c, _ := keyop.Lookup([]byte(name))
 		table[name] = &command{name: name, arity: c.Arity, add: oneKey(c)}
+	}
+	for name := range strings.FieldsSeq("hset hmset hsetnx hincrby sadd zadd zincrby") {
+		table[name].flags |= fills
 	}
 	for _, c := range ownCommands() {
 		c.refusedSubs = make(map[string]string)

@@ -9,6 +9,9 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
+// maxFills is how many commands that fill a collection may wait in a pipeline, because each batch moves the whole value.
+const maxFills = 8 * keyspace.Width
+
 // pipeline has the commands of a connection that are read and not answered yet.
 type pipeline struct {
 	batch   keyspace.Batch
@@ -56,7 +59,11 @@ func (c *conn) dispatch(args [][]byte) {
 	default:
 		c.execute(cmd, args)
 	}
-	if len(c.p.slots) >= keyspace.Width {
+	most := keyspace.Width // bounds the memory of the replies
+	if cmd != nil && cmd.flags&fills != 0 {
+		most = maxFills
+	}
+	if len(c.p.slots) >= most {
 		c.finish()
 	}
 }

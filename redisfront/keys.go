@@ -136,6 +136,6 @@ func (c *conn) addMemory(args [][]byte) {
 		if !r.Exists {
 			return resp.Reply{}
 		}
-		return resp.Int(int64(besideValue + len(r.Stored)))
+		return resp.Int(int64(besideValue + r.Size()))
 	}}, 0)
 }

@@ -26,6 +26,8 @@ func apply(t *testing.T, r *Record, args [][]byte) resp.Reply {
 	r.Changed, r.ExpiryChanged = false, false
 	before, shared := *r, bytes.Clone(r.Stored)
 	reply := op.Run(r, testNow)
+	r.Flush()
+	r.Passes = 0
 	switch {
 	case !bytes.Equal(before.Stored, shared):
 		t.Errorf("%.20q changed shared bytes", args)
@@ -173,6 +175,7 @@ func TestCommandOnOneMemberDecodesNoOther(t *testing.T) {
 			for range runs {
 				r := full
 				op.Run(&r, testNow)
+				r.Flush()
 			}
 			runtime.ReadMemStats(&after)
 			most := 16 << 10

@@ -123,8 +123,8 @@ func parseHIncrByFloat(args [][]byte) (Op, resp.Reply) {
 	if by.IsInf() {
 		return Op{}, resp.Error("ERR value is NaN or Infinity")
 	}
-	return onMembers(kindHash, 2, func(c *collection, _ [][]byte) resp.Reply {
-		field, old := &c.named[0], new(big.Float)
+	return onMembers(kindHash, func(d *draft, args [][]byte) resp.Reply {
+		field, old := d.find(args[0]), new(big.Float)
 		if field.present {
 			if old = parseLong(field.value); old == nil {
 				return resp.Error("ERR hash value is not a float")
@@ -134,7 +134,7 @@ func parseHIncrByFloat(args [][]byte) (Op, resp.Reply) {
 		if failed(total) {
 			return total
 		}
-		field.put(total.Bytes)
-		return c.save(total)
+		d.put(field, total.Bytes)
+		return d.save(total)
 	})(args)
 }

@@ -17,28 +17,26 @@ func pairs(name string, parse parser) parser {
 	}
 }
 
-func hSet(c *collection, args [][]byte) resp.Reply {
-	var added int64
+func hSet(d *draft, args [][]byte) resp.Reply {
+	before := d.count
 	for pair := range slices.Chunk(args, 2) {
-		if c.member(pair[0]).put(pair[1]) {
-			added++
-		}
+		d.put(d.find(pair[0]), pair[1])
 	}
-	return c.save(resp.Int(added))
+	return d.save(resp.Int(int64(d.count - before)))
 }
 
-func hMSet(c *collection, args [][]byte) resp.Reply {
-	if reply := hSet(c, args); failed(reply) {
+func hMSet(d *draft, args [][]byte) resp.Reply {
+	if reply := hSet(d, args); failed(reply) {
 		return reply
 	}
 	return replyOK
 }
 
-func hSetNX(c *collection, args [][]byte) resp.Reply {
-	if c.named[0].present {
+func hSetNX(d *draft, args [][]byte) resp.Reply {
+	if d.find(args[0]).present {
 		return resp.Int(0)
 	}
-	return hSet(c, args)
+	return hSet(d, args)
 }
 
 func parseHIncrBy(args [][]byte) (Op, resp.Reply) {
@@ -46,8 +44,8 @@ func parseHIncrBy(args [][]byte) (Op, resp.Reply) {
 	if !ok {
 		return Op{}, errNotInteger
 	}
-	return onMembers(kindHash, 2, func(c *collection, _ [][]byte) resp.Reply {
-		field := &c.named[0]
+	return onMembers(kindHash, func(d *draft, args [][]byte) resp.Reply {
+		field := d.find(args[0])
 		old, ok := ParseInt(field.value)
 		if !ok && field.present {
 			return resp.Error("ERR hash value is not an integer")
@@ -56,8 +54,8 @@ func parseHIncrBy(args [][]byte) (Op, resp.Reply) {
 		if !ok {
 			return errOverflow
 		}
-		field.put(strconv.AppendInt(nil, n, 10))
-		return c.save(resp.Int(n))
+		d.put(field, strconv.AppendInt(nil, n, 10))
+		return d.save(resp.Int(n))
 	})(args)
 }
 

@@ -16,9 +16,9 @@ type ranking struct {
 }
 
 func withRanking(run func(z ranking) resp.Reply) runner {
-	return withMembers(kindSortedSet, nil, 1, func(c *collection, _ [][]byte) resp.Reply {
-		z := ranking{c.record, c.body, make([]int32, c.count+1)}
-		for rank := range c.count {
+	return inOrder(nil, func(d *draft, _ [][]byte) resp.Reply {
+		z := ranking{d.record, d.body, make([]int32, d.count+1)}
+		for rank := range d.count {
 			_, _, end := entryAt(kindSortedSet, z.body, int(z.starts[rank]))
 			z.starts[rank+1] = int32(end)
 		}
@@ -70,7 +70,12 @@ func (z ranking) remove(s span, reply resp.Reply) resp.Reply {
 	if s.len() == 0 {
 		return reply
 	}
-	return z.record.writeBody(kindSortedSet, [][]byte{z.body[:z.starts[s.from]], z.body[z.starts[s.to]:]}, reply)
+	if s.len() == z.len() {
+		z.record.remove()
+		return reply
+	}
+	parts := [][]byte{header(kindSortedSet, 0), z.body[:z.starts[s.from]], z.body[z.starts[s.to]:]}
+	return z.record.write(bytes.Join(parts, nil), reply)
 }
 
 func countRange(_ ranking, s span) resp.Reply { return resp.Int(int64(s.len())) }

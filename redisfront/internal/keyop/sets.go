@@ -14,17 +14,17 @@ const (
 	maxDrawBytes = 16 << 20
 )
 
-func sAdd(c *collection, _ [][]byte) resp.Reply {
-	var added int64
-	for i := range c.named {
-		if c.named[i].put(nil) {
-			added++
+func sAdd(d *draft, names [][]byte) resp.Reply {
+	before := d.count
+	for _, name := range names {
+		if m := d.find(name); !m.present {
+			d.put(m, nil)
 		}
 	}
-	if added == 0 {
+	if d.count == before {
 		return resp.Int(0)
 	}
-	return c.save(resp.Int(added))
+	return d.save(resp.Int(int64(d.count - before)))
 }
 
 func parseSRandMember(args [][]byte) (Op, resp.Reply) {

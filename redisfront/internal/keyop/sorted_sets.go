@@ -66,21 +66,21 @@ func parseZAdd(given addOptions) parser {
 				return Op{}, errNotFloat
 			}
 		}
-		run := withMembers(kindSortedSet, args[1:], 2, func(c *collection, names [][]byte) resp.Reply { return o.add(c, names, scores) })
+		run := withMembers(kindSortedSet, args[1:], func(d *draft, names [][]byte) resp.Reply { return o.add(d, names, scores) })
 		return Op{Run: run, Decides: o.nx || o.incr}, resp.Reply{}
 	}
 }
 
 // add gives names[2*i] the score scores[i].
-func (o addOptions) add(c *collection, names [][]byte, scores []float64) (reply resp.Reply) {
+func (o addOptions) add(d *draft, names [][]byte, scores []float64) (reply resp.Reply) {
 	var added, updated int64
 	for i, score := range scores {
-		m := c.member(names[2*i])
+		m := d.find(names[2*i])
 		if o.nx && m.present || o.xx && !m.present {
 			continue
 		}
 		if !m.present {
-			m.put(encodeScore(score))
+			d.put(m, encodeScore(score))
 			added++
 		} else {
 			old := decodeScore(m.value)
@@ -93,7 +93,7 @@ func (o addOptions) add(c *collection, names [][]byte, scores []float64) (reply 
 			case o.gt && score <= old || o.lt && score >= old:
 				continue
 			case score != old:
-				m.put(encodeScore(score))
+				d.put(m, encodeScore(score))
 				updated++
 			}
 		}
@@ -111,48 +111,60 @@ func (o addOptions) add(c *collection, names [][]byte, scores []float64) (reply 
 	if added+updated == 0 {
 		return reply
 	}
-	return c.save(reply)
+	return d.save(reply)
 }
 
-// compareTo orders a member of a sorted set and a stored one.
-func (m *member) compareTo(name, score []byte) int {
-	if order := cmp.Compare(decodeScore(m.value), decodeScore(score)); order != 0 {
+// compareEntries orders two entries of a sorted set.
+func compareEntries(a, b []byte) int {
+	if order := cmp.Compare(decodeScore(a[len(a)-scoreLen:]), decodeScore(b[len(b)-scoreLen:])); order != 0 {
 		return order
 	}
-	return bytes.Compare(m.name, name)
+	nameA, _ := itemAt(a, 0)
+	nameB, _ := itemAt(b, 0)
+	return bytes.Compare(nameA, nameB)
 }
 
-// insertions returns where members belong in the body of a sorted set.
-func insertions(body []byte, members []*member) (list []splice) {
-	slices.SortFunc(members, func(a, b *member) int { return a.compareTo(b.name, b.value) })
-	at := 0
-	for _, m := range members {
+// insertions returns where entries belong in the body of a sorted set.
+func insertions(body []byte, entries [][]byte) []splice {
+	slices.SortFunc(entries, compareEntries)
+	list, at := make([]splice, len(entries)), 0
+	for i, entry := range entries {
 		for at < len(body) {
-			name, score, end := entryAt(kindSortedSet, body, at)
-			if m.compareTo(name, score) < 0 {
+			_, end := itemAt(body, at)
+			if compareEntries(entry, body[at:end+scoreLen]) < 0 {
 				break
 			}
-			at = end
+			at = end + scoreLen
 		}
-		list = append(list, splice{at, at, m})
+		list[i] = splice{at, at, entry}
 	}
 	return list
 }
 
 func showScore(stored []byte) resp.Reply { return double(decodeScore(stored)) }
 
-func zRank(d direction) memberCommand {
-	return func(c *collection, _ [][]byte) resp.Reply {
-		m := &c.named[0]
+// inOrder is withMembers for a command that needs the order of a sorted set. Its draft has no edits.
+func inOrder(args [][]byte, run memberCommand) runner {
+	unordered := withMembers(kindSortedSet, args, run)
+	return func(r *Record, now int64) resp.Reply {
+		r.Flush()
+		return unordered(r, now)
+	}
+}
+
+func parseZRank(towards direction) parser {
+	rank := func(d *draft, args [][]byte) resp.Reply {
+		m := d.find(args[0])
 		if !m.present {
 			return resp.Reply{}
 		}
-		before, _ := countEntries(kindSortedSet, c.body[:m.from])
-		if d == backward {
-			before = c.count - 1 - before
+		_, before, _ := locate(kindSortedSet, d.body[:m.place], nil)
+		if towards == backward {
+			before = d.count - 1 - before
 		}
 		return resp.Int(int64(before))
 	}
+	return func(args [][]byte) (Op, resp.Reply) { return accept(inOrder(args[2:], rank)) }
 }
 
 func parseZPop(d direction) parser {

@@ -87,8 +87,8 @@ func Items(stored []byte) ([][]byte, bool) {
 	if k == kindString {
 		return [][]byte{body}, true
 	}
-	count, ok := countEntries(k, body)
-	if !ok {
+	_, count, ok := locate(k, body, nil)
+	if !ok || count == 0 {
 		return nil, false
 	}
 	items := make([][]byte, 0, count*k.width())
@@ -123,9 +123,11 @@ func TypeOf(stored []byte) string {
 // body returns the value without its header, or an error if it is not of the wanted kind.
 // A missing key has an empty body of every kind.
 func (r *Record) body(want kind) ([]byte, resp.Reply) {
+	r.Flush()
 	if !r.Exists {
 		return nil, resp.Reply{}
 	}
+	r.Passes++
 	switch k, body := open(r.Stored); k {
 	case want:
 		return body, resp.Reply{}
@@ -157,13 +159,6 @@ func entryAt(k kind, body []byte, at int) (name, value []byte, end int) {
 		value, end = body[end:end+scoreLen], end+scoreLen
 	}
 	return name, value, end
-}
-
-// countEntries returns how many members a body has, or false if it is damaged.
-func countEntries(k kind, body []byte) (int, bool) {
-	c := collection{kind: k, body: body}
-	ok := c.locate()
-	return c.count, ok && c.count > 0
 }
 
 func encodeEntry(k kind, name, value []byte) []byte {

@@ -88,8 +88,8 @@ func parseSetRange(args [][]byte) (Op, resp.Reply) {
 				return length(text)
 			}
 			end := min(offset, math.MaxInt32) + int64(len(part))
-			if problem := r.checkSize("string", end); failed(problem) {
-				return problem
+			if end > int64(r.limit()) {
+				return r.tooLarge("string")
 			}
 			next := make([]byte, max(len(text), int(end)))
 			copy(next, text)

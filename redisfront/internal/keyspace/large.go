@@ -113,7 +113,7 @@ func (u unit) grown(r *keyop.Record, size int) {
 	}
 }
 
-// overflows reports whether a command has refused to build a value over maxValue.
+// overflows reports whether a command has refused to build a value over the limit.
 func (s *Step) overflows() bool {
 	return s.Reply.Type == resp.TypeError && s.op.Access == keyop.Edits && bytes.HasPrefix(s.Reply.Bytes, []byte("TOOLARGE "))
 }

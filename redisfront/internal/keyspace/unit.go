@@ -63,9 +63,10 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 			detach(&s.Reply)
 		}
 		if s.overflows() {
-			u.grown(record, maxValue+1)
+			u.grown(record, record.MaxValue+1)
 		}
 		if s.next == u.end {
+			record.Flush()
 			if len(record.Stored) > max(len(r.Stored), smallWrite) {
 				u.grown(record, len(record.Stored))
 			}
@@ -81,7 +82,7 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 // step runs a command, and reports whether there is room for its reply. A decoded hash or set may
 // take 30 times its size, and no budget has that. So only a few large ones are decoded at once.
 func (u unit) step(s *Step, r *keyop.Record, now int64) bool {
-	if len(r.Stored) > largeCollection && keyop.TypeOf(r.Stored) != "string" {
+	if r.Size() > largeCollection && keyop.TypeOf(r.Stored) != "string" {
 		permits := u.batch.Runner.decoding
 		permits <- struct{}{}
 		defer func() { <-permits }()

@@ -155,10 +155,12 @@ func (m *machine) onKey(args ...[]byte) resp.Reply {
 	if problem.Type == resp.TypeError {
 		return problem
 	}
-	before := len(m.record.Stored)
+	size, passes := m.record.Size(), m.record.Passes
 	reply := op.Run(&m.record, m.now)
 	m.unserved = m.unserved || reply.Type == resp.TypeError && bytes.HasPrefix(reply.Bytes, []byte("TOOLARGE "))
-	m.read(max(before, len(m.record.Stored)))
+	if m.record.Passes != passes {
+		m.read(max(size, m.record.Size()))
+	}
 	return reply
 }
 
