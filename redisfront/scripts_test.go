@@ -3,8 +3,11 @@ package redisfront
 import (
 	"crypto/sha1"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -57,4 +60,29 @@ func TestStoppedScriptIsCounted(t *testing.T) {
 		EVAL redis.call('get','other') 1 k   => -STOPPED a script may touch only one key…
 		EVAL error('its_own') 1 k            => -ERR …`)
 	f.expectErrors("script", 2)
+}
+
+func TestLimiterThatNamesItsCallsByTheTime(t *testing.T) {
+	const limiter = `local t = redis.call("time")
+		if redis.call("zcard", KEYS[1]) >= 10 then return 0 end
+		redis.call("zadd", KEYS[1], t[1], t[1] .. "." .. t[2])
+		return 1`
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		var passed atomic.Int32
+		var callers sync.WaitGroup
+		for _, n := range s.Cluster(2) {
+			f := simulated(s, n)
+			defer f.Close()
+			for range 50 {
+				callers.Go(func() {
+					if f.dialOwn().do("EVAL", limiter, "1", "k") == ":1" {
+						passed.Add(1)
+					}
+				})
+			}
+		}
+		if callers.Wait(); passed.Load() != 10 {
+			s.T.Errorf("%d calls have passed a limit of 10", passed.Load())
+		}
+	})
 }

@@ -94,8 +94,12 @@ func TestSecondKeyChangesNothing(t *testing.T) {
 
 func TestScriptWithoutKeysNeedsNoRecord(t *testing.T) {
 	e := New()
-	if got := eval(t, e, nil, `return redis.call("time")`, "0"); got != `["1800000000" "123000"]` {
-		t.Errorf("TIME: %s", got)
+	// The clock stands still at the start of the year 2000.
+	for _, micros := range []string{"0", "1"} {
+		got := format(t, serveUntimed(t, e, nil, evalCommand(`redis.call("time") return redis.call("time")`, "0")))
+		if got != `["946684800" "`+micros+`"]` {
+			t.Errorf("TIME: %s", got)
+		}
 	}
 	if got := eval(t, e, nil, `return redis.pcall("get", "")`, "0"); !strings.Contains(got, "without declaring it") {
 		t.Errorf("GET: %s", got)

@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 	lua "github.com/yuin/gopher-lua"
@@ -49,10 +50,11 @@ type Engine struct {
 	// permits has one element for each script that runs or is being compiled.
 	permits chan struct{}
 
-	mu      sync.Mutex // guards the rest
-	idle    []*machine // at most one for each permit
-	scripts *simplelru.LRU[string, *Script]
-	size    int // of all scripts
+	mu       sync.Mutex // guards the rest
+	idle     []*machine // at most one for each permit
+	scripts  *simplelru.LRU[string, *Script]
+	size     int   // of all scripts
+	lastTime int64 // that uniqueTime has returned
 }
 
 // New returns an engine without scripts.
@@ -129,6 +131,20 @@ func (e *Engine) acquire(ctx context.Context) error {
 }
 
 func (e *Engine) release() { <-e.permits }
+
+// uniqueTime returns the time in microseconds, and never the same twice. Sliding windows name each call by it, which
+// works in Redis because no two scripts run in the same microsecond.
+func (e *Engine) uniqueTime() int64 {
+	const setBack = 60_000_000 // a clock that is further behind has been set
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	now := time.Now().UnixMicro()
+	if now <= e.lastTime && e.lastTime-now < setBack {
+		now = e.lastTime + 1
+	}
+	e.lastTime = now
+	return now
+}
 
 func notStarted(err error) resp.Reply {
 	return resp.Error("STOPPED the script did not start: " + err.Error())

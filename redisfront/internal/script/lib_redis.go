@@ -102,7 +102,10 @@ func (m *machine) command(L *lua.LState) resp.Reply {
 		if len(args) != 1 {
 			return wrongArity()
 		}
-		return resp.Array(resp.Bulk(strconv.AppendInt(nil, m.now/1000, 10)), resp.Bulk(strconv.AppendInt(nil, m.now%1000*1000, 10)))
+		if m.time == 0 {
+			m.time = m.call.engine.uniqueTime()
+		}
+		return resp.Array(resp.Bulk(strconv.AppendInt(nil, m.time/1e6, 10)), resp.Bulk(strconv.AppendInt(nil, m.time%1e6, 10)))
 	case "ping":
 		if len(args) == 2 {
 			return resp.Bulk(args[1])

@@ -43,6 +43,7 @@ type run struct {
 	call   *Call
 	record keyop.Record
 	now    int64
+	time   int64 // the reply to TIME, in microseconds; 0 before the first
 
 	resp3      bool
 	unserved   bool // the script has met something that only Redis serves
