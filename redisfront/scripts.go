@@ -33,7 +33,7 @@ func (c *conn) addScript(args [][]byte) {
 	if strings.HasSuffix(word(args[0]), "_ro") {
 		op.Access = keyop.ReadsExpiry
 	}
-	c.addStep(op, keyspace.Decides|keyspace.Alone)
+	c.addStep(op, keyspace.Decides|kindBySize(args))
 }
 
 func (s *Server) scriptStopped(sha, reason string) {

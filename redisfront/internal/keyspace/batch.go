@@ -62,6 +62,7 @@ type Step struct {
 	next   *Step        // of the same key
 	held   int          // bytes of Reply in the batch's Memory
 	room   int64        // bytes of Runner.large, for the unit that begins here
+	slow   bool         // the last try of the unit that begins here has worked for over maxRetried
 	record keyop.Record // of the unit that begins here
 }
 

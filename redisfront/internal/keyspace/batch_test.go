@@ -133,6 +133,33 @@ func TestSlowBlockChangesNothing(t *testing.T) {
 	}
 }
 
+// Each step takes 1 ms by the runner's clock, and another client writes the key after every 20 ms.
+func TestSlowPipelineGetsPastOtherWriters(t *testing.T) {
+	b, run := newBatch(t)
+	cache := run("set", "k", "0").space.Cache
+	const commands = 100
+	incr, runs := parse("incr", "k"), 0
+	slow := incr
+	slow.Run = func(r *keyop.Record, now int64) resp.Reply {
+		b.Runner.start = b.Runner.start.Add(-time.Millisecond)
+		if runs++; runs%20 == 0 && runs < 10*commands {
+			value, err := cache.Get(t.Context(), "k")
+			if err := errors.Join(err, cache.Set(t.Context(), "k", value)); err != nil {
+				t.Error(err)
+			}
+		}
+		return incr.Run(r, now)
+	}
+	for i, s := range runAll(b, false, slices.Repeat([]keyop.Op{slow}, commands)...) {
+		if s.Err != nil || s.Reply.Int != int64(i+1) {
+			t.Fatalf("command %d gets %d, %v", i+1, s.Reply.Int, s.Err)
+		}
+	}
+	if runs > 3*commands {
+		t.Errorf("%d commands have needed %d tries", commands, runs)
+	}
+}
+
 func TestOnlyLargeCollectionsNeedAPermit(t *testing.T) {
 	b, run := newBatch(t)
 	large := string(make([]byte, largeCollection))

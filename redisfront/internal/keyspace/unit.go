@@ -18,6 +18,9 @@ const (
 	// maxWork bounds the time of a unit, because each of its steps may read and write the whole value.
 	// A step counts as maxStep at most, so a pause of the process cannot end a unit.
 	maxWork, maxStep = 3 * time.Second, time.Second
+	// The steps of a pipeline go on one by one after maxShared, because they share a timeout. After maxRetried
+	// they share no second try, because they would lose to the key's other writers again and again.
+	maxShared, maxRetried = 900 * time.Millisecond, 10 * time.Millisecond
 )
 
 var errTooSlow = fmt.Errorf("%w: the commands of a block may work on one key for %v, and these changed nothing", cluster.ErrTooLarge, maxWork)
@@ -48,6 +51,10 @@ func (u unit) has(kind Kind) bool {
 // must not be stored. The record escapes to the heap, so it is a part of the step.
 func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 	u.dropReplies() // of an earlier try
+	divisible := !u.batch.atomic && u.first.next != u.end
+	if divisible && u.first.slow {
+		return nil, errTooSlow
+	}
 	record := &u.first.record
 	*record = r
 	record.Limit, record.MaxValue = maxValue, u.batch.Runner.node.MaxValue()
@@ -70,10 +77,13 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 			if len(record.Stored) > max(len(r.Stored), smallWrite) {
 				u.grown(record, len(record.Stored))
 			}
-			return record, u.takeRoom()
+			err := u.takeRoom()
+			u.first.slow = err == nil && worked > maxRetried
+			return record, err
 		}
 		after := time.Since(u.batch.Runner.start)
-		if worked, before = worked+min(after-before, maxStep), after; worked > maxWork {
+		worked, before = worked+min(after-before, maxStep), after
+		if worked > maxWork || divisible && worked > maxShared {
 			return nil, errTooSlow
 		}
 	}
