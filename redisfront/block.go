@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
+	"github.com/peercache/peercache/redisfront/internal/script"
 )
 
 // argCost is about what an argument takes in a block and in its batch, beside its bytes.
@@ -15,6 +16,7 @@ type block struct {
 	queued  []queued
 	size    int  // reserved in the connection's memory
 	spoiled bool // a command was refused
+	scripts script.Block
 }
 
 type queued struct {

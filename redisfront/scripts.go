@@ -17,6 +17,9 @@ func (c *conn) addScript(args [][]byte) {
 		c.reply(problem)
 		return
 	}
+	if c.p.inBlock {
+		call.Block = &c.block.scripts
+	}
 	run := func(r *keyop.Record, now int64) resp.Reply {
 		return call.Run(ctx, r, now)
 	}

@@ -3,6 +3,7 @@ package redisfront
 import (
 	"crypto/sha1"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -84,5 +85,31 @@ func TestLimiterThatNamesItsCallsByTheTime(t *testing.T) {
 		if callers.Wait(); passed.Load() != 10 {
 			s.T.Errorf("%d calls have passed a limit of 10", passed.Load())
 		}
+	})
+}
+
+// The clock stands still, so only the steps count.
+func TestScriptsOfABlockShareABudget(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		c := withoutListener(t, Options{}).dialOwn()
+		run := func(source string, args func(i int) []string) string {
+			c.talk("MULTI => +OK")
+			for i := range 400 {
+				c.expect("EVAL", c.do(append([]string{"EVAL", source}, args(i)...)...), "+QUEUED")
+			}
+			return c.do("EXEC")
+		}
+		noKey := func(int) []string { return []string{"0"} }
+		ownKey := func(i int) []string { return []string{"1", fmt.Sprint(i)} }
+		if got := run("for i = 1, 900000 do end return 7", noKey); !strings.HasPrefix(got, "[:7 :7 -STOPPED") || strings.Count(got, "-STOPPED") != 398 {
+			t.Errorf("long scripts without a key get %.200s", got)
+		}
+		if got := run("while true do end", ownKey); strings.Count(got, "another script of the block") != 399 {
+			t.Errorf("endless scripts on many keys get %.200s", got)
+		}
+		if got := run("for i = 1, 6000 do end return 7", ownKey); strings.Contains(got, "STOPPED") {
+			t.Errorf("scripts on many keys, each far below its budget, get %.200s", got)
+		}
+		c.expect("short scripts in the next block", run("return 7", noKey), "["+strings.Repeat(":7 ", 399)+":7]")
 	})
 }

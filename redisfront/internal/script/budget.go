@@ -3,6 +3,7 @@ package script
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	lua "github.com/yuin/gopher-lua"
@@ -31,10 +32,20 @@ const (
 	internalError = "the Lua interpreter failed"
 )
 
+// Block is what the scripts of one MULTI block have used. Those without a key share one budget of steps and
+// time, and must run one after the other. Once any script has exceeded its budget, no other starts.
+type Block struct {
+	steps    int
+	elapsed  time.Duration
+	exceeded atomic.Bool
+}
+
 // budget is what one run has used.
 type budget struct {
 	ctx           context.Context
+	exceeded      bool
 	steps, memory int
+	stepsBefore   int // of the earlier scripts that share the budget
 	nextTick      int // in steps
 	lastTick      time.Time
 	elapsed       time.Duration
@@ -59,6 +70,11 @@ func (b *budget) stop(reason string) {
 	panic(&lua.ApiError{Type: lua.ApiErrorRun, Object: lua.LString(b.stopped)})
 }
 
+func (b *budget) exceed(limit string) {
+	b.exceeded = true
+	b.stop("the script exceeded its budget of " + limit)
+}
+
 // spend pays for steps, or stops the script.
 func (b *budget) spend(steps int) {
 	if b.steps += steps; b.steps >= b.nextTick {
@@ -73,10 +89,10 @@ func (b *budget) tick(now time.Time) {
 		b.nextTick = b.steps + 1
 	}
 	switch {
-	case b.steps > maxSteps:
-		b.stop(fmt.Sprintf("the script exceeded its budget of %d steps", maxSteps))
+	case b.stepsBefore+b.steps > maxSteps:
+		b.exceed(fmt.Sprintf("%d steps", maxSteps))
 	case b.elapsed > maxTime:
-		b.stop(fmt.Sprintf("the script exceeded its budget of %v", maxTime))
+		b.exceed(maxTime.String())
 	case b.ctx.Err() != nil:
 		b.stop("the script was stopped: " + b.ctx.Err().Error())
 	}
@@ -88,7 +104,7 @@ func (b *budget) read(size int) { b.spend(1 + size/bytesPerStep) }
 // allocate pays for count pieces of size bytes, or stops the script.
 func (b *budget) allocate(count, size int) {
 	if size > 0 && count > (maxMemory-b.memory)/size {
-		b.stop(fmt.Sprintf("the script exceeded its budget of %d bytes of memory", maxMemory))
+		b.exceed(fmt.Sprintf("%d bytes of memory", maxMemory))
 	}
 	b.memory += count * size
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	lua "github.com/yuin/gopher-lua"
 
@@ -21,6 +22,8 @@ const maxReusedMemory, maxReusedSteps = 256 << 10, 20_000
 type Call struct {
 	// Publish serves PUBLISH and SPUBLISH, if it is not nil. A message cannot be taken back, so set it only for a call that runs once.
 	Publish func(args [][]byte) resp.Reply
+	// Block is nil outside MULTI.
+	Block *Block
 
 	engine     *Engine
 	script     *Script
@@ -82,6 +85,9 @@ func (c *Call) Key() ([]byte, bool) {
 // script fails where Redis would go on: at a second key, at its budget, or at a command that is
 // not served.
 func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Reply {
+	if c.Block != nil && c.Block.exceeded.Load() {
+		return c.stopped("another script of the block exceeded its budget")
+	}
 	if err := c.engine.acquire(ctx); err != nil {
 		return notStarted(err)
 	}
@@ -92,12 +98,21 @@ func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Re
 	if record != nil {
 		m.record = *record
 	}
+	sharesBudget := c.Block != nil && len(c.keys) == 0
+	if sharesBudget {
+		m.stepsBefore, m.elapsed = c.Block.steps, c.Block.elapsed
+	}
 	reply, failed := m.execute()
+	if sharesBudget {
+		c.Block.steps += m.steps
+		c.Block.elapsed = m.elapsed + min(time.Since(m.lastTick), maxTick)
+		m.exceeded = m.exceeded || c.Block.elapsed > maxTime // a short script never reads the clock
+	}
+	if c.Block != nil && m.exceeded {
+		c.Block.exceeded.Store(true)
+	}
 	if m.stopped != "" {
-		if c.engine.OnStop != nil {
-			c.engine.OnStop(c.script.SHA, m.stopped)
-		}
-		return resp.Error("STOPPED " + m.stopped + ". The script changed nothing. script: " + c.script.SHA)
+		return c.stopped(m.stopped)
 	}
 	if record != nil && (!failed || !m.unserved) {
 		*record = m.record
@@ -107,6 +122,11 @@ func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Re
 		c.engine.keepMachine(m)
 	}
 	return reply
+}
+
+func (c *Call) stopped(reason string) resp.Reply {
+	c.engine.OnStop(c.script.SHA, reason)
+	return resp.Error("STOPPED " + reason + ". The script changed nothing. script: " + c.script.SHA)
 }
 
 // execute runs the script of m.call, and reports whether it raised an error.

@@ -43,7 +43,7 @@ type Script struct {
 
 // Engine compiles, keeps and runs scripts. It is safe for concurrent use.
 type Engine struct {
-	// OnStop, if not nil, is called when the engine stops a script. The reason has no key and no
+	// OnStop is called when the engine stops a script. The reason has no key and no
 	// value. Set it before the first run.
 	OnStop func(sha, reason string)
 
@@ -59,7 +59,7 @@ type Engine struct {
 
 // New returns an engine without scripts.
 func New() *Engine {
-	e := &Engine{permits: make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8))}
+	e := &Engine{permits: make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8)), OnStop: func(_, _ string) {}}
 	// NewLRU fails only for a size below 1.
 	e.scripts, _ = simplelru.NewLRU(maxScripts, func(_ string, s *Script) { e.size -= s.size })
 	return e
