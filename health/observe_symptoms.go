@@ -53,6 +53,9 @@ func (o *observer) observeSymptoms(r *reading) {
 		}
 		o.noteAged(f, c.Age)
 	}
+	for _, script := range s.Stopped {
+		o.noteAged(finding{Name: scriptStopped, Detail: fmt.Sprintf("The last was %s on %s: %s.", script.SHA, o.Node, script.Reason)}, script.Age)
+	}
 	for _, w := range s.Rewritten {
 		o.noteAged(finding{Name: deletedKeyRewritten, Subject: w.Cache, Detail: w.Detail, Next: symptoms.RewrittenRemedy}, w.Age)
 	}

@@ -39,7 +39,14 @@ func (c *conn) addScript(args [][]byte) {
 	c.addStep(op, keyspace.Decides|kindBySize(args))
 }
 
+// stoppedScript is a script that has failed where Redis would have run it.
+type stoppedScript struct {
+	sha, reason string
+	at          time.Time
+}
+
 func (s *Server) scriptStopped(sha, reason string) {
+	s.lastStopped.Store(&stoppedScript{sha, reason, time.Now()})
 	s.count(causeScript)
 	s.log.Warn("redisfront: a script was stopped", "script", sha, "reason", reason)
 }

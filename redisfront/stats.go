@@ -28,7 +28,7 @@ type Stats struct {
 	//	too_large      a key, value, command, block or reply is over its limit
 	//	memory         the connections hold Options.MaxBuffers
 	//	unsupported    the command is unknown or not served
-	//	script         a script was stopped at its budget, or at a second key
+	//	script         a script was stopped at its budget, at a second key, or at something that is not served
 	//	protocol       a connection was closed for bad input, HTTP or a failed TLS handshake
 	//	timeout        a connection was closed after Options.ClientTimeout
 	//	connections    a connection was refused, or lost its place before AUTH

@@ -18,6 +18,7 @@ type Report struct {
 	Closed    []Closing
 	Unmatched []Unmatched
 	Rewritten []Rewritten
+	Stopped   []Script
 
 	PatternsDiffer   string // how the patterns of the cluster's listeners differ
 	PatternsConflict bool   // commands fail because of that
@@ -50,6 +51,12 @@ type Closing struct {
 	Client  string
 	Age     time.Duration
 	Earlier int // how many came before it, in about the time of Kept
+}
+
+// Script is the last script that a listener has stopped.
+type Script struct {
+	SHA, Reason string
+	Age         time.Duration
 }
 
 // Unmatched is a pattern that no key has matched, although clients write other keys.

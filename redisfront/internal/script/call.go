@@ -1,6 +1,7 @@
 package script
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -113,6 +114,9 @@ func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Re
 	}
 	if m.stopped != "" {
 		return c.stopped(m.stopped)
+	}
+	if m.unserved && reply.Type == resp.TypeError && bytes.HasPrefix(reply.Bytes, []byte("UNSUPPORTED ")) {
+		c.engine.OnStop(c.script.SHA, "the script uses a command or a global variable that is not served")
 	}
 	if record != nil && (!failed || !m.unserved) {
 		*record = m.record
