@@ -40,7 +40,7 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 	switch b := c.block; {
 	case b.spoiled:
 		c.reply(replyQueued)
-	case c.watch != nil && !c.watch.allows(c.db, cmd, args):
+	case c.watch != nil && !c.watch.hasFailed() && !c.watch.allows(c.db, cmd, args):
 		c.refuse(c.refuseWatch(c.watch.whyNot()))
 	case b.size+size > c.o.MaxCommand:
 		c.refuse(c.tooLarge(fmt.Sprintf("a MULTI block may have %d bytes, and each argument counts %d more", c.o.MaxCommand, argCost)))
@@ -89,6 +89,12 @@ func (c *conn) exec([][]byte) resp.Reply {
 		return resp.Error("EXECABORT Transaction discarded because of previous errors.")
 	}
 	watch := c.watch // the block may have an UNWATCH
+	if watch != nil && watch.hasFailed() {
+		if watch.mayGuard(c.db, c.block.queued) {
+			return resp.Error("EXECABORT Transaction discarded because the WATCH of its key has failed.")
+		}
+		watch = nil
+	}
 	c.p.inBlock = true
 	defer func() {
 		c.p.forgetSlots()

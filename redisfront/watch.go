@@ -15,8 +15,8 @@ import (
 type watch struct {
 	db   int
 	key  []byte
-	read *keyspace.Watch // nil if no WATCH has succeeded
-	// broken says that a WATCH has failed. A client may have sent its block behind that, and the block
+	read *keyspace.Watch // nil if the cluster has failed, or if the watch is broken
+	// broken says that a WATCH was refused. A client may have sent its block behind that, and the block
 	// must not run without its condition.
 	broken bool
 }
@@ -39,11 +39,11 @@ func (c *conn) watchKey(args [][]byte) resp.Reply {
 	}
 	if w.read == nil {
 		var err error
-		if w.read, err = c.runner.Watch(c.database(), w.key); err != nil {
+		if w.read, err = c.runner.Watch(c.database(), w.key); errors.Is(err, cluster.ErrTooLarge) {
 			w.key, w.broken = nil, true
-			return c.failure(err)
 		}
 		w.key = bytes.Clone(w.key) // it is a part of the read buffer
+		return c.done(err)
 	}
 	return replyOK
 }
@@ -53,9 +53,25 @@ func (c *conn) unwatch([][]byte) resp.Reply {
 	return replyOK
 }
 
+// hasFailed reports whether the cluster has failed the WATCH. go-redis then returns the connection to its
+// pool without UNWATCH, so the next block may be another caller's.
+func (w *watch) hasFailed() bool { return w.read == nil && !w.broken }
+
+// mayGuard reports whether a block names the watched key, or no key at all.
+func (w *watch) mayGuard(db int, block []queued) bool {
+	unrelated := false
+	for _, q := range block {
+		if slices.ContainsFunc(q.args[1:], func(arg []byte) bool { return bytes.Equal(arg, w.key) }) {
+			return true
+		}
+		unrelated = unrelated || !w.allows(db, q.cmd, q.args)
+	}
+	return !unrelated
+}
+
 func (w *watch) whyNot() string {
 	if w.broken {
-		return "a WATCH has failed, so its block cannot run: " + oneKeyOnly
+		return "a WATCH was refused, so its block cannot run: " + oneKeyOnly
 	}
 	return oneKeyOnly
 }

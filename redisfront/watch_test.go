@@ -183,3 +183,31 @@ func TestWatchedWriteKeepsTheTagsOfGoCode(t *testing.T) {
 	}
 	c.talk("GET k => nil")
 }
+
+// After a failed WATCH, go-redis pools the connection without UNWATCH.
+func TestSimFailedWatchStopsOnlyItsOwnBlock(t *testing.T) {
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.Fence = 2 }
+		nodes := s.Cluster(2)
+		time.Sleep(cluster.FenceFor)
+		f := simulated(s, nodes[0])
+		defer f.Close()
+		s.Isolate(nodes[1])
+		time.Sleep(10 * time.Second)
+		blocks := map[string]string{
+			"SET a v": "[+OK]", "MSET a v b v": "[+OK]", "PING, INCR n": "[+PONG :1]", "PUBLISH x v": "[:0]", "EVAL return(1) 1 a": "[:1]",
+			"SET k v": "-EXECABORT …", "SET a v, DEL k": "-EXECABORT …", "RENAME a k": "-EXECABORT …", "PING": "-EXECABORT …",
+		}
+		clients := make(map[string]*client)
+		for block := range blocks {
+			clients[block] = f.dialOwn()
+			clients[block].talk("WATCH k => -UNAVAILABLE …")
+		}
+		s.Net.Heal()
+		time.Sleep(time.Minute)
+		for block, c := range clients {
+			c.expect(block, c.exec(strings.Split(block, ", ")...), blocks[block])
+			c.expect("the next block", c.exec("EXISTS k"), "[:0]")
+		}
+	})
+}
