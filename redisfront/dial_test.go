@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -113,5 +116,40 @@ func TestDialedClientMayWriteBeforeItReads(t *testing.T) {
 		if client := f.symptoms().Closed[0].Client; client != "id 1 in this process" {
 			t.Errorf("the status names the client %q", client)
 		}
+	})
+}
+
+func TestForgottenConnectionsAreClosedLikeSockets(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		const places = 10
+		f := withoutListener(t, Options{MaxConnections: places})
+		forget := func(command string) {
+			c, err := f.Dial(t.Context(), "", "")
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = io.WriteString(c, command)
+		}
+		// Only its Read refers to this connection.
+		reply := make(chan error)
+		go func() {
+			c, _ := f.Dial(t.Context(), "", "")
+			_ = c.SetReadDeadline(time.Now().Add(time.Minute))
+			_, err := c.Read(make([]byte, 1))
+			reply <- err
+		}()
+		synctest.Wait()
+		for range 3 {
+			for range places - 1 {
+				forget(encode("INCR", "n"))
+			}
+			runtime.GC()
+		}
+		await(t, "the forgotten connections have ended", func() bool { return f.Stats().Connections <= 1 })
+		if err := <-reply; !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("a connection in use ends with %v", err)
+		}
+		f.dialOwn().talk(fmt.Sprint("GET n => ", 3*(places-1)))
+		f.expectClosed()
 	})
 }

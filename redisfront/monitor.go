@@ -31,7 +31,12 @@ func (s *Server) startMonitor() {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	// Two goroutines, because a member that hangs delays the check of the patterns.
-	m.running.Go(func() { s.repeat(ctx, s.logStalls) })
+	m.running.Go(func() {
+		s.repeat(ctx, func() {
+			s.closeForgotten()
+			s.logStalls()
+		})
+	})
 	if len(s.patterns) > 0 {
 		m.running.Go(func() {
 			s.repeat(ctx, func() {
