@@ -87,7 +87,7 @@ func ownCommands() []command {
 		{name: "multi", arity: 1, flags: unqueued, run: (*conn).multi},
 		{name: "exec", arity: 1, flags: unqueued, run: (*conn).exec},
 		{name: "discard", arity: 1, flags: unqueued, run: (*conn).discard},
-		{name: "watch", arity: -2, flags: unqueued, run: (*conn).watchKey},
+		{name: "watch", arity: -2, flags: unqueued | usesKeys, run: (*conn).watchKey},
 		{name: "unwatch", arity: 1, run: (*conn).unwatch},
 
 		{name: "eval", arity: -3, add: (*conn).addScript},

@@ -77,6 +77,9 @@ func (c *conn) refuseHTTP() {
 }
 
 func (c *conn) execute(cmd *command, args [][]byte) {
+	if cmd.flags&usesKeys != 0 || cmd.add != nil && cmd.flags&changesNames == 0 {
+		c.agreement.awaitFirstQuorum()
+	}
 	if cmd.add != nil {
 		cmd.add(c, args)
 		return
