@@ -237,6 +237,31 @@ func TestLargePageOfARedisClientIsAmber(t *testing.T) {
 	})
 }
 
+func TestRefusedScriptIsAmber(t *testing.T) {
+	slow.Long(t)
+	for source, reason := range map[string]string{
+		`redis.call('get','other')`:   "a second key",
+		`redis.call('lpush','k','v')`: "not served",
+	} {
+		incident(t, func(s *site) {
+			s.startFilled()
+			server, err := redisfront.New(s.nodes["a"].Node, redisfront.Options{})
+			s.must(err)
+			defer server.Close()
+			conn, err := server.Dial(s.T.Context(), "", "")
+			s.must(err)
+			defer conn.Close()
+			_, err = fmt.Fprintf(conn, "EVAL %q 1 k\r\n", source)
+			s.must(err)
+			s.pass(scrapeEvery)
+			s.matches(s.expect(health.Amber, "script_stopped").Evidence, reason)
+			s.alerts("warning ScriptStopped")
+			s.pass(5 * time.Minute)
+			s.expect(health.Green)
+		})
+	}
+}
+
 func TestPagesEvictSessionsWithAWrongPrefix(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {

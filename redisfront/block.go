@@ -3,6 +3,7 @@ package redisfront
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
 	"github.com/peercache/peercache/redisfront/internal/script"
@@ -100,6 +101,8 @@ func (c *conn) exec([][]byte) resp.Reply {
 		c.p.forgetSlots()
 		c.p.inBlock = false
 	}()
+	c.p.batch.Steps = slices.Grow(c.p.batch.Steps, len(c.block.queued))
+	c.p.slots = slices.Grow(c.p.slots, len(c.block.queued))
 	for _, q := range c.block.queued {
 		c.execute(q.cmd, q.args)
 	}

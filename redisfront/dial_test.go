@@ -131,7 +131,7 @@ func TestForgottenConnectionsAreClosedLikeSockets(t *testing.T) {
 			_, _ = io.WriteString(c, command)
 		}
 		// Only its Read refers to this connection.
-		reply := make(chan error)
+		reply := make(chan error, 1)
 		go func() {
 			c, _ := f.Dial(t.Context(), "", "")
 			_ = c.SetReadDeadline(time.Now().Add(time.Minute))

@@ -101,7 +101,7 @@ func TestScriptsOfABlockShareABudget(t *testing.T) {
 		}
 		noKey := func(int) []string { return []string{"0"} }
 		ownKey := func(i int) []string { return []string{"1", fmt.Sprint(i)} }
-		if got := run("for i = 1, 900000 do end return 7", noKey); !strings.HasPrefix(got, "[:7 :7 -STOPPED") || strings.Count(got, "-STOPPED") != 398 {
+		if got := run("for i = 1, 400000 do end return 7", noKey); !strings.HasPrefix(got, "[:7 :7 -STOPPED") || strings.Count(got, "-STOPPED") != 398 {
 			t.Errorf("long scripts without a key get %.200s", got)
 		}
 		if got := run("while true do end", ownKey); strings.Count(got, "another script of the block") != 399 {

@@ -1,12 +1,12 @@
 package keyop
 
 import (
-	"bytes"
+	"math"
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// memberCommand gets the arguments after the key. The first is a member, if there is any.
+// memberCommand gets the arguments after the key. It may look only for names among them.
 type memberCommand = func(d *draft, args [][]byte) resp.Reply
 
 // onMembers is the parser of a memberCommand.
@@ -16,11 +16,7 @@ func onMembers(k kind, run memberCommand) parser {
 
 func withMembers(k kind, args [][]byte, run memberCommand) runner {
 	return func(r *Record, _ int64) resp.Reply {
-		var first []byte
-		if len(args) > 0 {
-			first = args[0]
-		}
-		d, problem := r.openDraft(k, first)
+		d, problem := r.openDraft(k, args)
 		if failed(problem) {
 			return problem
 		}
@@ -28,31 +24,41 @@ func withMembers(k kind, args [][]byte, run memberCommand) runner {
 	}
 }
 
-// locate counts the members of a body, and finds one of them. It returns false if the body is damaged.
-func locate(k kind, body, name []byte) (found member, count int, ok bool) {
-	found.name = name
-	var last byte // most members differ from the name in their length or in their last byte
-	if len(name) > 0 {
-		last = name[len(name)-1]
+// sketches is a set of names that may have false members.
+type sketches [256]bool
+
+// sketch is a quick hash. Most names differ in their length or near their end.
+func sketch(name []byte) byte {
+	if len(name) < 2 {
+		return 0
 	}
+	return byte(len(name))<<4 + name[len(name)-1] + name[len(name)-2]*13
+}
+
+// locate counts the members of a body, and appends the positions of the wanted ones. It returns false if the body is damaged.
+func locate(k kind, body []byte, wanted *sketches, found []int32) (_ []int32, count int, ok bool) {
 	for at := 0; at < len(body); count++ {
-		if size := int(body[at]); k != kindSortedSet && size < 0x80 && at+size+1 < len(body) && body[at+size+1] < 0x80 {
-			// Both lengths have one byte. This is entryAt without its calls.
-			end := at + 1 + size
-			if k == kindHash {
+		var name []byte
+		var end int
+		if size := int(body[at]); size < 0x80 && at+size+scoreLen < len(body) && (k != kindHash || body[at+size+1] < 0x80) {
+			// Each length has one byte. This is entryAt without its calls.
+			name, end = body[at+1:at+1+size], at+1+size
+			switch {
+			case k == kindHash:
 				end += 1 + int(body[end])
+			case k == kindSortedSet && math.IsNaN(decodeScore(body[end:])):
+				end = -1
+			case k == kindSortedSet:
+				end += scoreLen
 			}
-			if end <= len(body) && (size != len(name) || body[at+size] != last) {
-				at = end
-				continue
-			}
+		} else {
+			name, _, end = entryAt(k, body, at)
 		}
-		other, _, end := entryAt(k, body, at)
-		if end < 0 {
-			return member{}, 0, false
+		if end < 0 || end > len(body) {
+			return nil, 0, false
 		}
-		if bytes.Equal(other, name) {
-			found = memberAt(k, body, at)
+		if wanted[sketch(name)] {
+			found = append(found, int32(at))
 		}
 		at = end
 	}

@@ -158,7 +158,7 @@ func TestLimitsOfReadsAreNamed(t *testing.T) {
 // Decoding the members would allocate for each of them, or a list of all.
 func TestCommandOnOneMemberDecodesNoOther(t *testing.T) {
 	for fill, commands := range map[string][]string{
-		"HSET": {"HGET k 7", "HEXISTS k new", "HLEN k", "HSET k new v", "HSET k 7 v", "HINCRBY k 7 1", "HDEL k 7"},
+		"HSET": {"HGET k 7", "HEXISTS k new", "HMGET k 7 70 700", "HLEN k", "HSET k new v", "HSET k 7 v", "HINCRBY k 7 1", "HDEL k 7"},
 		"SADD": {"SISMEMBER k 7", "SCARD k", "SADD k new", "SREM k 7"},
 		"ZADD": {"ZSCORE k 7", "ZRANK k 7", "ZADD k 5 new", "ZINCRBY k 100 7", "ZREM k 7"},
 	} {

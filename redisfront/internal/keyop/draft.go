@@ -28,8 +28,6 @@ type draft struct {
 	record *Record // of the command that runs
 	kind   kind
 	body   []byte
-	stored int    // members in body
-	first  member // was found while they were counted, so a command on one member needs no index
 	edits  []edit
 	index  *index
 
@@ -58,37 +56,53 @@ type edit struct {
 // index is a hash table from a name to its last position. A Go map would copy each name, which costs
 // more than a short pipeline gains. All copies of a draft share one index.
 type index struct {
-	cells []int32 // a position plus 1, or 0; under half are in use
-	edits int     // how many are in the cells
+	stored []int32 // the positions in the body that it covers
+	// partial says that these are only enough for the first command, which is often the last.
+	partial bool
+	cells   []int32 // a position plus 1, or 0; under half are in use
+	edits   int     // how many are in the cells
 }
 
 var indexSeed = maphash.MakeSeed()
 
-// openDraft returns the record's collection for one command, which looks for that name first.
-func (r *Record) openDraft(k kind, name []byte) (*draft, resp.Reply) {
-	if r.draft == nil || r.draft.kind != k {
-		body, problem := r.body(k)
-		if failed(problem) {
-			return nil, problem
+// openDraft returns the record's collection for a command with these arguments.
+func (r *Record) openDraft(k kind, args [][]byte) (*draft, resp.Reply) {
+	var wanted sketches
+	if r.draft != nil && r.draft.kind == k {
+		d := *r.draft
+		d.record = r
+		if d.index.partial {
+			for i := range wanted {
+				wanted[i] = true
+			}
+			all, _, _ := locate(k, d.body, &wanted, make([]int32, 0, d.count))
+			*d.index = index{stored: all}
+			r.Passes++
+		} else if d.index.edits > len(d.edits) { // these were taken back
+			d.index.cells = nil
+			r.Passes++
 		}
-		first, count, ok := locate(k, body, name)
-		if !ok || r.Exists && count == 0 {
-			return nil, errUnreadable
-		}
-		r.draft = &draft{kind: k, body: body, stored: count, first: first, index: new(index), count: count, size: headerLen + len(body)}
+		return &d, resp.Reply{}
 	}
-	d := *r.draft
-	d.record = r
-	if d.index.edits > len(d.edits) { // it has edits that were taken back
-		*d.index = index{}
+	body, problem := r.body(k)
+	if failed(problem) {
+		return nil, problem
 	}
+	for _, arg := range args {
+		wanted[sketch(arg)] = true
+	}
+	found, count, ok := locate(k, body, &wanted, nil)
+	if !ok || r.Exists && count == 0 {
+		return nil, errUnreadable
+	}
+	x := &index{stored: found, partial: len(found) < count}
+	d := draft{record: r, kind: k, body: body, index: x, count: count, size: headerLen + len(body)}
+	unedited := d
+	r.draft = &unedited
 	return &d, resp.Reply{}
 }
 
 func (d *draft) find(name []byte) member {
-	if len(d.edits) == 0 && bytes.Equal(name, d.first.name) {
-		return d.first
-	}
 	d.updateIndex()
 	position := int(*d.cell(name)) - 1
 	switch {
@@ -108,13 +122,10 @@ func (d *draft) find(name []byte) member {
 
 func (d *draft) updateIndex() {
 	x := d.index
-	if least := 2 * (d.stored + len(d.edits)); len(x.cells) <= least {
-		*x = index{cells: make([]int32, 1<<bits.Len(uint(least)))}
-		d.record.Passes++
-		for at := 0; at < len(d.body); {
-			name, _, end := entryAt(d.kind, d.body, at)
-			*d.cell(name) = int32(at + 1)
-			at = end
+	if least := 2 * (len(x.stored) + len(d.edits)); len(x.cells) <= least {
+		x.cells, x.edits = make([]int32, 1<<bits.Len(uint(least))), 0
+		for _, position := range x.stored {
+			*d.cell(d.nameAt(int(position))) = position + 1
 		}
 	}
 	for ; x.edits < len(d.edits); x.edits++ {
@@ -230,11 +241,11 @@ func (d *draft) splices() []splice {
 }
 
 func (d *draft) encode() []byte {
-	stored, at := header(d.kind, d.size-headerLen), 0
-	for _, s := range d.splices() {
-		stored = append(stored, d.body[at:s.from]...)
-		stored = append(stored, s.entry...)
+	splices, at := d.splices(), 0
+	parts := append(make([][]byte, 0, 2*len(splices)+2), header(d.kind, 0))
+	for _, s := range splices {
+		parts = append(parts, d.body[at:s.from], s.entry)
 		at = s.to
 	}
-	return append(stored, d.body[at:]...)
+	return bytes.Join(append(parts, d.body[at:]), nil) // unlike make, it does not clear the memory first
 }

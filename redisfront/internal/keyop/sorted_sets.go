@@ -158,7 +158,7 @@ func parseZRank(towards direction) parser {
 		if !m.present {
 			return resp.Reply{}
 		}
-		_, before, _ := locate(kindSortedSet, d.body[:m.place], nil)
+		_, before, _ := locate(kindSortedSet, d.body[:m.place], new(sketches), nil)
 		if towards == backward {
 			before = d.count - 1 - before
 		}

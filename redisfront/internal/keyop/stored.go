@@ -87,7 +87,7 @@ func Items(stored []byte) ([][]byte, bool) {
 	if k == kindString {
 		return [][]byte{body}, true
 	}
-	_, count, ok := locate(k, body, nil)
+	_, count, ok := locate(k, body, new(sketches), nil)
 	if !ok || count == 0 {
 		return nil, false
 	}
