@@ -76,7 +76,7 @@ func (s *Server) report(r *symptoms.Report) {
 	r.Closed = append(r.Closed, s.closings.recent(now)...)
 	r.Unmatched = append(r.Unmatched, s.matches.unmatched()...)
 	r.Rewritten = append(r.Rewritten, s.rewrites.recent(now)...)
-	if last := s.lastStopped.Load(); last != nil && now.Sub(last.at) < symptoms.Kept {
+	if last := s.stopped.Load(); last != nil && now.Sub(last.at) < symptoms.Kept {
 		r.Stopped = append(r.Stopped, symptoms.Script{SHA: last.sha, Reason: last.reason, Age: now.Sub(last.at)})
 	}
 	agreed := s.agreement.reading.Load()

@@ -46,7 +46,7 @@ type stoppedScript struct {
 }
 
 func (s *Server) scriptStopped(sha, reason string) {
-	s.lastStopped.Store(&stoppedScript{sha, reason, time.Now()})
+	s.stopped.Store(&stoppedScript{sha, reason, time.Now()})
 	s.count(causeScript)
 	s.log.Warn("redisfront: a script was stopped", "script", sha, "reason", reason)
 }

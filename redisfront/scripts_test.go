@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -52,6 +53,20 @@ func TestScriptIsAtomicForItsKey(t *testing.T) {
 		return ""
 	})
 	a.talk("GET k => 100")
+}
+
+// In one write with the deletion, the new lock would be an edit of the old one, and keep its tags.
+func TestScriptThatDeletesSharesNoWriteWithTheNextValue(t *testing.T) {
+	f := startOne(t, Options{})
+	if err := f.cache("redis-0").Set(t.Context(), "lock", []byte("old"), cluster.Tags("old")); err != nil {
+		t.Fatal(err)
+	}
+	c := f.dialInMemory()
+	c.pipe("EVAL return(redis.call('del',KEYS[1])) 1 lock => :1 \n SET lock new NX EX 9999 => +OK")
+	if err := f.cache("redis-0").InvalidateTags(t.Context(), "old"); err != nil {
+		t.Fatal(err)
+	}
+	c.talk("GET lock => new")
 }
 
 func TestStoppedScriptIsCounted(t *testing.T) {

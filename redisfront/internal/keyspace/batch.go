@@ -203,7 +203,7 @@ func (b *Batch) hasGivenUp() bool {
 func (b *Batch) settle(u unit, err error) {
 	first, end := u.first, u.end
 	switch {
-	case (errors.Is(err, cluster.ErrTooLarge) || errors.Is(err, ErrNoMemory)) && !b.atomic && first.next != end:
+	case (errors.Is(err, cluster.ErrTooLarge) || errors.Is(err, ErrNoMemory) || errors.Is(err, errOneByOne)) && !b.atomic && first.next != end:
 		// Nothing was stored, and only one may be to blame.
 		u.dropReplies()
 		for s := first; s != end; s = s.next {

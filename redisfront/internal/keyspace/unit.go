@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"time"
 
@@ -24,6 +25,9 @@ const (
 )
 
 var errTooSlow = fmt.Errorf("%w: the commands of a block may work on one key for %v, and these changed nothing", cluster.ErrTooLarge, maxWork)
+
+// errOneByOne makes settle run each step of a pipeline in a call of its own.
+var errOneByOne = errors.New("the commands cannot share a write")
 
 // unit is the steps of one key from first to before end. They share one call of the cache.
 type unit struct {
@@ -53,7 +57,7 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 	u.dropReplies() // of an earlier try
 	divisible := !u.batch.atomic && u.first.next != u.end
 	if divisible && u.first.slow {
-		return nil, errTooSlow
+		return nil, errOneByOne
 	}
 	record := &u.first.record
 	*record = r
@@ -83,7 +87,12 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 		}
 		after := time.Since(u.batch.Runner.start)
 		worked, before = worked+min(after-before, maxStep), after
-		if worked > maxWork || divisible && worked > maxShared {
+		// A script's deletion may release a lock. The next holder's key must be new, with its own tags and TTL.
+		releases := s.kind&Decides != 0 && r.Exists && !record.Exists
+		if divisible && (releases || worked > maxShared) {
+			return nil, errOneByOne
+		}
+		if worked > maxWork {
 			return nil, errTooSlow
 		}
 	}
