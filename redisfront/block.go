@@ -3,8 +3,10 @@ package redisfront
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
+	"github.com/peercache/peercache/redisfront/internal/script"
 )
 
 // argCost is about what an argument takes in a block and in its batch, beside its bytes.
@@ -15,6 +17,7 @@ type block struct {
 	queued  []queued
 	size    int  // reserved in the connection's memory
 	spoiled bool // a command was refused
+	scripts script.Block
 }
 
 type queued struct {
@@ -38,7 +41,7 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 	switch b := c.block; {
 	case b.spoiled:
 		c.reply(replyQueued)
-	case c.watch != nil && !c.watch.allows(c.db, cmd, args):
+	case c.watch != nil && !c.watch.hasFailed() && !c.watch.allows(c.db, cmd, args):
 		c.refuse(c.refuseWatch(c.watch.whyNot()))
 	case b.size+size > c.o.MaxCommand:
 		c.refuse(c.tooLarge(fmt.Sprintf("a MULTI block may have %d bytes, and each argument counts %d more", c.o.MaxCommand, argCost)))
@@ -87,11 +90,19 @@ func (c *conn) exec([][]byte) resp.Reply {
 		return resp.Error("EXECABORT Transaction discarded because of previous errors.")
 	}
 	watch := c.watch // the block may have an UNWATCH
+	if watch != nil && watch.hasFailed() {
+		if watch.mayGuard(c.db, c.block.queued) {
+			return resp.Error("EXECABORT Transaction discarded because the WATCH of its key has failed.")
+		}
+		watch = nil
+	}
 	c.p.inBlock = true
 	defer func() {
 		c.p.forgetSlots()
 		c.p.inBlock = false
 	}()
+	c.p.batch.Steps = slices.Grow(c.p.batch.Steps, len(c.block.queued))
+	c.p.slots = slices.Grow(c.p.slots, len(c.block.queued))
 	for _, q := range c.block.queued {
 		c.execute(q.cmd, q.args)
 	}

@@ -31,7 +31,12 @@ func (s *Server) startMonitor() {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	// Two goroutines, because a member that hangs delays the check of the patterns.
-	m.running.Go(func() { s.repeat(ctx, s.logStalls) })
+	m.running.Go(func() {
+		s.repeat(ctx, func() {
+			s.closeForgotten()
+			s.logStalls()
+		})
+	})
 	if len(s.patterns) > 0 {
 		m.running.Go(func() {
 			s.repeat(ctx, func() {
@@ -71,6 +76,9 @@ func (s *Server) report(r *symptoms.Report) {
 	r.Closed = append(r.Closed, s.closings.recent(now)...)
 	r.Unmatched = append(r.Unmatched, s.matches.unmatched()...)
 	r.Rewritten = append(r.Rewritten, s.rewrites.recent(now)...)
+	if last := s.stopped.Load(); last != nil && now.Sub(last.at) < symptoms.Kept {
+		r.Stopped = append(r.Stopped, symptoms.Script{SHA: last.sha, Reason: last.reason, Age: now.Sub(last.at)})
+	}
 	agreed := s.agreement.reading.Load()
 	r.PatternsDiffer, r.PatternsConflict = agreed.difference, agreed.conflict
 }
