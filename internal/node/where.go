@@ -23,7 +23,7 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	}
 	ns := n.caches.GetOrUnlisted(cacheName)
 	if ns.Number == registry.Unlisted { // a mistyped name must not take a place in the registry
-		_, err := n.calls.SendToOwner(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), nil, new(protocol.Answer))
+		_, err := n.calls.SendRead(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), new(protocol.Answer))
 		if err == nil {
 			ns, err = n.caches.Add([]byte(cacheName))
 		}

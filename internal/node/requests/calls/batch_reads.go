@@ -135,7 +135,7 @@ func (b *Batch) finishTogether(g readGroup, t *groupAttempt) (putOff bool) {
 		}
 		a.Value = slices.Clip(bytes.Clone(a.Value)) // the reply's memory is used again
 		e.endRead(&c.attempt.fill, a, c.Want.Load)
-		if !e.needsAnother(&c.Op, a, &c.attempt) {
+		if !c.needsAnother(a, &c.attempt) {
 			b.deliver(c, g.owner, e.AnswerError(a))
 		}
 	}

@@ -29,7 +29,7 @@ func (e *Engine) readBeforeClaim(ctx context.Context, o *Op, a *protocol.Answer,
 	read := Reading(o.Namespace, o.Hash, o.Key, codec.Want{Near: protocol.NoLease})
 	first := attempt{view: t.view, owner: t.owner}
 	var found protocol.Answer
-	e.begin(ctx, read, nil, &found, &first, when)
+	e.beginRead(ctx, read, &found, &first, when)
 	first.request.Flush()
 	e.finish(ctx, read, &found, &first, when.Deadline)
 	switch {

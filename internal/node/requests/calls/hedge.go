@@ -38,7 +38,7 @@ func (t *attempt) backupFor(o *Op) *members.Holder {
 func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when gate.Timing) {
 	ns := o.Namespace // the owner's answer may change o
 	when.SlowAfter = hedgeAfter
-	e.begin(ctx, o, nil, a, t, when)
+	e.beginRead(ctx, o, a, t, when)
 	t.request.Flush()
 	if !t.isSlow() {
 		e.finish(ctx, o, a, t, when.Deadline)
@@ -89,7 +89,7 @@ func (e *Engine) readSpare(ctx context.Context, read Op, h *members.Holder, dead
 	var a protocol.Answer
 	t := attempt{owner: h}
 	for {
-		e.begin(ctx, &read, nil, &a, &t, gate.Timing{Now: e.cfg.Clock.Uptime(), Deadline: deadline})
+		e.beginRead(ctx, &read, &a, &t, gate.Timing{Now: e.cfg.Clock.Uptime(), Deadline: deadline})
 		t.request.Flush()
 		e.finish(ctx, &read, &a, &t, deadline)
 		if !errors.Is(t.err, errPutOff) {

@@ -39,7 +39,7 @@ func (e *Engine) dropOwnCopies(ctx context.Context, of *Op) {
 func (e *Engine) dropAtBackup(ctx context.Context, of *Op) error {
 	o := Deleting(of.Namespace, of.Hash, of.Key, of.writeTimeout)
 	never := &protocol.WriteCall{If: protocol.UnchangedSince(protocol.Basis{Entry: 1})}
-	_, err := e.SendToOwner(ctx, &o, never, new(protocol.Answer))
+	err := e.SendWrite(ctx, &o, never, new(protocol.Answer))
 	if errors.Is(err, failure.ErrChanged) {
 		return nil
 	}

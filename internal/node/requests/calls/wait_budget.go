@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/base/backoff"
 	"github.com/peercache/peercache/internal/node/base/hlc"
 	"github.com/peercache/peercache/internal/node/formats/ring"
 	"github.com/peercache/peercache/internal/node/membership/members"
@@ -121,30 +120,6 @@ func (o *Op) With(b *WaitBudget) Op {
 	read := *o
 	read.budget = b
 	return read
-}
-
-// attemptWithinBudget is attemptUntilAnswered. A read with a wait budget starts over while its owner is only late.
-func (e *Engine) attemptWithinBudget(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) error {
-	b := o.budget
-	if b == nil {
-		return e.attemptUntilAnswered(ctx, o, w, a, t, when)
-	}
-	err := errNotAsked
-	if first := b.limit(when); t.inBatch || first.Left() > 0 {
-		err = e.attemptUntilAnswered(ctx, o, nil, a, t, first)
-	}
-	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); isLate(a, err); {
-		e.cfg.Gate.Await(ctx, e.cfg.Members.View(), min(pause.Next(), e.budgetLeft(o, err)))
-		left := e.budgetLeft(o, err)
-		if left <= 0 || e.cfg.Gate.Interrupted(ctx) != nil {
-			break
-		}
-		*t = attempt{}
-		when = e.cfg.Gate.TimingFromNow(ctx, 0)
-		when.Deadline = min(when.Deadline, when.Now+min(b.First, left))
-		err = e.attemptUntilAnswered(ctx, o, nil, a, t, when)
-	}
-	return err
 }
 
 // isLate reports whether a read has failed for a lack of time or room. A lost quorum and an owner's own Unavailable are not that.

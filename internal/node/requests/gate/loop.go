@@ -50,33 +50,43 @@ type Outcome struct {
 	View *members.View // has the table that the attempt went by
 }
 
-// Repeat is the loop of every call that may need several attempts: calls on a key, listings, counts,
-// a client's clears, and deletions that go on in the background. Only retry.Attempt.Again decides whether
-// another attempt follows. The loop keeps *past up to date.
-//
-// Repeat returns nil after a final attempt, even a failed one. Otherwise it returns why it gave up:
-// the error of ctx, ErrClosed or ErrTimeout.
+// Pace is the timing of a call's next attempt, and the length of its pauses. Set only Timing.
+type Pace struct {
+	Timing
+	pause backoff.Pause
+	view  *members.View
+}
+
+// Pause waits until the next attempt may begin, after one that went by the table of v. If there is none, it returns
+// why: the error of ctx, ErrClosed or ErrTimeout.
+func (g *Gate) Pause(ctx context.Context, p *Pace, v *members.View) error {
+	if v != p.view {
+		p.view, p.pause = v, backoff.New(FirstRetry, LastRetry)
+	}
+	g.Await(ctx, v, min(p.pause.Next(), p.Deadline-g.cfg.Clock.Uptime()))
+	if err := g.Interrupted(ctx); err != nil {
+		return err
+	}
+	p.Now = g.cfg.Clock.Uptime()
+	if p.Now >= p.Deadline {
+		return failure.ErrTimeout
+	}
+	return nil
+}
+
+// Repeat is the loop of listings, counts, a client's clears, and deletions that go on in the background.
+// It returns nil after a final attempt, even a failed one, and otherwise the error of Pause.
 func (g *Gate) Repeat(ctx context.Context, when Timing, past *retry.Past, attempt func(Timing) Outcome) error {
-	var view *members.View
-	for pause := backoff.New(FirstRetry, LastRetry); ; {
-		last := attempt(when)
+	for pace := (Pace{Timing: when}); ; {
+		last := attempt(pace.Timing)
 		last.Past = *past
 		again, next := last.Again()
 		*past = next
 		if !again {
 			return nil
 		}
-		if last.View != view {
-			view = last.View
-			pause.Reset()
-		}
-		g.Await(ctx, view, min(pause.Next(), when.Deadline-g.cfg.Clock.Uptime()))
-		if err := g.Interrupted(ctx); err != nil {
+		if err := g.Pause(ctx, &pace, last.View); err != nil {
 			return err
-		}
-		when.Now = g.cfg.Clock.Uptime()
-		if when.Now >= when.Deadline {
-			return failure.ErrTimeout
 		}
 	}
 }
