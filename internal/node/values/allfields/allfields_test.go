@@ -230,11 +230,11 @@ func TestSizeIsNearTheHeap(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want := (heap() - before) / int64(len(rows))
-	if got, measured := coder.Size(reflect.ValueOf(rows[0])); !measured || got < want*4/5 || got > want*5/4 {
+	want := (heap()-before)/int64(len(rows)) + int64(reflect.TypeFor[row]().Size())
+	if got, measured := coder.Size(&rows[0], len(b)); !measured || got < want*4/5 || got > want*5/4 {
 		t.Errorf("got %d, %v, want about %d", got, measured, want)
 	}
-	if _, measured := coder.Size(reflect.ValueOf(big.NewInt(1))); measured {
+	if _, measured := coder.Size(big.NewInt(1), 1); measured {
 		t.Error("the result of an unmarshaler counts as measured")
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/peercache/peercache/internal/node/values/heapsize"
 )
 
 // layout says how a struct is stored. An opaque struct, which has only unexported fields as a decimal does, is stored
@@ -137,4 +139,11 @@ func (l *layout) find(name []byte, place int) int {
 		return index
 	}
 	return -1
+}
+
+// Size is heapsize.Of for a value that the Coder has just decoded.
+func (c *Coder) Size(p any, encoded int) (bytes int64, measured bool) {
+	return heapsize.Of(p, encoded, func(part reflect.Type) bool {
+		return part.Kind() == reflect.Struct && c.layoutOf(part).marshaler != nil
+	})
 }

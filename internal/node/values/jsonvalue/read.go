@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+
+	"github.com/peercache/peercache/internal/node/values/heapsize"
 )
 
 // Read decodes b into p, which points to a zero value of the Type's type, and says how b fits the type. Most values
@@ -129,4 +131,12 @@ func settled(v any) any {
 		}
 	}
 	return v
+}
+
+// Size is heapsize.Of for a value that Read has just made.
+func (t *Type) Size(p any, encoded int) (bytes int64, measured bool) {
+	return heapsize.Of(p, encoded, func(part reflect.Type) bool {
+		s := t.shapeIn(part)
+		return s.unmarshals && !s.raw
+	})
 }

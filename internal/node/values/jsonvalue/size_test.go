@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/values/heapsize"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -125,7 +126,7 @@ func TestSizeDoesNotFollowUnmarshalers(t *testing.T) {
 		}
 	}
 	doc := `"` + strings.Repeat("x", 1000) + `"`
-	if _, got := sized[sharing](doc)(); got != Estimate(reflect.TypeFor[sharing](), len(doc)) {
+	if _, got := sized[sharing](doc)(); got != heapsize.Estimate(reflect.TypeFor[sharing](), len(doc)) {
 		t.Errorf("an unmarshaler's %d bytes are charged as %d", len(doc), got)
 	}
 }
