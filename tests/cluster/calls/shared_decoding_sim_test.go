@@ -81,12 +81,6 @@ func decodingsOfSharedAnswers(t *testing.T, readers int, o cluster.Options[*stri
 	return 0, 0
 }
 
-func TestSimLaterReadersOfAnAnswerDoNotDecode(t *testing.T) {
-	if values, requests := decodingsOfSharedAnswers(t, 20, cluster.Options[*string]{Clone: harness.Sharing[*string]}); values > requests {
-		t.Errorf("%d answers were decoded %d times", requests, values)
-	}
-}
-
 func TestSimSharedAnswerGivesPrivateValues(t *testing.T) {
 	clone := func(text *string) *string {
 		private := *text

@@ -1,10 +1,8 @@
 package calls
 
 import (
-	"bytes"
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -43,22 +41,6 @@ type flight struct {
 type sharedReadResult struct {
 	done  chan struct{}
 	found Found // zero unless another member has sent a value; set before done is closed
-
-	decoded atomic.Pointer[any] // the form of found.Value, once a reader has decoded it
-}
-
-// IsShared reports whether other readers have got the bytes of f.Value from the same answer.
-func (f *Found) IsShared() bool { return f.shared != nil && bytes.Equal(f.shared.found.Value, f.Value) }
-
-// ShareDecoded leaves the decoded value to those readers. IsShared must be true.
-func (f *Found) ShareDecoded(form any) { f.shared.decoded.Store(&form) }
-
-// SharedDecoded returns what one of them has left.
-func (f *Found) SharedDecoded() (form any, ok bool) {
-	if !f.IsShared() || f.shared.decoded.Load() == nil {
-		return nil, false
-	}
-	return *f.shared.decoded.Load(), true
 }
 
 func (all *flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
@@ -81,7 +63,6 @@ func (fl *flight) land(f *Found, now time.Duration) {
 	defer fl.mu.Unlock()
 	if l := fl.result; l != nil {
 		if f.Source.peer != "" {
-			f.shared = l
 			l.found = *f
 		}
 		close(l.done)
