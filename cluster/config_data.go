@@ -3,11 +3,13 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/config/typed"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/membership/restart"
 )
 
 // The defaults of Config.DataWait and Config.DataMaxAge.
@@ -28,6 +30,14 @@ type DataWaiting struct {
 	File string `json:"file,omitempty"`
 	// Trusted is true if the node will load its snapshot after the wait, instead of setting it aside.
 	Trusted bool `json:"trusted,omitempty"`
+}
+
+func dataWaitingOf(w restart.Waiting) DataWaiting {
+	waiting := DataWaiting{Nodes: slices.Clone(w.Nodes), Clock: w.Clock, File: w.File, Trusted: w.Trusted}
+	if w.Clock || len(w.Nodes) > 0 {
+		waiting.Until = time.Now().Add(w.Left)
+	}
+	return waiting
 }
 
 // withDataDefaults is withDefaults for the settings of the data directory.

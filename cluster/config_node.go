@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/membership/restart"
 )
 
 // seams lets node.Behind find the network and the clock in a Config. Its name keeps it out of the API.
-type seams = node.Seams
+type seams = node.Box[node.Env]
 
 // forClient returns c without the settings that only a member has.
 func (c Config) forClient() (Config, error) {
@@ -62,7 +63,7 @@ func (c Config) forNode() node.Config {
 		Env:            *node.Behind(&c.seams),
 	}
 	if report := c.OnDataWait; report != nil {
-		cfg.OnDataWait = func(w node.DataWaiting) { report(DataWaiting(w)) }
+		cfg.OnDataWait = func(w restart.Waiting) { report(dataWaitingOf(w)) }
 	}
 	return cfg
 }

@@ -1,9 +1,12 @@
 package cluster
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/membership/roster"
 )
 
 // Member is what a node knows about a member.
@@ -19,12 +22,28 @@ type Member struct {
 // Members lists all members by name, including this node but no clients. A failed member is listed as dead for a
 // minute.
 func (n *Node) Members() []Member {
+	parts := node.Of(n).Parts()
+	self, others, lost := parts.Members.Records()
 	var list []Member
-	for _, m := range node.Of(n).Members() {
-		list = append(list, Member(m))
+	add := func(rec *roster.Record, state string) {
+		list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == parts.ID, Zone: rec.Zone})
 	}
+	for _, rec := range others {
+		add(&rec, stateNames[rec.State])
+	}
+	if !parts.Config.Client {
+		add(&self, stateNames[self.State])
+	}
+	for _, rec := range lost {
+		add(&rec, "dead")
+	}
+	slices.SortFunc(list, func(a, b Member) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Peer, b.Peer))
+	})
 	return list
 }
+
+var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", roster.Leaving: "leaving", roster.Left: "leaving"}
 
 // EventKind says what an Event is.
 type EventKind uint8
@@ -72,13 +91,6 @@ func (n *Node) Events() (<-chan Event, func()) {
 	return node.Events(node.Of(n), eventOf)
 }
 
-var eventKinds = [...]EventKind{
-	node.MemberJoined: MemberJoined,
-	node.MemberLeft:   MemberLeft,
-	node.MemberFailed: MemberFailed,
-	node.HandedOver:   HandedOver,
-}
-
 func eventOf(e node.Event) Event {
-	return Event{Kind: eventKinds[e.Kind], Name: e.Name, Peer: e.Peer, Slots: e.Slots, Time: e.Time, Why: e.Why}
+	return Event{Kind: EventKind(e.Kind), Name: e.Name, Peer: e.Peer, Slots: e.Slots, Time: e.Time, Why: e.Why}
 }

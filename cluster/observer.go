@@ -44,20 +44,13 @@ const (
 	StepServe
 )
 
-var stepKinds = [...]StepKind{
-	callback.StepCall:    StepCall,
-	callback.StepLoad:    StepLoad,
-	callback.StepRequest: StepRequest,
-	callback.StepServe:   StepServe,
-}
-
 // observerForNode returns the function through which a node calls o, or nil if o is nil.
 func observerForNode(o Observer) callback.Observer {
 	if o == nil {
 		return nil
 	}
 	return func(ctx context.Context, s callback.Step) (context.Context, string, func(error)) {
-		step := Step{Kind: stepKinds[s.Kind], Name: s.Name, Cache: s.Cache, Peer: s.Peer, Trace: s.Trace}
+		step := Step{Kind: StepKind(s.Kind), Name: s.Name, Cache: s.Cache, Peer: s.Peer, Trace: s.Trace}
 		ctx, end := o.Begin(ctx, &step)
 		return ctx, step.Trace, end
 	}

@@ -2,9 +2,12 @@ package cluster
 
 import (
 	"context"
+	"slices"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/formats/ring"
 )
 
 // Handle registers f to answer [Node.Ask] for a service on this member. Each request has its own goroutine, and a
@@ -61,8 +64,38 @@ type Held struct {
 // Where returns a key's slot, its owner and backups, and this node's copy. It asks no other
 // member.
 func (n *Node) Where(cacheName, key string) Where {
-	w := node.Of(n).Where(cacheName, key)
-	return Where{Slot: w.Slot, Owner: w.Owner, Backups: w.Backups, Serving: w.Serving, Held: (*Held)(w.Held)}
+	parts := node.Of(n).Parts()
+	hash := ring.NewHasher(cacheName).Hash(key)
+	w := Where{Slot: ring.SlotOf(hash), Backups: []string{}}
+	if holders := node.Of(n).Holders(w.Slot); len(holders) > 0 {
+		w.Owner, w.Backups = holders[0], holders[1:]
+	}
+	w.Serving = parts.Slots.Serving(w.Slot)&1 == 1
+	ns := parts.Caches.Get(cacheName)
+	if ns == nil {
+		return w
+	}
+	for _, kind := range []cache.Kind{cache.Owned, cache.Near, cache.Staged} {
+		e, ok := parts.Store.Peek(ns.Ref(key), kind)
+		if !ok {
+			continue
+		}
+		w.Held = &Held{Kind: kind.String(), Bytes: len(e.Value), Version: e.Version, Tombstone: e.Tombstone}
+		if kind == cache.Owned && slices.Contains(w.Backups, parts.Config.Name) {
+			w.Held.Kind = "backup"
+		}
+		if e.Expires != 0 {
+			w.Held.Expires = (e.Expires - parts.Clock.Uptime()).Seconds()
+		}
+		if kind == cache.Near {
+			if e.Extended {
+				e.LeaseEnd += cache.MaxExtension
+			}
+			w.Held.Lease = (e.LeaseEnd - parts.Clock.Uptime()).Seconds()
+		}
+		break
+	}
+	return w
 }
 
 // LocalToken returns a token for a new session whose key this node owns, which saves messages behind

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/membership/restart"
 	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 )
@@ -38,7 +39,7 @@ type Config struct {
 	DataWait       time.Duration
 	DataMaxAge     time.Duration
 	DataOverride   string
-	OnDataWait     func(DataWaiting)
+	OnDataWait     func(restart.Waiting)
 	Logger         *slog.Logger
 	Observer       callback.Observer
 

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/membership/restart"
@@ -11,26 +10,13 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// DataWaiting is documented at cluster.DataWaiting.
-type DataWaiting struct {
-	Nodes   []string
-	Clock   bool
-	Until   time.Time
-	File    string
-	Trusted bool
-}
-
 // reportWait tells the application what the node waits for.
 func (n *Node) reportWait(w restart.Waiting) {
 	if n.cfg.OnDataWait == nil {
 		return
 	}
-	waiting := DataWaiting{Nodes: slices.Clone(w.Nodes), Clock: w.Clock, File: w.File, Trusted: w.Trusted}
-	if w.Clock || len(w.Nodes) > 0 {
-		waiting.Until = time.Now().Add(w.Left)
-	}
 	err := n.callbacks.Call("the function OnDataWait", func() error {
-		n.cfg.OnDataWait(waiting)
+		n.cfg.OnDataWait(w)
 		return nil
 	})
 	if err != nil {

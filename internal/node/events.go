@@ -10,7 +10,7 @@ import (
 // EventKind says what an Event is.
 type EventKind uint8
 
-// The kinds are documented in package cluster.
+// Package cluster documents the kinds, and has the same numbers.
 const (
 	MemberJoined EventKind = iota + 1
 	MemberLeft

@@ -3,46 +3,10 @@ package node
 import (
 	"cmp"
 	"errors"
-	"slices"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 )
-
-// Member is documented at cluster.Member.
-type Member struct {
-	Name   string
-	Gossip string
-	Peer   string
-	State  string
-	Self   bool
-	Zone   string
-}
-
-var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", roster.Leaving: "leaving", roster.Left: "leaving"}
-
-// Members is documented at cluster.Node.Members.
-func (n *Node) Members() []Member {
-	self, others, lost := n.members.Records()
-	var list []Member
-	add := func(rec *roster.Record, state string) {
-		list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == n.id, Zone: rec.Zone})
-	}
-	for _, rec := range others {
-		add(&rec, stateNames[rec.State])
-	}
-	if !n.cfg.Client {
-		add(&self, stateNames[self.State])
-	}
-	for _, rec := range lost {
-		add(&rec, "dead")
-	}
-	slices.SortFunc(list, func(a, b Member) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Peer, b.Peer))
-	})
-	return list
-}
 
 // Ring returns how many slots each member owns by the table. The keys are the members' names.
 func (n *Node) Ring() map[string]int {

@@ -17,7 +17,7 @@ type Step struct {
 // StepKind says what a Step is.
 type StepKind uint8
 
-// The kinds are documented in package cluster.
+// Package cluster documents the kinds, and has the same numbers.
 const (
 	StepCall StepKind = iota + 1
 	StepLoad

@@ -1,0 +1,44 @@
+package node
+
+import (
+	"context"
+
+	"github.com/peercache/peercache/internal/node/formats/codec"
+	"github.com/peercache/peercache/internal/node/requests/calls"
+	"github.com/peercache/peercache/internal/node/requests/gate"
+	"github.com/peercache/peercache/internal/node/state/registry"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Delete is documented at cluster.Node.Delete.
+func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
+	if err := n.Gate.Check(ctx, key); err != nil {
+		return err
+	}
+	if err := gate.CheckName(len(cacheName)); err != nil {
+		return err
+	}
+	ns := n.caches.GetOrUnlisted(cacheName)
+	if ns.Number == registry.Unlisted { // a mistyped name must not take a place in the registry
+		_, err := n.calls.SendRead(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), new(protocol.Answer))
+		if err == nil {
+			ns, err = n.caches.Add([]byte(cacheName))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return n.calls.DeleteAll(ctx, ns, []string{key}, 0)
+}
+
+// wantsKeys reports whether the node should own more than its share of new keys. One that gets most logins would
+// otherwise evict sessions while the others have room.
+func (n *Node) wantsKeys() bool {
+	select {
+	case <-n.joined:
+	default:
+		return false
+	}
+	staying := !n.quit.Load() && !n.Gate.IsShut()
+	return staying && n.members.View().Owned > 0 && n.store.Used() <= 0.5
+}
