@@ -7,8 +7,11 @@
 package wake
 
 import (
+	"container/list"
 	"sync"
 	"sync/atomic"
+
+	"github.com/peercache/peercache/internal/node/base/tasks"
 )
 
 // filterBits sizes the filter. With 10,000 topics, one Wake in 14 of other topics takes the lock.
@@ -26,15 +29,8 @@ type Topics struct {
 	// filter counts the topics that have sleepers, by a hash. It is nil before the first one.
 	filter atomic.Pointer[filter]
 
-	mu    sync.Mutex       // guards first, all links, and the changes of filter
-	first map[uint64]*link // by topic
-}
-
-// link is one subscription, in the list of its topic.
-type link struct {
-	topic      uint64
-	woken      chan<- struct{}
-	prev, next *link
+	mu    sync.Mutex            // guards woken, and the changes of filter
+	woken map[uint64]*list.List // by topic: the channels of its sleepers
 }
 
 // Sleeper is the subscriptions of one goroutine. It must be closed.
@@ -42,7 +38,13 @@ type Sleeper struct {
 	// Woken has a value if a topic was woken since the last one was received.
 	Woken  chan struct{}
 	topics *Topics
-	links  []*link
+	links  []link
+}
+
+// link is one subscription.
+type link struct {
+	topic uint64
+	place *list.Element
 }
 
 // Subscribe returns a sleeper for some topics.
@@ -57,18 +59,16 @@ func (s *Sleeper) Add(topics ...uint64) {
 	t := s.topics
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.first == nil {
-		t.first = make(map[uint64]*link)
+	if t.woken == nil {
+		t.woken = make(map[uint64]*list.List)
 		t.filter.Store(new(filter))
 	}
 	for _, topic := range topics {
-		l := &link{topic: topic, woken: s.Woken, next: t.first[topic]}
-		if l.next != nil {
-			l.next.prev = l
-		} else {
+		if t.woken[topic] == nil {
+			t.woken[topic] = list.New()
 			t.filter.Load().of(topic).Add(1)
 		}
-		t.first[topic], s.links = l, append(s.links, l)
+		s.links = append(s.links, link{topic, t.woken[topic].PushFront(s.Woken)})
 	}
 }
 
@@ -78,16 +78,10 @@ func (s *Sleeper) Close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, l := range s.links {
-		if l.next != nil {
-			l.next.prev = l.prev
-		}
-		switch {
-		case l.prev != nil:
-			l.prev.next = l.next
-		case l.next != nil:
-			t.first[l.topic] = l.next
-		default:
-			delete(t.first, l.topic)
+		all := t.woken[l.topic]
+		all.Remove(l.place)
+		if all.Len() == 0 {
+			delete(t.woken, l.topic)
 			t.filter.Load().of(l.topic).Add(-1)
 		}
 	}
@@ -101,10 +95,9 @@ func (t *Topics) Wake(topic uint64) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for l := t.first[topic]; l != nil; l = l.next {
-		select {
-		case l.woken <- struct{}{}:
-		default:
+	if all := t.woken[topic]; all != nil {
+		for place := all.Front(); place != nil; place = place.Next() {
+			tasks.Signal(place.Value.(chan struct{}))
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestWakesItsSleepers(t *testing.T) {
 		s.Close()
 	}
 	for topic := range uint64(5) {
-		if topics.first[topic] != nil || topics.filter.Load().of(topic).Load() != 0 {
+		if topics.woken[topic] != nil || topics.filter.Load().of(topic).Load() != 0 {
 			t.Errorf("topic %d is left", topic)
 		}
 	}
