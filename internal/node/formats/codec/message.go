@@ -76,11 +76,6 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.version(&m.Version)
 	case protocol.Validate:
 		c.term(&m.Term)
-	case protocol.Accept:
-		c.term(&m.Term)
-		c.version(&m.Version)
-		c.version(&m.Generation.Count)
-		c.duration(&m.Left)
 	case protocol.Unsure:
 		c.term(&m.Term)
 		if m.Nonce == 0 {

@@ -79,7 +79,6 @@ func testMessages() []protocol.Message {
 		{Kind: protocol.Replicate, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Known: 7, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref, Version: 6},
 		{Kind: protocol.Replicated, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref, Version: 9},
 		{Kind: protocol.Validate, Slot: 5, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},
-		{Kind: protocol.Accept, Slot: 5, Nonce: 9, Term: protocol.Term{Count: 11, Raiser: 3}, Version: 16, Generation: protocol.Generation{Count: 4}, Left: 12_000_000},
 		{Kind: protocol.Unsure, Slot: 5, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},
 		{Kind: protocol.Unsure, Slot: ring.SlotOf(ref.Hash), Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref},
 		{Kind: protocol.Forget, Nonce: 4, Scope: protocol.Scope{Cache: 1}, Generation: gen},
