@@ -97,10 +97,10 @@ type Config struct {
 	Discover func(ctx context.Context, self string) ([]string, error)
 	// Client makes the node a client of the members in Join, for workers, cron jobs and tools. It can make
 	// every call, but holds no entries and no near copies, so each read asks the key's owner. It opens no port,
-	// is in no table and counts for no quorum. No write waits for it, and it need not say goodbye.
+	// is in no table and counts for no quorum. No write waits for it, and it need not call Leave.
 	//
 	// It never starts a cluster: if no member runs, Start fails after JoinWait. It ignores Bind, Peer,
-	// Advertise, Backups, Memory, NearTTL, Failover, Patience and Fence, so it can have the members' Config. Their fence
+	// Advertise, Backups, Memory, NearTTL, Failover, Patience and Fence, so it can have the members' Config. Their quorum
 	// holds for its calls too. Each member takes 512 clients.
 	Client bool
 	// Secret encrypts and authenticates everything between the nodes. It is the same on
@@ -173,7 +173,7 @@ type Config struct {
 	// Rare stale reads remain: https://github.com/peercache/peercache/blob/main/docs/guarantees.md#stale-reads
 	//
 	// Set it to more than half of the largest number of nodes that ever run together, on
-	// all nodes or on none. Nodes with and without a fence do not join each other. The
+	// all nodes or on none. Nodes with and without Fence do not join each other. The
 	// price: after a crash, the dead node's keys are served again up to FenceFor later than
 	// without. Of two nodes, neither serves without the other. And if a power loss ends the quorum,
 	// the others drop their entries, because they cannot tell that from a partition.
@@ -188,18 +188,18 @@ type Config struct {
 	MinMembers int
 	// DataDir is a directory of this node alone. If all nodes have one, a graceful stop of all of them loses nothing: each
 	// saves its entries in Leave, and the next Start restores them. Nothing is written while the node serves, so a crash
-	// of all nodes still empties the cache. A file is not used if another node has served since it was made, and has
+	// of all nodes still empties the cache. A snapshot is not used if another node has served since it was made, and has
 	// lost its memory. It is then set aside. A client ignores it. Default: none.
 	// The manual has the rules: https://github.com/peercache/peercache/blob/main/docs/restart.md
 	DataDir string
 	// DataWait is how long Start waits for the nodes that stopped with this one, in addition to its 30 s. After that
-	// the node serves without its file, unless Fence is set and a majority of the last members is back. Default 1 min.
+	// the node serves without its snapshot, unless Fence is set and a majority of the last members is back. Default 1 min.
 	DataWait time.Duration
-	// DataMaxAge is how old a file may be, also one that is set aside. Default 24 h.
+	// DataMaxAge is how old a snapshot may be, also one that is set aside. Default 24 h.
 	DataMaxAge time.Duration
-	// DataOverride names a file as the log does. If that file was set aside, its entries are added to those that the
-	// node has. Otherwise it is used, with the other files of its stop, although needed nodes are missing. Either way
-	// values that were deleted since may come back. It works once, because the next file has another name.
+	// DataOverride names a snapshot as the log does. If that snapshot was set aside, its entries are added to those that the
+	// node has. Otherwise it is used, with the other snapshots of its stop, although needed nodes are missing. Either way
+	// values that were deleted since may come back. It works once, because the next snapshot has another name.
 	DataOverride string
 	// OnDataWait is called when Start begins to wait because of DataDir, when the reason changes, and with the zero
 	// value when the wait is over. An application can show that on its status page. It must return quickly.

@@ -2,5 +2,5 @@
 // folders below, starts them, and stops them. It may call all of them, and none imports it. Package cluster documents
 // what the calls promise, and docs/internals/architecture.md leads through the parts.
 //
-// Packages that need more than the public API get a node or a cache from [Of].
+// Packages that need more than the public API get a node from [Of], and a cache from [Behind].
 package node

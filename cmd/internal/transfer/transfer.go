@@ -10,7 +10,7 @@
 //   - verify.go checks the target before and after.
 //   - report.go counts what became of the keys, and groups.go counts them by prefix and pattern.
 //   - conn.go sends pipelines.
-//   - address.go reaches a real Redis, and pipe.go the listener inside the process.
+//   - address.go reaches a real Redis.
 package transfer
 
 import (

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// The tests TestNamespaces… in package cluster ask a real routing table.
+// The tests in tests/namespaces ask a real routing table.
 func TestChoose(t *testing.T) {
 	const docker = "172.17.0.1/16! " // "!" marks an internal interface
 	for _, c := range []struct{ name, own, byDefault, seeds, want string }{

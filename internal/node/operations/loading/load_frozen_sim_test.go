@@ -125,7 +125,7 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 				}
 				first.Freeze()
 				var longest time.Duration
-				var turnsEnd time.Time  // of those that callers have abandoned, see TestSimAbandonedTurnEndsAfterASecond
+				var turnsEnd time.Time  // of those that callers have abandoned, see TestSimAbandonedTurnPassesOn
 				for round := range 12 { // until it is taken for dead, and longer
 					took := l.readElsewhere(keys)
 					longest = max(longest, took)
