@@ -52,7 +52,7 @@
 //
 // # The files
 //
-//   - slot.go, api.go, roles.go: The slot passes each event to its roles.
+//   - slot.go, roles.go: The slot passes each event to its roles.
 //   - server.go, history.go: A node starts and stops serving. Its copy gets a term, or is dropped.
 //   - take.go, grant.go: A new owner takes the slot. It asks every member. A member (a giver)
 //     grants the slot when it has the same table and has stopped serving the slot.

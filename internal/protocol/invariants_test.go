@@ -132,14 +132,18 @@ func (s *history) broken() string {
 // No assignment reaches into a role from outside. One through a pointer in a local variable would go unnoticed.
 func TestRolesOwnTheirFields(t *testing.T) {
 	var roles []string
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[parts]()) {
-		if field.Type.Name() == field.Name && field.Name != "keys" {
+	roleOf := make(map[string]string) // by the name of a promoted field
+	all := reflect.TypeFor[parts]()
+	for _, field := range reflect.VisibleFields(all) {
+		if len(field.Index) == 1 && field.Anonymous {
 			roles = append(roles, field.Name)
+		} else if len(field.Index) == 2 {
+			roleOf[field.Name] = all.Field(field.Index[0]).Name
 		}
 	}
 	names, _ := filepath.Glob("*.go")
-	if len(roles) == 0 || len(names) == 0 {
-		t.Fatalf("there are %d roles and %d files", len(roles), len(names))
+	if len(roles) == 0 || len(roleOf) == 0 || len(names) == 0 {
+		t.Fatalf("there are %d roles, %d of their fields and %d files", len(roles), len(roleOf), len(names))
 	}
 	files := token.NewFileSet()
 	for _, name := range names {
@@ -150,11 +154,19 @@ func TestRolesOwnTheirFields(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		var receiver string
 		for node := range ast.Preorder(file) {
+			if f, ok := node.(*ast.FuncDecl); ok && f.Recv != nil {
+				receiver = strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*")
+			}
+			inSlot := receiver == "Slot" || receiver == "parts" || slices.Contains(roles, receiver)
 			for _, target := range assignedIn(node) {
 				path := strings.Split(types.ExprString(target), ".")
 				if len(path) > 2 && slices.Contains(roles, path[1]) && path[2] != "parts" {
 					t.Errorf("%v: only a method of %s may change %s", files.Position(target.Pos()), path[1], path[2])
+				}
+				if inSlot && len(path) > 1 && path[0] == "s" && roleOf[path[1]] != "" && roleOf[path[1]] != receiver {
+					t.Errorf("%v: only a method of %s may change %s", files.Position(target.Pos()), roleOf[path[1]], path[1])
 				}
 			}
 		}
