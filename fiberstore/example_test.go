@@ -31,8 +31,11 @@ func Example() {
 	logout := storage.Delete("id")
 	slowRequest := storage.Set("id", []byte("Ada"), time.Hour)
 	data, err := storage.Get("id")
-	fmt.Println("logged in:", data != nil, errors.Join(login, logout, slowRequest, err))
-	// Output: logged in: false <nil>
+	fmt.Println("logged in:", data != nil, errors.Join(login, logout, err))
+	fmt.Println("refused:", errors.Is(slowRequest, cluster.ErrDeleted))
+	// Output:
+	// logged in: false <nil>
+	// refused: true
 }
 
 func ExampleNewPlain() {

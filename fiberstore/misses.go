@@ -24,15 +24,14 @@ type fiberRequest interface {
 
 // noteMiss ignores a key that is in no cookie of the request, because a handler may look up the sessions of other users.
 func (s *Storage) noteMiss(ctx context.Context, key string) {
-	request, ok := ctx.(fiberRequest)
-	if !ok {
-		return
+	if request, ok := ctx.(fiberRequest); ok && hasCookie(request, key) {
+		request.Locals(missKey{s, prefixOf(key)}, key)
 	}
-	prefix := prefixOf(key)
+}
+
+func hasCookie(request fiberRequest, key string) bool {
 	parsed := http.Request{Header: http.Header{"Cookie": {request.Get("Cookie")}}}
-	for _, cookie := range parsed.Cookies() {
-		if slices.Contains(keysWith(cookie.Value, prefix), key) {
-			request.Locals(missKey{s, prefix}, key)
-		}
-	}
+	return slices.ContainsFunc(parsed.Cookies(), func(cookie *http.Cookie) bool {
+		return slices.Contains(keysWith(cookie.Value, prefixOf(key)), key)
+	})
 }

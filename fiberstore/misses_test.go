@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -35,8 +36,9 @@ func TestDestroyAfterMiss(t *testing.T) {
 		} {
 			ctx := &withCookies{request{t.Context()}, "theme=dark; session_id=ada"}
 			_, err := s.GetWithContext(ctx, c.missed)
-			err = errors.Join(err, s.DeleteWithContext(ctx, c.deleted), s.Set(c.missed, []byte("it returns"), time.Hour))
-			if back, _ := s.Get(c.missed); err != nil || (back == nil) != c.ends {
+			err = errors.Join(err, s.DeleteWithContext(ctx, c.deleted))
+			isRefused := errors.Is(s.Set(c.missed, []byte("it returns"), time.Hour), cluster.ErrDeleted)
+			if back, _ := s.Get(c.missed); err != nil || (back == nil) != c.ends || isRefused != c.ends {
 				t.Errorf("%+v: the session is %q, error %v", c, back, err)
 			}
 		}

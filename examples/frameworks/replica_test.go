@@ -5,6 +5,7 @@ package frameworks
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -171,7 +172,10 @@ func onFiber2(node *cluster.Node, profiles *cluster.Cache[string]) (server, erro
 	handle("/slow", func(_ *fiber2.Ctx, s *session2.Session) error {
 		s.Set("cart", "tea")
 		waitAtGate(s.Get("user"))
-		return s.Save()
+		if err := s.Save(); !errors.Is(err, cluster.ErrDeleted) { // the user has logged out meanwhile
+			return err
+		}
+		return nil
 	})
 	handle("/profiles/:id", func(c *fiber2.Ctx, s *session2.Session) error {
 		if s.Get("user") != c.Params("id") {

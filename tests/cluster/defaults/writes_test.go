@@ -120,13 +120,16 @@ func TestSlowRequestUndoesNoLogout(t *testing.T) {
 			fiber[i], errFiber = fiberstore.New(n, fiberstore.Options{})
 			must(t, errSCS, errFiber)
 		}
-		save := func() {
-			must(t, scs[0].Commit("token", data, time.Now().Add(time.Hour)), fiber[0].Set("token", data, time.Hour))
+		save := func() error {
+			must(t, scs[0].Commit("token", data, time.Now().Add(time.Hour)))
+			return fiber[0].Set("token", data, time.Hour)
 		}
-		save()
+		must(t, save())
 		must(t, scs[1].Delete("token"), fiber[1].Delete("token"))
 		time.Sleep(90 * time.Second)
-		save()
+		if err := save(); !errors.Is(err, cluster.ErrDeleted) {
+			t.Errorf("Fiber's late save returns %v", err)
+		}
 		_, inSCS, errSCS := scs[1].Find("token")
 		inFiber, errFiber := fiber[1].Get("token")
 		must(t, errSCS, errFiber)

@@ -1,0 +1,118 @@
+//go:build unix
+
+package frameworks
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	fiber2 "github.com/gofiber/fiber/v2"
+	session2 "github.com/gofiber/fiber/v2/middleware/session"
+	"github.com/gofiber/fiber/v3"
+	"github.com/gofiber/fiber/v3/middleware/session"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/fiberstore"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// These versions of Fiber keep a session's ID after Destroy.
+func TestSaveAfterDestroyInFiber(t *testing.T) {
+	node := clustertest.Start(t, 3)[0]
+	storage, err := fiberstore.New(node, fiberstore.Options{User: func(values map[any]any) string { return fmt.Sprint(values["user"]) }})
+	must(t, err)
+	app, store := fiber.New(), session.NewStore(session.Config{Storage: storage})
+	handle := func(path string, handler func(fiber.Ctx, *session.Session) error) {
+		app.Get(path, func(c fiber.Ctx) error {
+			s, err := store.Get(c)
+			if err != nil {
+				return err
+			}
+			defer s.Release()
+			return handler(c, s)
+		})
+	}
+	logIn := func(c fiber.Ctx, s *session.Session) error {
+		err := s.Destroy()
+		s.Set("user", c.Query("user"))
+		return errors.Join(err, s.Save())
+	}
+	handle("/login", logIn)
+	handle("/user", func(c fiber.Ctx, s *session.Session) error {
+		return c.SendString(fmt.Sprint(s.Get("user"), " ", s.Fresh()))
+	})
+	handle("/logout", func(_ fiber.Ctx, s *session.Session) error { return errors.Join(s.Destroy(), s.Save()) })
+	handle("/ended", func(c fiber.Ctx, s *session.Session) error { // another request ends the session between two saves
+		err := errors.Join(logIn(c, s), storage.Delete("session:"+s.ID()))
+		s.Set("cart", "tea")
+		return errors.Join(err, s.Save())
+	})
+	handle("/deleted", func(c fiber.Ctx, s *session.Session) error { // the session does not know of its end
+		return errors.Join(storage.DeleteWithContext(c, "session:"+s.ID()), s.Save())
+	})
+	var cookies []*http.Cookie
+	get := func(path string) string {
+		r := httptest.NewRequest("GET", path, nil)
+		for _, cookie := range cookies {
+			r.AddCookie(cookie)
+		}
+		res, err := app.Test(r, fiber.TestConfig{Timeout: harness.Slowest})
+		must(t, err)
+		body, _ := io.ReadAll(res.Body)
+		if res.StatusCode != http.StatusOK {
+			t.Fatalf("%s: %s", path, body)
+		}
+		if len(res.Cookies()) > 0 {
+			cookies = res.Cookies()
+		}
+		return string(body)
+	}
+	const nobody = "<nil> true"
+	for range 5 { // the sessions have different owners
+		for _, step := range [][2]string{
+			{"/login?user=ada", "ada false"},
+			{"/login?user=ada", "ada false"},
+			{"/login?user=bob", "bob false"},
+			{"/logout", nobody},
+			{"/login?user=ada", "ada false"},
+			{"/deleted", nobody},
+			{"/ended?user=ada", nobody},
+		} {
+			get(step[0])
+			if got := get("/user"); got != step[1] {
+				t.Fatalf("after %s, the user and Fresh are %s, want %s", step[0], got, step[1])
+			}
+		}
+	}
+	must(t, storage.EndSessions(t.Context(), "ada"))
+	get("/login?user=ada")
+	if list, err := storage.Sessions(t.Context(), "ada", ""); err != nil || len(list) != 1 {
+		t.Errorf("the user has the sessions %v, error %v", list, err)
+	}
+
+	app2, store2 := fiber2.New(), session2.New(session2.Config{Storage: storage})
+	saved := make(chan error, 1)
+	app2.Get("/:step", func(c *fiber2.Ctx) error {
+		s, err := store2.Get(c)
+		if err == nil {
+			err = s.Destroy()
+		}
+		if err == nil && c.Params("step") == "login" {
+			s.Set("user", "ada")
+		}
+		saved <- errors.Join(err, s.Save())
+		return nil
+	})
+	for path, want := range map[string]error{"/login": cluster.ErrDeleted, "/logout": nil} {
+		_, err := app2.Test(httptest.NewRequest("GET", path, nil), -1)
+		must(t, err)
+		if err := <-saved; !errors.Is(err, want) {
+			t.Errorf("with Fiber v2, %s returns %v, want %v", path, err, want)
+		}
+	}
+}
