@@ -22,8 +22,8 @@ const uptimeSQL = `coalesce((SELECT id FROM {schema}.uptime), gen_random_uuid())
 
 const fillUptimeSQL = `INSERT INTO {schema}.uptime (one) VALUES (true) ON CONFLICT DO NOTHING`
 
-// catalogSQL reads a ruleState for each rule. A statement fires only the triggers of the table that it names, so
-// partitions need them too. Each change of a row in the catalog gives it a new xmin, even if a later change undoes the first.
+// catalogSQL reads a ruleState for each rule. A statement fires only the statement triggers of the table that it names, so
+// partitions need triggers too. Each change of a row in the catalog gives it a new xmin, even if a later change undoes the first.
 const catalogSQL = `
 	SELECT json_agg(json_build_object(
 		'timeline', ` + timelineSQL + `,
@@ -35,6 +35,7 @@ const catalogSQL = `
 		'types', ` + typesSQL + `,
 		'namesKeys', (SELECT strpos(prosrc, '` + exactText + `') > 0 FROM pg_proc WHERE oid = to_regprocedure(rules.function)),
 		'isOld', (SELECT strpos(prosrc, 'OVERRIDING SYSTEM VALUE') = 0 FROM pg_proc WHERE oid = to_regprocedure(rules.function)),
+		'namesCache', (SELECT strpos(prosrc, rules.cache) > 0 FROM pg_proc WHERE oid = to_regprocedure(rules.function)),
 		'columns', columns, 'traces', traces,
 		'labels', (
 			WITH RECURSIVE types (id) AS (
@@ -46,14 +47,15 @@ const catalogSQL = `
 				SELECT root::oid UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = member)
 			SELECT json_object_agg(member, json_build_object(
 				'name', member::regclass::text, 'file', relfilenode::text, 'modes', modes, 'triggers', triggers,
+				'isIdle', idle, 'rowMode', by_row.tgenabled, 'rowTrigger', by_row.xmin::text, 'isForeign', relkind = 'f',
 				'parents', ARRAY(SELECT inhparent::text FROM pg_inherits WHERE inhrelid = member),
 				'attached', ARRAY(SELECT xmin FROM pg_inherits WHERE inhrelid = member ORDER BY inhseqno)::text,
 				'subscribed', member IN (SELECT srrelid FROM pg_subscription_rel)))
-			FROM family JOIN pg_class ON oid = member, LATERAL (
-				SELECT string_agg(tgenabled::text, '') AS modes, string_agg(xmin::text, ' ' ORDER BY tgname) AS triggers
+			FROM family JOIN pg_class ON oid = member LEFT JOIN pg_trigger by_row ON tgrelid = member AND tgname = rules.row_trigger::name, LATERAL (
+				SELECT string_agg(tgenabled::text, '') AS modes, string_agg(xmin::text, ' ' ORDER BY tgname) AS triggers, bool_or(tgqual IS NOT NULL) AS idle
 				FROM pg_trigger WHERE tgrelid = member AND starts_with(tgname, rules.trigger)) t)
 	) ORDER BY n)
-	FROM json_to_recordset($1::text::json) rules (n int, key text, name text, function text, trigger text, wanted_columns text[]),
+	FROM json_to_recordset($1::text::json) rules (n int, key text, name text, function text, trigger text, row_trigger text, cache text, wanted_columns text[]),
 		to_regclass(rules.name) root, LATERAL (
 			SELECT md5(array_agg((attname, atttypid, atttypmod, attcollation, attgenerated, CASE WHEN attgenerated <> '' THEN d.oid END)
 					ORDER BY attnum)::text) AS columns,
@@ -87,7 +89,8 @@ type version struct {
 
 type tableVersion struct {
 	File       string // changes when the table is rewritten
-	Triggers   string
+	Triggers   string // for statements
+	RowTrigger string
 	Attached   string
 	Subscribed bool
 }
@@ -102,14 +105,19 @@ type ruleState struct {
 	Types     []columnType
 	NamesKeys bool // the function records keys or tags, and not always the whole cache
 	IsOld     bool // the function takes its IDs from a sequence, as up to v0.8.0
-	Tables    map[string]tableState
+	// NamesCache is false if the migration and the follower have sent the cache's name in different encodings.
+	NamesCache bool
+	Tables     map[string]tableState
 }
 
 type tableState struct {
 	tableVersion
-	Name    string
-	Modes   string // a letter for each trigger: A fires always, and O except for the replica role
-	Parents []string
+	Name      string
+	Modes     string // a letter for each trigger of statements: A fires always, and O except for the replica role
+	RowMode   string // the same for the trigger of rows
+	IsIdle    bool   // the triggers of statements leave the rows to that one
+	IsForeign bool
+	Parents   []string
 }
 
 // inspection is what a follower has found in the catalog.
@@ -119,6 +127,8 @@ type inspection struct {
 	missing  error // the triggers of Config.SQL are not there
 	unsound  error // some writes may not be recorded
 	warnings []Warning
+	// unrecorded has the caches whose tables may change without a record.
+	unrecorded []string
 }
 
 func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, error) {
@@ -133,6 +143,7 @@ func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, erro
 		name := p.config.functionName(rule)
 		rules = append(rules, map[string]any{
 			"n": n, "key": name + versionSuffix, "name": rule.quotedTable(), "trigger": name,
+			"row_trigger": p.config.rowFunctionName(rule), "cache": quoteText(rule.Cache),
 			"function": p.config.quotedSchema() + "." + name + "()", "wanted_columns": rule.columns(),
 		})
 	}
@@ -147,6 +158,7 @@ func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, erro
 		found.timeline, found.uptime = state.Timeline+state.Started, state.Uptime
 		if err := state.checkTriggers(rule); err != nil {
 			found.missing = errors.Join(found.missing, err)
+			found.noteUnrecorded(rule)
 			continue
 		}
 		found.judge(rule, state)
@@ -169,7 +181,14 @@ func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, erro
 	return found, p.write(ctx, "noting the tables' version", noteSQL, jsonText(notes))
 }
 
-// checkTriggers accepts a partition without any, because a write through its parent fires those of the parent.
+func (i *inspection) noteUnrecorded(rule Rule) {
+	if !slices.Contains(i.unrecorded, rule.Cache) {
+		i.unrecorded = append(i.unrecorded, rule.Cache)
+	}
+}
+
+// checkTriggers accepts a new partition without any, as after a migration up to v0.13.0, and a new child table.
+// A write through its parent fires those of the parent.
 func (s ruleState) checkTriggers(rule Rule) error {
 	lacks := func(table string) error {
 		return fmt.Errorf("outbox: the table %s lacks enabled triggers for the cache %q: "+
@@ -181,8 +200,15 @@ func (s ruleState) checkTriggers(rule Rule) error {
 	if s.IsOld {
 		return fmt.Errorf("outbox: the triggers of the table %s are from v0.8.0 or earlier: run Config.SQL", rule.quotedTable())
 	}
+	if !s.NamesCache {
+		return fmt.Errorf("outbox: the triggers spell the cache %q differently: run Config.SQL with this connection's client_encoding", rule.Cache)
+	}
 	for _, id := range slices.Sorted(maps.Keys(s.Tables)) {
 		table := s.Tables[id]
+		needsRowTrigger := table.IsIdle || s.Tables[s.Root].IsIdle
+		if needsRowTrigger && table.RowMode != "A" && table.RowMode != "O" {
+			return lacks(table.Name)
+		}
 		enabled := strings.Count(table.Modes, "A") + strings.Count(table.Modes, "O")
 		if table.Modes != "" && enabled < 4 {
 			return lacks(table.Name)
@@ -197,6 +223,7 @@ func (s ruleState) checkTriggers(rule Rule) error {
 // judge notes what is wrong with a rule whose triggers are there.
 func (i *inspection) judge(rule Rule, s ruleState) {
 	fail := func(table, why string) {
+		i.noteUnrecorded(rule)
 		if i.unsound == nil { // a thousand partitions may have the same fault
 			i.unsound = fmt.Errorf("outbox: the cache %q may miss changes of the table %s, because %s", rule.Cache, table, why)
 		}
@@ -218,9 +245,10 @@ func (i *inspection) judge(rule Rule, s ruleState) {
 		switch table := s.Tables[id]; {
 		case table.Subscribed:
 			fail(table.Name, "logical replication fires no triggers for statements: follow the publisher, or drop the subscription")
-		case strings.Contains(table.Modes, "O"):
+		case strings.Contains(table.Modes+table.RowMode, "O"):
 			fail(table.Name, "its triggers do not fire for the replica role: run Config.SQL")
-		case table.Modes == "":
+		case table.IsForeign || table.Modes+table.RowMode == "":
+			i.noteUnrecorded(rule)
 			warn(table.Name, noTriggers)
 		}
 	}
@@ -246,7 +274,7 @@ func (p *postgres) mayHaveMissed(ctx context.Context, old *version, present vers
 	added := maps.Clone(present.Tables)
 	for id, before := range old.Tables {
 		after, remains := added[id]
-		if old.Traces == present.Traces { // then no ALTER TYPE has rewritten it
+		if old.Traces == present.Traces && after.Triggers != "" { // then no ALTER TYPE has rewritten it, and a TRUNCATE has a record
 			after.File = before.File
 		}
 		if !remains || after != before {
@@ -257,9 +285,9 @@ func (p *postgres) mayHaveMissed(ctx context.Context, old *version, present vers
 	if len(added) == 0 {
 		return false
 	}
-	var areEmpty bool
+	var areEmpty bool // and have their first file, so no TRUNCATE has emptied them
 	err := p.read(ctx, "checking new partitions", &areEmpty, `
-		SELECT to_json(count(*) FILTER (WHERE relkind <> 'f' AND pg_relation_size(oid) = 0) = $2)
+		SELECT to_json(count(*) FILTER (WHERE relkind <> 'f' AND relfilenode IN (0, oid) AND pg_relation_size(oid) = 0) = $2)
 		FROM pg_class WHERE oid = ANY (ARRAY(SELECT json_object_keys($1::text::json)::oid))`,
 		jsonText(added), len(added))
 	return err != nil || !areEmpty // a partition may be locked for a long time

@@ -138,3 +138,8 @@ func (c Config) functionName(r Rule) string {
 	hash := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return fmt.Sprintf("peercache_v1_%x", hash[:8])
 }
+
+// rowFunctionName names a rule's function and trigger for rows. It does not begin with functionName, by which followers count the others.
+func (c Config) rowFunctionName(r Rule) string {
+	return strings.Replace(c.functionName(r), "_v1_", "_row_v1_", 1)
+}

@@ -218,7 +218,7 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 //
 // It fails at once if the triggers may miss some writes, such as those of logical replication, or if a
 // column's type has no text that the key of its local cache can have.
-// But it does not cover writes that name a partition without triggers, of which the status warns.
+// But it does not cover the tables in [Follower.Warnings] that have no triggers or are foreign.
 // If a single row's text does not parse, such as abc for an integer, the follower clears the cache and logs a failure.
 func (f *Follower) Wait(ctx context.Context) error {
 	round, err := f.awaitRound(ctx)

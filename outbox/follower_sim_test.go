@@ -116,7 +116,10 @@ var stories = map[string]func(*world){
 		w.db.locked(func() { w.db.noTrigger = true })
 		w.raiseAll()
 		time.Sleep(inspectEvery + time.Second)
+		w.expectCurrent(a)
 		w.expectFailure(a, "no trigger")
+		w.expectCurrent(a)
+		w.raiseAll()
 		w.db.locked(func() { w.db.noTrigger = false })
 		w.expectCurrentAfterWait(a)
 	},

@@ -7,6 +7,7 @@ import (
 )
 
 // maxStatement is how many keys or tags one statement records for a rule. With more, it records the whole cache.
+// In a partitioned table, the limit is on the rows of one transaction.
 const maxStatement = 5000
 
 // scriptSQL is the frame of both migrations. Its steps list the tables to lock, and the statements that need these locks.
@@ -24,9 +25,12 @@ DECLARE
   tables regclass[];
   statements text[];
   fits text[];
+  family oid[];
+  is_partitioned bool;
+  table_owner regrole;
   target regclass;
   event text;
-  transition text;
+  clause text;
   statement text;
 BEGIN
 LOOP
@@ -36,7 +40,8 @@ statements := '{}';
 PERFORM set_config('lock_timeout', (2 * deadlock_ms)::text, true);
 PERFORM pg_advisory_xact_lock(1885693298, 1);
 {steps}
-tables := ARRAY(SELECT t FROM unnest(tables) WITH ORDINALITY u (t, n) GROUP BY t ORDER BY array_position(busy, t), min(n));
+tables := ARRAY(SELECT t FROM unnest(tables) WITH ORDINALITY u (t, n) WHERE t NOT IN (SELECT ftrelid FROM pg_foreign_table)
+  GROUP BY t ORDER BY array_position(busy, t), min(n));
 FOREACH target IN ARRAY tables LOOP
   EXECUTE format('LOCK ONLY %s IN SHARE UPDATE EXCLUSIVE MODE', target);
 END LOOP;
@@ -107,16 +112,19 @@ END LOOP;
 // counts up from it, or meet the IDs that followers and older triggers take from the column's identity.
 const randomID = `('x' || right(replace(gen_random_uuid()::text, '-', ''), 16))::bit(64)::bigint`
 
-// functionSQL runs with its owner's rights, so that writers need none.
-//
-// A connection keeps the plans of its first statement. So they must not grow with the number of rows, as they do with JIT
-// or a plain UNION. The condition on the columns fails if one is gone, even if an aggregate has its name.
-const functionSQL = `CREATE OR REPLACE FUNCTION {function}() RETURNS trigger
+// The functions of the triggers run with their owner's rights, so that writers need none.
+const functionStartSQL = `() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS {quote}
 DECLARE
   names text[];
-  base bigint := ` + randomID + `;
-BEGIN
+  base bigint;
+`
+
+// functionSQL is for the triggers of statements.
+//
+// A connection keeps the plans of its first statement. So they must not grow with the number of rows, as they do with JIT
+// or a plain UNION. The condition on the columns fails if one is gone, even if an aggregate has its name.
+const functionSQL = `CREATE OR REPLACE FUNCTION {function}` + functionStartSQL + `BEGIN
   BEGIN
     IF TG_OP = 'INSERT' THEN
       names := ARRAY(SELECT DISTINCT {name} FROM new_rows r WHERE {named} LIMIT {most} + 1);
@@ -126,9 +134,28 @@ BEGIN
       names := ARRAY(SELECT DISTINCT n FROM (SELECT {name} FROM old_rows r WHERE {named}
         UNION ALL SELECT {name} FROM new_rows r WHERE {named}) u (n) LIMIT {most} + 1);
     END IF;
-  EXCEPTION WHEN OTHERS THEN
+` + functionEndSQL
+
+// rowFunctionSQL is for partitioned tables, because a new partition inherits only the triggers of rows. Also, a
+// trigger that collects a statement's rows would make writes to a foreign partition fail.
+// A setting counts the rows. It ends with the transaction, and a rollback undoes it together with the records.
+const rowFunctionSQL = `CREATE OR REPLACE FUNCTION {row function}` + functionStartSQL + `  earlier int := coalesce(nullif(current_setting('peercache.{row trigger}', true), ''), '0');
+BEGIN
+  IF earlier > {most} THEN
+    RETURN NULL;
+  END IF;
+  PERFORM set_config('peercache.{row trigger}', (earlier + 1)::text, true);
+  BEGIN
+    IF earlier < {most} THEN
+      names := array_remove(ARRAY[{old name}, nullif({new name}, {old name})], NULL);
+    END IF;
+` + functionEndSQL
+
+// functionEndSQL records the names, or the whole cache if the function has failed to list them.
+const functionEndSQL = `  EXCEPTION WHEN OTHERS THEN
     names := NULL;
   END;
+  base := ` + randomID + `;
   IF names IS NULL OR cardinality(names) > {most} THEN
     INSERT INTO {schema}.records (cache, id) OVERRIDING SYSTEM VALUE VALUES ({cache}, base);
   ELSE
@@ -157,6 +184,9 @@ const fitsSQL = `ARRAY(SELECT CASE
 
 // ruleSQL refuses only a new rule, because replicas may migrate at each start.
 // Its last statement removes the entries from before the triggers.
+//
+// In a partitioned table, the triggers of statements fire only for TRUNCATE. The other three exist because followers
+// up to v0.13.0 demand them. The table's owner needs the function of rows to add a partition.
 const ruleSQL = `
 SELECT ` + fitsSQL + `
 INTO fits FROM (VALUES ({table text}::regclass, {columns})) rule (root, wanted_columns);
@@ -168,28 +198,41 @@ ELSE
   RAISE 'outbox: the table % has no stored column % of text, varchar, integer, numeric, boolean, uuid or an enum',
     {table text}, ({columns})[coalesce(array_position(fits, 'gone'), array_position(fits, 'unfit'))];
 END IF;
-REVOKE ALL ON FUNCTION {function}() FROM PUBLIC;
-FOR target, event, transition IN
-  WITH RECURSIVE family (member) AS (
-    SELECT {table text}::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = member)
-  SELECT * FROM family, (VALUES
+REVOKE ALL ON FUNCTION {function}(), {row function}() FROM PUBLIC;
+SELECT relkind = 'p', relowner INTO is_partitioned, table_owner FROM pg_class WHERE oid = {table text}::regclass;
+family := ARRAY(WITH RECURSIVE members (member) AS (
+    SELECT {table text}::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN members ON inhparent = member)
+  SELECT member FROM members);
+IF is_partitioned THEN
+  EXECUTE format('GRANT EXECUTE ON FUNCTION %s() TO %s', {row function text}, table_owner);
+  IF NOT family <@ ARRAY(SELECT tgrelid FROM pg_trigger WHERE tgenabled = 'A' AND tgfoid = to_regprocedure({row function text} || '()')) THEN
+    tables := tables || family::regclass[];
+    statements := statements || ARRAY[
+      format('CREATE OR REPLACE TRIGGER {row trigger} AFTER INSERT OR UPDATE OR DELETE ON %s FOR EACH ROW EXECUTE FUNCTION %s()', {table text}, {row function text}),
+      format('ALTER TABLE %s ENABLE ALWAYS TRIGGER {row trigger}', {table text})];
+  END IF;
+END IF;
+FOR target, event, clause IN
+  SELECT member, verb, CASE WHEN is_idle THEN 'WHEN (false)' ELSE transition END FROM unnest(family) member, (VALUES
     ('insert', 'REFERENCING NEW TABLE new_rows'),
     ('update', 'REFERENCING OLD TABLE old_rows NEW TABLE new_rows'),
     ('delete', 'REFERENCING OLD TABLE old_rows'),
-    ('truncate', '')) events (verb)
+    ('truncate', '')) events (verb, transition), LATERAL (SELECT is_partitioned AND verb <> 'truncate') i (is_idle)
   WHERE NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = member AND tgname = ('{trigger}_' || verb)::name
-    AND tgenabled = 'A' AND tgfoid = to_regprocedure({function text} || '()'))
+    AND tgenabled = 'A' AND tgfoid = to_regprocedure({function text} || '()') AND (tgqual IS NOT NULL) = is_idle)
+  AND NOT EXISTS (SELECT FROM pg_foreign_table WHERE ftrelid = member AND is_partitioned)
 LOOP
   tables := tables || target;
   statements := statements || ARRAY[
-    format('CREATE OR REPLACE TRIGGER {trigger}_%s AFTER %s ON %s %s EXECUTE FUNCTION %s()', event, event, target, transition, {function text}),
+    format('CREATE OR REPLACE TRIGGER {trigger}_%s AFTER %s ON %s %s EXECUTE FUNCTION %s()', event, event, target, clause, {function text}),
     format('ALTER TABLE %s ENABLE ALWAYS TRIGGER {trigger}_%s', target, event)];
 END LOOP;
 INSERT INTO {schema}.records (cache, id) OVERRIDING SYSTEM VALUE VALUES ({cache}, ` + randomID + `);
 `
 
-const dropSQL = `tables := tables || ARRAY(SELECT tgrelid::regclass FROM pg_trigger WHERE tgfoid = to_regprocedure({function text} || '()') ORDER BY 1);
-statements := statements || format('DROP FUNCTION IF EXISTS %s() CASCADE', {function text});
+const dropSQL = `tables := tables || ARRAY(SELECT tgrelid::regclass FROM pg_trigger
+  WHERE tgfoid IN (to_regprocedure({function text} || '()'), to_regprocedure({row function text} || '()')) ORDER BY 1);
+statements := statements || format('DROP FUNCTION IF EXISTS %s(), %s() CASCADE', {function text}, {row function text});
 `
 
 // SQL returns the migration that creates the package's tables and the triggers of the rules, for PostgreSQL 14 or
@@ -220,6 +263,7 @@ func (c Config) script(lock, once, forEachRule string) (string, error) {
 	steps := fill(once, "{schema}", c.quotedSchema(), "{schema text}", quoteText(c.quotedSchema()))
 	for _, rule := range c.Rules {
 		function := c.quotedSchema() + "." + c.functionName(rule)
+		rowFunction := c.quotedSchema() + "." + c.rowFunctionName(rule)
 		columns := rule.columns()
 		for i, column := range columns {
 			columns[i] = quoteText(column)
@@ -227,11 +271,13 @@ func (c Config) script(lock, once, forEachRule string) (string, error) {
 		common := []string{
 			"{schema}", c.quotedSchema(), "{trigger}", c.functionName(rule), "{quote}", quote + "$",
 			"{function}", function, "{function text}", quoteText(function), "{most}", strconv.Itoa(maxStatement),
+			"{row function}", rowFunction, "{row function text}", quoteText(rowFunction), "{row trigger}", c.rowFunctionName(rule),
 			"{table text}", quoteText(rule.quotedTable()), "{cache}", quoteText(rule.Cache),
 			"{columns}", "ARRAY[" + strings.Join(columns, ", ") + "]::text[]",
 		}
-		forNames := fill(functionSQL, append(common, rule.naming()...)...)
-		forAll := fill(functionSQL, append(common, Rule{All: true}.naming()...)...)
+		const functions = functionSQL + "\n" + rowFunctionSQL
+		forNames := fill(functions, append(common, rule.naming()...)...)
+		forAll := fill(functions, append(common, Rule{All: true}.naming()...)...)
 		steps += fill(forEachRule, append(common, "{function for names}", forNames, "{function for all}", forAll)...)
 	}
 	return strings.TrimSuffix(fill(scriptSQL, "{script quote}", quote+"s$", "{lock}", lock, "{steps}", steps), "--\n") + "\n", nil
@@ -245,31 +291,37 @@ func fill(template string, pairs ...string) string {
 
 var lineEnds = strings.NewReplacer(";\n", ";--\n", "END {quote};", "END {quote};--")
 
-// naming returns the placeholders with which functionSQL names the key or tag of a row r.
-// Several columns give the text of a local cache's struct key.
+// naming returns the placeholders with which the functions name the key or tag of a row.
 func (r Rule) naming() []string {
-	if r.All {
-		return []string{"{kind}", quoteText(kindAll), "{prefix}", "''", "{name}", "''::text", "{named}", "true"}
-	}
 	kind := kindKey
-	if r.Tag != "" {
+	if r.All {
+		kind = kindAll
+	} else if r.Tag != "" {
 		kind = kindTag
 	}
-	columns := r.columns()
-	var texts, present []string
-	for _, column := range columns {
-		value := "r." + quoteName(column)
-		text := value + exactText
-		if len(columns) > 1 {
-			text = `replace(replace(` + text + `, E'\\', E'\\\\'), ':', E'\\:')`
-		}
-		texts = append(texts, text)
-		present = append(present, value+" IS NOT NULL")
+	present := "true"
+	for _, column := range r.columns() {
+		present += " AND r." + quoteName(column) + " IS NOT NULL"
 	}
 	return []string{
-		"{kind}", quoteText(kind), "{prefix}", quoteText(r.Prefix),
-		"{name}", strings.Join(texts, " || ':' || "), "{named}", strings.Join(present, " AND "),
+		"{kind}", quoteText(kind), "{prefix}", quoteText(r.Prefix), "{named}", present,
+		"{name}", r.nameOf("r"), "{old name}", r.nameOf("OLD"), "{new name}", r.nameOf("NEW"),
 	}
+}
+
+// nameOf returns the expression for a row's key or tag. Several columns give the text of a local cache's struct key.
+func (r Rule) nameOf(row string) string {
+	if r.All {
+		return "''::text"
+	}
+	texts := r.columns()
+	for i, column := range texts {
+		texts[i] = row + "." + quoteName(column) + exactText
+		if len(texts) > 1 {
+			texts[i] = `replace(replace(` + texts[i] + `, E'\\', E'\\\\'), ':', E'\\:')`
+		}
+	}
+	return strings.Join(texts, " || ':' || ")
 }
 
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

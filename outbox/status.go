@@ -11,7 +11,7 @@ import (
 // Warning names a table that needs care, although Wait succeeds.
 type Warning struct {
 	Table string
-	// Problem is "no_triggers" for a partition whose direct writes are not recorded.
+	// Problem is "no_triggers" for a partition that is a foreign table or has no triggers. Its cache is cleared every 10 s.
 	// It is "no_keys" if each write clears the cache, because a rule's column is gone or has no single text.
 	Problem string
 }
@@ -19,7 +19,7 @@ type Warning struct {
 const noTriggers, noKeys = "no_triggers", "no_keys"
 
 var problemTexts = map[string]string{
-	noTriggers: "The partition %s has no triggers, so writes that name it are not recorded.",
+	noTriggers: "The partition %s has no triggers or is a foreign table, so its cache is cleared every 10 s.",
 	noKeys:     "The triggers of %s cannot name keys, so each write clears the cache.",
 }
 

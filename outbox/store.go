@@ -55,6 +55,8 @@ type store interface {
 	records(ctx context.Context) (list []record, overhead time.Duration, err error)
 	// deleteRecords does nothing if the cache has a registration beside the reached ones.
 	deleteRecords(ctx context.Context, cache string, records, reached []int64) error
+	// requestClear adds a record for a whole cache.
+	requestClear(ctx context.Context, cache string) error
 	// compact replaces many records of a cache with one for the whole cache.
 	compact(ctx context.Context, cache string) error
 	// unfollowed counts the records of the caches that have no registration, among the first maxCompaction.
@@ -136,7 +138,8 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 			'hash', bit_xor(hashtextextended(id::text, 0)) FILTER (WHERE created <= (SELECT ` + settledSQL + `)),
 			'upTo', ` + settledSQL + `, 'begun', statement_timestamp(), 'now', clock_timestamp())
 		FROM json_array_elements_text($1::text::json) followed, LATERAL (
-			SELECT id, created, cache, kind, name FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`
+			SELECT id, created, cache, CASE WHEN ` + isPlainSQL + ` THEN kind ELSE 'all' END AS kind, CASE WHEN ` + isPlainSQL + ` THEN name END AS name
+			FROM {schema}.records WHERE cache = followed ORDER BY id LIMIT $2) r`
 	args := []any{jsonText(p.caches), maxBacklog + 1, known.upTo}
 	switch {
 	case p.scan != byIndex:
@@ -171,6 +174,10 @@ func (p *postgres) records(ctx context.Context) (list []record, overhead time.Du
 	return list, p.lastScan + took - time.Duration(len(answer.New))*recordCost, nil
 }
 
+// isPlainSQL says that a record's name has the same bytes for the application and in JSON. In another encoding than UTF-8,
+// the bytes beyond ASCII depend on the driver, and may fail the query. Such a record stands for the whole cache.
+const isPlainSQL = `(getdatabaseencoding() = 'UTF8' AND pg_client_encoding() = 'UTF8' OR name !~ '[^[:ascii:]]')`
+
 // settledSQL is a time whose transactions have normally ended.
 const settledSQL = `statement_timestamp() - interval '0.5 s'`
 
@@ -183,6 +190,10 @@ func (p *postgres) deleteRecords(ctx context.Context, cache string, records, rea
 		AND NOT EXISTS (
 			SELECT FROM {schema}.followers f WHERE caches @> to_jsonb($1::text) AND NOT $3::jsonb @> to_jsonb(f.id))`,
 		cache, jsonText(records), jsonText(reached))
+}
+
+func (p *postgres) requestClear(ctx context.Context, cache string) error {
+	return p.write(ctx, "requesting a clear", `INSERT INTO {schema}.records (cache) VALUES ($1)`, cache)
 }
 
 func (p *postgres) compact(ctx context.Context, cache string) error {

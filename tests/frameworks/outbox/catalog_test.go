@@ -120,9 +120,16 @@ func testNewPartition(db *database) {
 	w := db.watch(ordersConfig)
 	w.expectClearBy(false, `CREATE TABLE two PARTITION OF orders FOR VALUES IN (2)`)
 	must(db.t, w.cache.Set(db.t.Context(), "2", 1))
-	db.run(`INSERT INTO orders VALUES (2)`)
+	db.run(`INSERT INTO two VALUES (2)`)
 	expectRemoved(db.t, w.follower, w.cache, "2")
+	db.expectStart(ordersConfig, "<nil>", "[]")
+
+	db.t.Log("a child table inherits no triggers")
+	db.run(`DROP TABLE orders; CREATE TABLE orders (id int)`)
+	db.migrate(ordersConfig)
+	db.run(`CREATE TABLE two () INHERITS (orders)`)
 	db.expectStart(ordersConfig, "<nil>", "[{two no_triggers}]")
+	w.expectClearBy(true, `INSERT INTO two VALUES (2)`)
 
 	node, cache := db.openCache("rows")
 	follower, err := outbox.Follow(db.t.Context(), node, db.DB, ordersConfig, cache)

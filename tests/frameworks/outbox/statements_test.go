@@ -42,7 +42,8 @@ func testStatements(t *testing.T, db *database) {
 		"serializable": testSerializable, "held records": testHeldRecords, "long backlog": testLongBacklog, "swapped records": testSwappedRecords,
 		"local caches": testLocalCaches, "kinds of keys": testKindsOfKeys, "odd texts": testOddTexts, "wide removal": testWideRemoval,
 		"slow reads": testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration, "temporary files": testTemporaryFiles,
-		"no truncation": testNoTruncation,
+		"no truncation": testNoTruncation, "rows of partitions": testRowsOfPartitions, "truncated partition": testTruncatedPartition,
+		"foreign partition": testForeignPartition, "partition of another role": testPartitionOfAnotherRole,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.t = t
@@ -136,10 +137,14 @@ func testOddNames(db *database) {
 	for _, odd := range []string{`Ü'"; \ $body$ %s {schema} $1 --.`, "names", "event", "r"} {
 		quoted := pq.QuoteIdentifier(odd)
 		db.run(fmt.Sprintf(`CREATE SCHEMA %[1]s; CREATE TABLE %[1]s.%[1]s (%[1]s text)`, quoted))
-		follower, cache := db.follow(outbox.Config{Schema: odd, Rules: []outbox.Rule{{Schema: odd, Table: odd, Key: odd, Prefix: odd, Cache: odd}}})
-		must(db.t, cache.Set(db.t.Context(), odd+odd, 1))
-		db.run(fmt.Sprintf(`INSERT INTO %[1]s.%[1]s VALUES ($1)`, quoted), odd)
-		expectRemoved(db.t, follower, cache, odd+odd)
+		db.run(fmt.Sprintf(`CREATE TABLE %[1]s.parts (%[1]s text) PARTITION BY LIST (%[1]s); CREATE TABLE %[1]s.part PARTITION OF %[1]s.parts DEFAULT`, quoted))
+		for _, table := range []string{odd, "parts"} {
+			follower, cache := db.follow(outbox.Config{Schema: odd, Rules: []outbox.Rule{{Schema: odd, Table: table, Key: odd, Prefix: odd, Cache: odd}}})
+			must(db.t, cache.Set(db.t.Context(), odd+odd, 1))
+			db.run(fmt.Sprintf(`INSERT INTO %s.%s VALUES ($1)`, quoted, pq.QuoteIdentifier(table)), odd)
+			expectRemoved(db.t, follower, cache, odd+odd)
+			must(db.t, follower.Close(db.t.Context()))
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ package outbox_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -131,7 +132,11 @@ func testOldRuleForCitext(t *testing.T, program string) {
 
 func TestUpgrade(t *testing.T) {
 	for _, release := range released.Compatible {
-		t.Run(release.Version, func(t *testing.T) { testUpgrade(t, buildReleased(t, release)) })
+		t.Run(release.Version, func(t *testing.T) {
+			program := buildReleased(t, release)
+			testUpgrade(t, program)
+			testUpgradeOfPartitions(t, program)
+		})
 	}
 }
 
@@ -183,4 +188,41 @@ func testUpgrade(t *testing.T, program string) {
 	must(t, old.leave())
 	must(t, present.leave())
 	db.changeInAllWays(startProgram(t, program, app, nil))
+}
+
+// The released migrations have only triggers for statements.
+func testUpgradeOfPartitions(t *testing.T, program string) {
+	db := startDatabase(t)
+	db.run(`DROP TABLE products;
+		CREATE TABLE products (id int PRIMARY KEY, category int REFERENCES categories ON DELETE CASCADE, price int) PARTITION BY RANGE (id);
+		CREATE TABLE rest PARTITION OF products DEFAULT`)
+	addPartition := func(id int) {
+		db.run(fmt.Sprintf(`CREATE TABLE p%[1]d PARTITION OF products FOR VALUES FROM (%[1]d) TO (%[1]d + 1)`, id))
+	}
+	db.migrateWith(program, shopConfig)
+	old := startProgram(t, program, db.Address, nil)
+	present := startReplica(t, db.Address, nil, old)
+	db.changeInAllWays(old, present)
+
+	t.Log("a partition without triggers clears the cache")
+	addPartition(1_000_001)
+	db.expectStart(rowsOnly, "<nil>", "[{p1000001 no_triggers}]")
+	w := watched{database: db, config: rowsOnly}
+	w.follower, w.cache = db.followAsItIs(rowsOnly)
+	w.expectClearBy(true, `INSERT INTO p1000001 VALUES (1000001); DELETE FROM p1000001`)
+	must(t, w.follower.Close(t.Context()))
+
+	t.Log("a released follower starts after the new migration, and the released migration undoes nothing")
+	db.migrate(shopConfig)
+	addPartition(1_000_002)
+	must(t, old.leave())
+	old = startProgram(t, program, db.Address, nil, present)
+	db.changeInAllWays(old, present)
+	db.migrateWith(program, shopConfig)
+	db.changeInAllWays(old, present)
+	must(t, old.leave())
+	must(t, present.leave())
+	addPartition(1_000_003)
+	db.expectRecords(`INSERT INTO p1000003 VALUES (1000003)`, "rows/key/1000003")
+	db.expectStart(rowsOnly, "<nil>", "[]")
 }
