@@ -65,6 +65,20 @@ tests:
         eval_time: 30m
         exp_samples: [{ labels: '{alertname="PeercacheNodesDown", job="shop"}', value: 1 }]
 
+  - name: PeercacheNodesDown, when service discovery has dropped all pods, or lists only another program
+    interval: 1m
+    input_series:
+      - { series: 'up{job="shop", instance="a"}', values: "1x9 stale" }
+      - { series: 'peercache_ready{job="shop", instance="a"}', values: "1x9 stale" }
+      - { series: 'up{job="pods", instance="other"}', values: "1x39" }
+      - { series: 'peercache_ready{job="pods", instance="a"}', values: "1x9 stale" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="PeercacheNodesDown", job="shop"}', value: 1 }
+          - { labels: '{alertname="PeercacheNodesDown", job="pods"}', value: 1 }
+
   - name: PeercacheMemberUnseen, when all nodes are too old for these rules
     interval: 1m
     input_series:
