@@ -56,6 +56,23 @@ func TestReserveIsAPart(t *testing.T) {
 	})
 }
 
+// The first node goes on with the caches of an earlier release, which have all reserves.
+func TestSimLimitOfReserves(t *testing.T) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
+		const limit = 16
+		for _, release := range []string{"old", "new"} {
+			n := s.Join(release)
+			time.Sleep(time.Minute) // it learns the reserves of the other
+			for i := range limit + 1 {
+				_, err := cluster.NewCache(n.Node, fmt.Sprint(release, i), cluster.Options[string]{Reserve: 0.01})
+				if (err == nil) != (i < limit) || err != nil && !strings.Contains(err.Error(), "16 caches have one") {
+					t.Errorf("cache %d of the %s release gets %v", i+1, release, err)
+				}
+			}
+		}
+	})
+}
+
 // Pages fill every node. All members are then replaced or lost, one at a time.
 func TestSimReserveWhileMembersChange(t *testing.T) {
 	slow.Test(t)

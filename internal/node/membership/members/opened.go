@@ -57,7 +57,9 @@ func (df *Differences) CompareOpened(member string, d *codec.Decoder) {
 			return
 		}
 		if part := theirs.TTL.Seconds(); len(name) == 0 && part > 0 && part <= 1 && len(theirs.Codec) <= codec.MaxCacheName {
-			_ = df.m.cfg.Caches.Reserve(theirs.Codec, part, false) // beyond the limit, this node's own reserves count
+			if df.m.cfg.Caches.Reserve(theirs.Codec, part, false) != nil {
+				df.logDifferences([]difference{{member, "Reserve", theirs.Codec, part, 0, "none here, because 16 other caches have one"}})
+			}
 		}
 		if theirs.Codec != registry.LocalCodec {
 			df.m.cfg.Caches.NoteShared(cmp.Or(codec.Text(name), theirs.Codec))

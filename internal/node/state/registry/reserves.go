@@ -1,9 +1,11 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/peercache/peercache/cache"
 )
@@ -15,7 +17,12 @@ const listenerCache = "peercache-redis"
 type reserve struct {
 	part   float64
 	source reserveSource
+	asked  time.Time // when it was last asked for; zero if it is from a file
 }
+
+// abandonedAfter is how long no member must have asked for a reserve, before it gives way to that of another member.
+// Members repeat their requests in gossip. Without this time, too many reserves would replace each other all the while.
+const abandonedAfter = 10 * time.Minute
 
 // reserveSource says who has asked for a reserve. A higher source overrides a lower one.
 type reserveSource uint8
@@ -28,17 +35,18 @@ const (
 
 // Reserve gives a cache a part of the store, also if the cache is added later. The part is above
 // 0, and at most 1. A reserve of this node's application overrides that of another member.
+// It fails only if that application has all reserves, because the others may be of caches that nobody opens any more.
 func (r *Registry) Reserve(name string, part float64, own bool) error {
 	if own {
-		return r.setReserve(name, reserve{part, fromApplication})
+		return r.setReserve(name, reserve{part, fromApplication, time.Now()})
 	}
-	return r.setReserve(name, reserve{part, fromMember})
+	return r.setReserve(name, reserve{part, fromMember, time.Now()})
 }
 
 // RestoreReserve gives a cache the reserve that ReserveToSave has returned in an earlier run. It gives way to
 // those of this run, because the application may have renamed the cache.
 func (r *Registry) RestoreReserve(name string, part float64) {
-	_ = r.setReserve(name, reserve{part, fromFile})
+	_ = r.setReserve(name, reserve{part: part, source: fromFile})
 }
 
 // ReserveToSave returns a cache's reserve for the data folder, or 0. A restored one that nobody has asked
@@ -61,10 +69,13 @@ func (r *Registry) setReserve(name string, res reserve) error {
 		limit++
 	}
 	switch before, ok := r.reserves[name]; {
-	case before.source > res.source, before == res:
+	case before.source > res.source:
 		return nil
-	case !ok && len(r.reserves) == limit && !r.endSmallestRestored():
-		return fmt.Errorf("cluster: %d caches have a reserve, which is the limit", cache.MaxReserves)
+	case before.source == res.source && before.part == res.part:
+		r.reserves[name] = res
+		return nil
+	case !ok && len(r.reserves) == limit && !r.endOldest(res.source):
+		return fmt.Errorf("cluster: the cache %q needs a reserve, but %d caches have one, which is the limit", name, cache.MaxReserves)
 	}
 	room := max(r.reservedUpTo(fromApplication), cache.MaxReserved)
 	r.putReserve(name, res)
@@ -97,18 +108,23 @@ func (r *Registry) shrinkRestored(by float64) {
 	}
 }
 
-// endSmallestRestored reports whether there was a restored reserve to end.
-func (r *Registry) endSmallestRestored() bool {
-	smallest := ""
+// endOldest makes room for a reserve of some source, if another may give way. It ends the one that nobody has asked
+// for the longest, and the smallest of the restored ones.
+func (r *Registry) endOldest(by reserveSource) bool {
+	var names []string
 	for name, res := range r.reserves {
-		if res.source == fromFile && name != listenerCache && (smallest == "" || res.part < r.reserves[smallest].part) {
-			smallest = name
+		givesWay := by == fromApplication || time.Since(res.asked) >= abandonedAfter
+		if givesWay && res.source != fromApplication && name != listenerCache {
+			names = append(names, name)
 		}
 	}
-	if smallest != "" {
-		r.putReserve(smallest, reserve{})
+	if len(names) == 0 {
+		return false
 	}
-	return smallest != ""
+	r.putReserve(slices.MinFunc(names, func(a, b string) int {
+		return cmp.Or(r.reserves[a].asked.Compare(r.reserves[b].asked), cmp.Compare(r.reserves[a].part, r.reserves[b].part))
+	}), reserve{})
+	return true
 }
 
 // putReserve changes a reserve, or ends it if no part is left.

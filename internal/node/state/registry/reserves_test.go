@@ -3,6 +3,8 @@ package registry
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/base/hlc"
@@ -50,4 +52,31 @@ func TestRestoredReservesShrinkNoOther(t *testing.T) {
 			t.Errorf("%s: the restored reserve is %v, want %v; error %v", story, got, c.want, err)
 		}
 	}
+}
+
+func TestAbandonedReserveGivesWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := withRestored(t, 0, 0)
+		ask := func(name string, own, want bool) {
+			t.Helper()
+			time.Sleep(time.Second)
+			if err := r.Reserve(name, 0.01, own); (err == nil) != want {
+				t.Errorf("%s gets %v", name, err)
+			}
+		}
+		for i := range cache.MaxReserves {
+			ask(fmt.Sprint("c", i), false, true)
+		}
+		ask("c0", false, true)
+		ask("of a member", false, false)
+		ask("own", true, true)
+		time.Sleep(abandonedAfter)
+		ask("c2", false, true)
+		ask("of a member", false, true)
+		for name, want := range map[string]bool{"c0": true, "c1": false, "c2": true, "c3": false, "c4": true, "own": true} {
+			if _, has := r.reserves[name]; has != want {
+				t.Errorf("%s has a reserve: %t", name, has)
+			}
+		}
+	})
 }
