@@ -9,7 +9,6 @@ type Subscriber = DataSource['subscribers'][number];
 
 /** What TypeORM tells of a row that was written or removed. */
 interface Change {
-    entity?: unknown;
     metadata: DataSource['entityMetadatas'][number];
     queryRunner: { isTransactionActive: boolean };
 }
@@ -67,21 +66,22 @@ function linksRoles({ metadata }: Change, other: typeof Channel | typeof User): 
  * Vendure clears the sessions when a role or a channel changes, before the transaction commits. Until the commit,
  * requests still read the old permissions and cache them. So this clears them again after the commit.
  *
- * Vendure does not clear them when only a role's channels change, or when a user loses a role. This does.
- * A user who gains a role is no reason, because each new customer does.
+ * Vendure does not clear them when only a role's channels change, when a user loses a role, or when an event has no
+ * entity, as that of the query in deleteChannel. This does. A user who gains a role is no reason, because each new customer does.
  */
 export function clearAfterCommit(source: DataSource, clear: () => Promise<void>): void {
     const changed = new WeakSet<object>(); // query runners
     const clearNow = (): Promise<void> => within(50, clear()).catch(ignore); // as long as Vendure waits for its own clear
     const note = (change: Change, isRemoval = false): Promise<void> | undefined => {
-        const { entity, queryRunner } = change;
+        const { metadata, queryRunner } = change;
         const isLink = linksRoles(change, Channel) || (isRemoval && linksRoles(change, User));
+        if (!isLink && metadata.target !== Role && metadata.target !== Channel) {
+            return undefined;
+        }
         if (!queryRunner.isTransactionActive) {
-            return isLink ? clearNow() : undefined;
+            return clearNow();
         }
-        if (isLink || entity instanceof Role || entity instanceof Channel) {
-            changed.add(queryRunner);
-        }
+        changed.add(queryRunner);
         return undefined;
     };
     const subscriber: Subscriber = {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import {
-    bootstrap, CacheService, Channel, ConfigService, NoopLogger, preBootstrapConfig, Role, SettingsStoreEntry,
-    TransactionalConnection, User, type VendureConfig,
+    bootstrap, CacheService, Channel, ChannelService, ConfigService, NoopLogger, preBootstrapConfig, RequestContext, Role,
+    SessionService, SettingsStoreEntry, TransactionalConnection, User, type VendureConfig,
 } from '@vendure/core';
 import { PeercachePlugin } from '../src';
 import { clearAfterCommit } from '../src/database';
@@ -53,7 +53,17 @@ test('the plugin in a real shop', async t => {
         assert.equal(await sessions.get('old permissions'), undefined);
     });
 
-    await t.test('sessions are cleared when a user loses a role, or a role gains or loses a channel', async t => {
+    await t.test('a session ends with its channel', async () => {
+        const service = app.get(SessionService);
+        const [first] = await source.manager.find(Channel);
+        const channel = await source.manager.save(new Channel({ ...first, id: undefined, code: 'outlet', token: 'outlet' }));
+        const { token } = await service.setActiveChannel(await service.createAnonymousSession(), channel);
+        await until('the session is cached', async () => (await service.getSessionFromToken(token)) && sessions.get(token));
+        await app.get(TransactionalConnection).withTransaction(RequestContext.empty(), ctx => app.get(ChannelService).delete(ctx, channel.id));
+        assert.equal(await service.getSessionFromToken(token), undefined);
+    });
+
+    await t.test('sessions are cleared when a user loses a role, or a role changes in any way', async t => {
         const { manager } = source;
         const role = await manager.save(new Role({ code: 'clerk', description: '', permissions: [] }));
         const channels = await manager.find(Channel);
@@ -66,6 +76,9 @@ test('the plugin in a real shop', async t => {
             () => manager.save(Object.assign(role, { channels })),
             () => manager.save(Object.assign(role, { channels: [] })),
             () => manager.createQueryBuilder().relation(Role, 'channels').of(role).add(channels), // in no transaction
+            () => manager.update(Role, role.id, { permissions: [] }),
+            () => source.transaction(inner => inner.update(Role, role.id, { permissions: [] })),
+            () => manager.delete(Role, role.id),
         ];
         for (const [i, change] of changes.entries()) {
             await change();
