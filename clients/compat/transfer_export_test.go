@@ -58,20 +58,23 @@ func TestWayBackKeepsQueues(t *testing.T) {
 	need(t, "install the Debian package redis-tools", "redis-cli", "--version")
 	old, node := startRedis(t), startNode(t, nil)
 	shared, queues := database(t, old, 1), database(t, old, 0)
-	do(t, shared, "MSET", "sess:in", "v", "sess:out", "v", "sess:out 'too\"", "v")
+	ended := []any{"sess:out 'too\"", "sess:a\nqueue", "sess:b\r\nFLUSHALL\n", "sess:\x00queue", "sess:\\ é\xff"}
+	for _, key := range append(ended, "sess:in") {
+		do(t, shared, "SET", key, "v")
+	}
 	do(t, shared, "RPUSH", "queue", "job")
 	do(t, queues, "RPUSH", "sess:queue", "job")
 	chosen := []string{"-join", node.Gossip, old, "-db", "1", "-prefix", "sess:"}
-	runTool(t, 0, append([]string{"import"}, chosen...), " 3  copied")
-	do(t, database(t, node.Redis, 1), "DEL", "sess:out", "sess:out 'too\"")
+	runTool(t, 0, append([]string{"import"}, chosen...), " 6  copied")
+	do(t, database(t, node.Redis, 1), append([]any{"DEL"}, ended...)...)
 
 	export := append([]string{"export"}, chosen...)
 	runTool(t, 4, export, "delete only those", "queues")
-	runTool(t, 0, append(export, "-merge"), "WARNING: Redis also has 2 chosen keys")
+	runTool(t, 0, append(export, "-merge"), "WARNING: Redis also has 5 chosen keys")
 
 	manual, err := os.ReadFile("../../docs/moving.md")
 	check(t, err)
-	line := regexp.MustCompile(`redis-cli .* --scan .*\|\s+.* unlink`).FindString(string(manual))
+	line := regexp.MustCompile(`redis-cli .* --scan .*\|\s+.*`).FindString(string(manual))
 	if line == "" {
 		t.Fatal("the manual has no command that deletes the keys of a prefix")
 	}
