@@ -38,6 +38,24 @@ spec:
         config.linkerd.io/skip-outbound-ports: "7946,7947"
     spec:
       terminationGracePeriodSeconds: 50 # 5 s for preStop, 10 s for requests, 30 s for Leave
+      # An entry and its backup should not be lost with one zone, or with one machine.
+      # The zone is no spread constraint: the scheduler would ignore all of them on a machine without that label.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app: shop
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: shop
       containers:
         - name: shop
           image: registry.example.com/shop:1
@@ -46,6 +64,8 @@ spec:
             - { name: PEERCACHE_BIND, value: ":7946" }
             - { name: PEERCACHE_PEER, value: ":7947" }
             - { name: PEERCACHE_JOIN, value: shop-peers }
+            - name: PEERCACHE_ZONE # keeps a backup off its owner's machine
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             - name: PEERCACHE_SECRET
               valueFrom:
                 secretKeyRef: { name: peercache, key: secret }
@@ -60,3 +80,14 @@ spec:
           lifecycle:
             preStop: # until no new requests arrive; needs Kubernetes 1.30
               sleep: { seconds: 5 }
+---
+# When machines are drained, one pod leaves at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: shop
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app: shop

@@ -28,7 +28,7 @@ func blocks(t *testing.T, file, key string) (text string) {
 // The scheduler gives a machine no score for spreading if it lacks the label of any constraint. Only
 // the label with the machine's name is always there.
 func TestManifestsSpreadWithoutZones(t *testing.T) {
-	for _, file := range []string{"deployment.yaml", "statefulset.yaml", "sidecar.yaml"} {
+	for _, file := range []string{"deployment.yaml", "statefulset.yaml", "sidecar.yaml", "redis.yaml", "../go-service.yaml"} {
 		spread := blocks(t, file, "      topologySpreadConstraints:")
 		if strings.Count(spread, "topologyKey:") != 1 || !strings.Contains(spread, "topologyKey: kubernetes.io/hostname") {
 			t.Errorf("%s: want one constraint, for machines:\n%s", file, spread)
@@ -36,6 +36,27 @@ func TestManifestsSpreadWithoutZones(t *testing.T) {
 		zones := blocks(t, file, "      affinity:")
 		if !strings.Contains(zones, "topologyKey: topology.kubernetes.io/zone") || strings.Contains(zones, "required") {
 			t.Errorf("%s: want a preference for other zones:\n%s", file, zones)
+		}
+	}
+}
+
+// A machine may get two of three pods, and must not have both copies of an entry. A drain must not take both pods at once.
+func TestManifestsSurviveAMachine(t *testing.T) {
+	machineIsZone := regexp.MustCompile(`(?s)(-zone=\S*\$\(MACHINE\).*name: MACHINE|name: PEERCACHE_ZONE)[^\n]*\n[^\n]*fieldPath: spec.nodeName`)
+	files, _ := filepath.Glob("../../deploy/kubernetes/*.yaml") // the pattern is valid
+	for _, file := range append(files, serviceManifest) {
+		manifest := readText(t, file)
+		_, pod, hasPods := strings.Cut(manifest, "\n  template:")
+		if !hasPods {
+			continue
+		}
+		if !machineIsZone.MatchString(pod) {
+			t.Errorf("%s: the machine is not the zone", file)
+		}
+		app := regexp.MustCompile(`app: \S+\n`).FindString(pod)
+		budget := regexp.MustCompile(`kind: PodDisruptionBudget\n(\w.*\n| .*\n)*  maxUnavailable: 1\n( .*\n)* +` + app)
+		if !budget.MatchString(manifest + readText(t, "../../deploy/kubernetes/services.yaml")) {
+			t.Errorf("%s: no PodDisruptionBudget selects %s", file, app)
 		}
 	}
 }

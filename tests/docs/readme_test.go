@@ -34,7 +34,7 @@ func TestOperationsManifest(t *testing.T) {
 	}
 	read, set := names(`Getenv\("(\w+)"\)`, program), names(`name: ([A-Z_]+)\b`, manifest)
 	if strings.Contains(program, "cluster.ConfigFromEnv()") { // between machines it needs these
-		read = append(read, "PEERCACHE_BIND", "PEERCACHE_JOIN", "PEERCACHE_PEER", "PEERCACHE_SECRET")
+		read = append(read, "PEERCACHE_BIND", "PEERCACHE_JOIN", "PEERCACHE_PEER", "PEERCACHE_SECRET", "PEERCACHE_ZONE")
 	}
 	if len(read) == 0 || !slices.Equal(read, set) {
 		t.Errorf("the program reads %q, and the manifest sets %q", read, set)
