@@ -4,6 +4,8 @@ package outbox_test
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
@@ -77,6 +79,12 @@ func testForeignPartition(db *database) {
 	db.expectRecords(`INSERT INTO orders VALUES (2)`, "rows/key/2")
 	db.expectStart(ordersConfig, "<nil>", "[{far no_triggers}]")
 	db.watch(ordersConfig).expectClearBy(true, `DELETE FROM remote`)
+
+	db.run(`CREATE FOREIGN TABLE far_child () INHERITS (products) SERVER self`)
+	migration, _ := scripts(db.t, rowsOnly)
+	if _, err := db.Exec(migration); !strings.Contains(fmt.Sprint(err), `"far_child" is a foreign table`) {
+		db.t.Errorf("the migration returned %v", err)
+	}
 }
 
 func testPartitionOfAnotherRole(db *database) {
