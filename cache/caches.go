@@ -22,10 +22,10 @@ type cacheState struct {
 	tags atomic.Uint64
 	// newestTag is the highest version of its invalidated tags.
 	newestTag atomic.Uint64
-	// These change seldom enough for the line that hits read. See displace.go.
+	// These change seldom enough for the line that hits read. See displace.go and missing.go.
 	loadedBytes  atomic.Int64
 	displaceable atomic.Bool
-	_            [12]byte
+	missing      atomic.Pointer[missing]
 
 	entries, bytes         atomic.Int64
 	evictions, expirations atomic.Uint64
@@ -42,6 +42,18 @@ func (c *caches) of(number uint32) *cacheState {
 		page.CompareAndSwap(nil, new([pageLen]cacheState))
 	}
 	return &page.Load()[number%pageLen]
+}
+
+// all yields the states of the allocated pages.
+func (c *caches) all(yield func(*cacheState) bool) {
+	for i := range c {
+		page := c[i].Load()
+		for j := 0; page != nil && j < pageLen; j++ {
+			if !yield(&page[j]) {
+				return
+			}
+		}
+	}
 }
 
 // raise raises a count, and reports whether it was lower.

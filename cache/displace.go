@@ -197,12 +197,9 @@ func (s *Store) noteYield() {
 
 // displaceableBytes sums up the loaded values of the caches that allow displacing.
 func (c *caches) displaceableBytes() (bytes int64) {
-	for i := range c {
-		page := c[i].Load()
-		for j := 0; page != nil && j < pageLen; j++ {
-			if page[j].displaceable.Load() {
-				bytes += page[j].loadedBytes.Load()
-			}
+	for state := range c.all {
+		if state.displaceable.Load() {
+			bytes += state.loadedBytes.Load()
 		}
 	}
 	return bytes

@@ -163,6 +163,7 @@ func (s *shard) evict(r *record) {
 	if r.kind() == Owned {
 		s.store.caches.of(r.cache()).evictions.Add(1)
 		s.slot(r.hash).evictions++
+		s.countMissing(r)
 	}
 	s.forget(s.slot(r.hash), r.kind(), r.mark(), true)
 	if !r.negative() {

@@ -71,19 +71,20 @@ func (s *taker) hasWholeCopy() bool {
 func (s *history) has(want cache.Digest) bool {
 	mem := s.shared.Memory
 	if want == mem.Digest(s.num, cache.OwnedOnly) {
+		mem.ResetMissing(s.num)
 		return true
 	}
 	staged := s.list(cache.StagedOnly, 0) // first, because an entry may be evicted at any time
 	if want != mem.Digest(s.num, cache.StagedOnly) {
 		return false
 	}
-	s.promote(want, staged)
+	s.promote(want, staged, 0)
 	return true
 }
 
 // promote replaces this node's copy with the staged entries. Some of those that the giver has listed may not have
 // fit, or have ended. Each of them raises its cache's floor. The giver's own floor covers what it has not listed.
-func (s *history) promote(want cache.Digest, listed []Item) {
+func (s *history) promote(want cache.Digest, listed []Item, now time.Duration) {
 	mem := s.shared.Memory
 	mem.DropSlot(s.num, cache.OwnedOnly)
 	mem.Promote(s.num)
@@ -95,6 +96,7 @@ func (s *history) promote(want cache.Digest, listed []Item) {
 		it := &listed[i]
 		if e, _ := mem.PeekWithoutValue(it.Ref, cache.Owned); e.Version < it.Version {
 			s.raiseFloor(it.Ref.Cache, it.Version)
+			mem.CountMissing(it.Ref, it.entry(cache.Owned, now))
 		}
 	}
 	s.mayLackUpTo(s.shared.Clock.Now())
@@ -185,7 +187,7 @@ func (s *taker) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 		return true
 	}
 	if !f.All {
-		s.history.promote(m.Have, slices.Concat(p.Earlier, p.Items))
+		s.history.promote(m.Have, slices.Concat(p.Earlier, p.Items), now)
 	}
 	if t == nil {
 		s.backup.adopt(out)

@@ -23,6 +23,8 @@ type Memory interface {
 	Forgotten(slot int) uint64
 	Evictions(slot int) uint64
 	Gaps(slot int) uint64
+	CountMissing(ref cache.Ref, e cache.Entry)
+	ResetMissing(slot int)
 	Deletions(ref cache.Ref, tags []uint64, lost uint64) cache.Deletions
 	InvalidatedIn(cacheNumber uint32, tags []uint64, version uint64) bool
 	NewestTagVersion(cacheNumber uint32) uint64

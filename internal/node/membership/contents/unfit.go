@@ -16,7 +16,7 @@ type arrivals map[codec.EntryID]cache.Item
 func (c *Contents) addPiece(a arrivals, p *protocol.Piece) {
 	if p.Last {
 		for _, it := range a {
-			p.Earlier = append(p.Earlier, protocol.ItemOf(it, 0))
+			p.Earlier = append(p.Earlier, protocol.ItemOf(it, c.cfg.Now()))
 		}
 	}
 	for i := range p.Items {

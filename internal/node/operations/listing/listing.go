@@ -1,5 +1,5 @@
-// Package listing has the calls that ask all members: pages of keys, counts of keys, the names and kinds of caches, and the audit
-// of copies. It keeps only the claims of names, and what an auditor needs. It may call gate, callback and asks, read the local slots and
+// Package listing has the calls that ask all members: pages of keys, counts of keys, and the names and kinds of caches.
+// It keeps only the claims of names. It may call gate, callback and asks, read the local slots and
 // the store, and send requests to the peers. It writes no key, and uses package calls only to count a failure.
 package listing
 
@@ -64,7 +64,6 @@ func New(cfg Config) *Lister {
 	cfg.Asks.Handle(kindService, ls.onKind)
 	cfg.Asks.Handle(tallyService, ls.onTally)
 	cfg.Asks.Handle(tallyCopiesService, ls.onTallyCopies)
-	cfg.Asks.Handle(slotKeysService, ls.onSlotKeys)
 	return ls
 }
 

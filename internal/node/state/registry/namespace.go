@@ -23,7 +23,6 @@ type Namespace struct {
 	Hasher ring.Hasher
 	Opened atomic.Pointer[Opened] // nil if the cache is not open here
 	gen    atomic.Pointer[protocol.Generation]
-	audit  atomic.Pointer[audit]
 
 	// The rest is about the calls of this node's application.
 	Counts    Counts
@@ -57,24 +56,4 @@ type Opened struct {
 	TTL   time.Duration
 	Codec string
 	Local bool // it is a cache of package local
-}
-
-// audit is the result of a comparison of a cache with its other copies.
-type audit struct {
-	missing   int
-	evictions uint64 // the cache's count when the comparison began
-}
-
-// NoteAudit notes how many copies this node lacked when the cache had that many evictions.
-func (s *Namespace) NoteAudit(missing int, evictions uint64) {
-	s.audit.Store(&audit{missing, evictions})
-}
-
-// CopiesMissing returns the result of the last audit. Each eviction since then counts as one more.
-func (s *Namespace) CopiesMissing(evictions uint64) int {
-	last := s.audit.Load()
-	if last == nil {
-		return int(evictions)
-	}
-	return last.missing + int(evictions-min(last.evictions, evictions))
 }

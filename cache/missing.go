@@ -1,0 +1,84 @@
+package cache
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+)
+
+// missing counts the values of a cache that the store had no room for, and that other stores may still have.
+// It keeps no keys, so a value counts until all of them have ended, or until its slot is reset.
+type missing struct {
+	count      atomic.Int64
+	until      atomic.Uint64 // the latest end of these values
+	generation atomic.Uint64 // their highest one
+	bySlot     [Slots]uint8  // stops at its maximum; the lock of the slot's shard guards it
+}
+
+// missingOf returns nil if all values that a cache has missed have ended.
+func (s *Store) missingOf(c *cacheState) *missing {
+	m := c.missing.Load()
+	if m == nil || m.generation.Load() < c.generation.Load() || time.Duration(m.until.Load()) <= s.clock() {
+		return nil
+	}
+	return m
+}
+
+// Missing estimates how many values of a cache were evicted or not taken, and may still be in other stores. It is 0 only
+// if there is none. Spare slots do not count. The number is below MaxCaches.
+func (s *Store) Missing(cacheNumber uint32) int {
+	if m := s.missingOf(s.caches.of(cacheNumber)); m != nil {
+		return int(m.count.Load())
+	}
+	return 0
+}
+
+// CountMissing counts an entry that the store should hold and had no room for, unless it has ended or is no value.
+func (s *Store) CountMissing(ref Ref, e Entry) {
+	if e.Tombstone || ref.Cache >= MaxCaches {
+		return
+	}
+	sh := s.lock(ref.Hash)
+	defer sh.unlock()
+	e.Value = nil
+	sh.countMissing(newRecord(&ref, &e))
+}
+
+func (s *shard) countMissing(r *record) {
+	sl, c := s.slot(r.hash), s.store.caches.of(r.cache())
+	if sl.spare || r.negative() || s.ended(r) != live {
+		return
+	}
+	m := s.store.missingOf(c)
+	if m == nil {
+		m = new(missing)
+		defer c.missing.Store(m) // when it has its end
+	}
+	raise(&m.until, uint64(r.until()))
+	raise(&m.generation, r.generation)
+	if inSlot := &m.bySlot[r.hash%Slots]; *inSlot < math.MaxUint8 {
+		*inSlot++
+		m.count.Add(1)
+	}
+	sl.hasMissing = true
+}
+
+// ResetMissing says that no other store keeps values of a slot that this one lacks. DropSlot implies it for owned entries.
+func (s *Store) ResetMissing(slot int) {
+	sh, sl := s.lockSlot(slot)
+	defer sh.mu.Unlock()
+	sh.resetMissing(slot, sl)
+}
+
+func (s *shard) resetMissing(slot int, sl *slot) {
+	if !sl.hasMissing {
+		return
+	}
+	sl.hasMissing = false
+	for c := range s.store.caches.all {
+		if m := c.missing.Load(); m != nil {
+			m.count.Add(-int64(m.bySlot[slot%Slots]))
+			m.bySlot[slot%Slots] = 0
+		}
+	}
+}

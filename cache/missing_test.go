@@ -1,0 +1,52 @@
+package cache
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestMissingValuesCountUntilTheyEnd(t *testing.T) {
+	const sessions, written = 1, 1000
+	var now atomic.Int64
+	everySlot := func(f func(slot int)) {
+		for slot := range Slots {
+			f(slot)
+		}
+	}
+	for name, end := range map[string]func(*Store){
+		"expired": func(*Store) { now.Store(int64(time.Hour)) },
+		"cleared": func(s *Store) { s.RaiseGeneration(sessions, 1) },
+		"dropped": func(s *Store) { everySlot(func(slot int) { s.DropSlot(slot, OwnedOnly) }) },
+		"reset":   func(s *Store) { everySlot(s.ResetMissing) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			now.Store(int64(time.Second))
+			s, err := New(Config{Budget: 8 << 20, MaxValue: 1 << 20, Clock: func() time.Duration { return time.Duration(now.Load()) }})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.Close()
+			for i := range uint64(written) {
+				ref := Ref{Hash: mix(i), Cache: sessions, Key: fmt.Sprint(i)}
+				if _, err := s.Put(ref, Entry{Value: make([]byte, 20<<10), Version: i + 1, Expires: time.Hour}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			ref := Ref{Cache: sessions, Key: "not taken"}
+			s.CountMissing(ref, Entry{Expires: time.Minute})
+			s.CountMissing(ref, Entry{Expires: time.Millisecond})
+			s.CountMissing(ref, Entry{Tombstone: true})
+			everySlot(func(slot int) { s.DropSlot(slot, NearOnly|StagedOnly) })
+			now.Store(int64(time.Hour - 1))
+			if got, want := s.Missing(sessions), written-s.Usage(sessions).Entries+1; got != want || want == 1 || s.Missing(sessions+1) != 0 {
+				t.Errorf("%d values are missing, want %d", got, want)
+			}
+			end(s)
+			if got := s.Missing(sessions); got != 0 {
+				t.Errorf("%d values are still missing", got)
+			}
+		})
+	}
+}
