@@ -50,7 +50,7 @@ func TestSeeds(t *testing.T) {
 		mayRun      bool
 	}{
 		{testutil.Loopback(testutil.FreePort(t)), " refused", false},
-		{listen(t, func(net.Conn) {}), ": it accepted the connection but did not answer in time (is this the gossip port, Bind?)", true},
+		{listen(t, func(net.Conn) {}), ": it accepted the connection but did not answer in time (it is paused or busy, or this is another port than Bind)", true},
 		{listen(t, func(c net.Conn) { _ = c.Close() }), ": it accepted the connection and closed it without an answer (is this the gossip port, Bind?)", true},
 		{listen(t, func(c net.Conn) { _, _ = c.Write([]byte("HTTP/1.1 400 Bad Request")) }), ": it does not speak this protocol (is this the gossip port, Bind?)", true},
 		{stranger.Addr(), "it has another secret", true},

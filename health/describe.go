@@ -22,6 +22,7 @@ func describeCause(x *facts, g group, c *Condition) {
 	age, within := g.age(), 5*time.Second // calls fail before a silent member is dropped, and are counted late
 	if c.Name == string(entriesLost) {
 		within = time.Minute // a loss takes several failures
+		c.Evidence += " That affects all shared caches."
 	}
 	coincides := func(s sighting) bool { return (s.age - age).Abs() < within }
 	dropped := x.findings[nodeMissing].where(func(s sighting) bool {
@@ -80,7 +81,7 @@ func (x *facts) stepFor(missing []string) (step string) {
 		step = "Start " + words.Few(ended) + ". "
 	}
 	if len(silent) > 0 {
-		step += "Check the machine, the process and the network of " + words.Few(silent) + ". "
+		step += checkOn + words.Few(silent) + ". "
 	}
 	return step
 }
@@ -90,10 +91,37 @@ func describeMissing(x *facts, g group, c *Condition) {
 	failed := g.where(func(s sighting) bool { return s.Cause != stoppedInOrder })
 	if len(failed) > 0 {
 		c.Title = x.fates(failed.subjects())
+		describeLoss(x, failed, c)
 		return
 	}
 	c.Title = "The cluster has started without " + words.Few(c.Nodes)
 	c.Evidence = g.quote(func(s sighting) string { return s.Detail })
+}
+
+// describeLoss says whether the drops of members may have cost entries. Whole slots have the condition entriesLost.
+func describeLoss(x *facts, drops group, c *Condition) {
+	full := drops.where(func(s sighting) bool { return s.Lacked != "" })
+	if len(full) > 0 {
+		var caches []string
+		for _, s := range full {
+			caches = append(caches, strings.Split(s.Lacked, ", ")...)
+		}
+		slices.Sort(caches)
+		c.Title += ", and entries of " + words.Few(slices.Compact(caches)) + " may be lost"
+		c.Evidence += " " + words.Few(full.nodes()) + " had no room for all backups."
+		return
+	}
+	isOld := func(s sighting) bool { return s.age >= earlierFor } // a loss would be forgotten by now
+	if len(x.findings[entriesLost])+len(x.findings[copiesLost]) == 0 && !slices.ContainsFunc(drops, isOld) {
+		c.Evidence += " No node reports a loss of entries."
+	}
+}
+
+// describeQuorum names the members that a quorum needs, which one that was dropped earlier may not be.
+func describeQuorum(_ *facts, g group, c *Condition) {
+	if needed := g.subjects(); len(needed) > 0 {
+		c.Next = checkOn + words.Few(needed) + ". " + replaceMember
+	}
 }
 
 func describeEvictions(_ *facts, g group, c *Condition) {
@@ -110,6 +138,9 @@ func describeLoneNode(x *facts, _ group, c *Condition) {
 // describeReturn says why members were dropped. That shows only when they are back.
 func describeReturn(x *facts, _ group, c *Condition) {
 	const slack = 2 * time.Second // a failure may be noticed only when the next process runs
+	describeLoss(x, x.findings[nodeMissing].where(func(s sighting) bool {
+		return slices.Contains(c.Nodes, s.Subject) && s.age < x.dropsOf(s.Subject).age()+wakingFor && !s.OnWaking
+	}), c)
 	for _, member := range c.Nodes[:min(len(c.Nodes), maxDetails)] {
 		run, dropAge := x.running[member], x.dropsOf(member).age()
 		if run == nil {

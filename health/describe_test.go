@@ -42,8 +42,8 @@ func TestLaterRestartDoesNotExplainADrop(t *testing.T) {
 		want, wantLater   string
 	}{
 		"a pause":     {paused: true, want: "b was paused.", wantLater: "b was paused."},
-		"a partition": {want: "b ran all the time, and lost contact.", wantLater: "ago."},
-		"a crash":     {restarted: true, want: "b was restarted.", wantLater: "ago."},
+		"a partition": {want: "b ran all the time, and lost contact.", wantLater: "a loss of entries."},
+		"a crash":     {restarted: true, want: "b was restarted.", wantLater: "a loss of entries."},
 	} {
 		d := newDesk()
 		d.read(time.Hour, reading{event: cluster.Event{Kind: cluster.MemberFailed, Name: "b"}})
@@ -100,6 +100,7 @@ func TestFailuresNameOnlyMembersOfTheirMoment(t *testing.T) {
 		}
 		failures := group{{finding: finding{Count: 1}, age: failedAgo}}
 		for condition, title := range map[name]string{callsFail: "1 call failed", deletesUnconfirmed: "1 delete not confirmed"} {
+			x.findings[condition] = failures
 			if got := x.condition(condition.rule(), failures).Title; got != title+c.want {
 				t.Errorf("with %s it says %q, want %q", story, got, title+c.want)
 			}
@@ -116,5 +117,21 @@ func TestConditionSaysWhenItClears(t *testing.T) {
 	}
 	if v := d.read(100*time.Second, r); v.Level != Green || strings.Contains(v.Earlier[0].Evidence, "clears") {
 		t.Errorf("at that time it says %v", v)
+	}
+}
+
+func TestTitleCountsAllFailuresOfAnIncident(t *testing.T) {
+	d := newDesk("b")
+	d.read(time.Hour, reading{Stats: ofCache(cacheStats{FailedWrites: 9})}) // too few for red
+	if got := summary(d.read(2*time.Second, reading{Stats: ofCache(cacheStats{FailedWrites: 15})}).Conditions); got != "red 15 calls failed" {
+		t.Errorf("it says %q", got)
+	}
+
+	d.others[0].Findings = []finding{{Name: callsFail, Subject: "c", Count: 4, At: time.Hour}, {Name: someCallsFail, Subject: "c", Count: 4, At: time.Hour}}
+	for failures := uint64(20); failures <= 50; failures += 10 { // they go on here, and have ended on b
+		v := d.read(20*time.Second, reading{Stats: ofCache(cacheStats{FailedWrites: failures})})
+		if got := summary(v.Conditions); got != fmt.Sprintf("red %d calls failed", failures+4) {
+			t.Errorf("after %d failures here and 4 on b it says %q", failures, got)
+		}
 	}
 }

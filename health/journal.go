@@ -32,12 +32,14 @@ type finding struct {
 	Subject string        `json:"subject,omitempty"`
 	Holds   bool          `json:"holds,omitempty"` // it is a state that has not ended
 	At      time.Duration `json:"at,omitempty"`    // otherwise when it was last seen, counted from the start of its run
+	For     time.Duration `json:"for,omitempty"`   // the time before At that Count covers
 	Count   uint64        `json:"count,omitempty"`
 	Detail  string        `json:"detail,omitempty"` // whole sentences
 	Next    string        `json:"next,omitempty"`
 
 	Members   int    `json:"members,omitempty"`   // nodeMissing: the size of the cluster with that node
 	OnWaking  bool   `json:"on_waking,omitempty"` // nodeMissing: the node that tells of it had just been paused
+	Lacked    string `json:"lacked,omitempty"`    // nodeMissing: the caches of which the node that tells of it lacked copies, separated by ", "
 	Protected bool   `json:"protected,omitempty"` // patternUnmatched: the pattern has a reserve or keep-deleted
 	Cause     string `json:"cause,omitempty"`     // why a file was not used, or why a member is missing
 	File      string `json:"file,omitempty"`      // its name for -data-override
@@ -54,7 +56,7 @@ func (f *finding) key() findingKey { return findingKey{f.Name, f.Subject} }
 
 // clean bounds the texts, and makes them safe for a terminal.
 func (f *finding) clean() {
-	for _, text := range []*string{&f.Subject, &f.Detail, &f.Next, &f.Cause, &f.File} {
+	for _, text := range []*string{&f.Subject, &f.Detail, &f.Next, &f.Cause, &f.File, &f.Lacked} {
 		*text = words.Printable((*text)[:min(len(*text), maxText)])
 	}
 }
@@ -133,6 +135,9 @@ func (j *journal) noteAged(f finding, age time.Duration) {
 	lasts := f.Name.rule().lasts
 	if lasts == 0 || f.At-before.At < lasts { // otherwise that incident has ended
 		f.Count += before.Count
+		if before.Count > 0 {
+			f.For = before.For + f.At - before.At
+		}
 	}
 	j.events[f.key()] = f
 }

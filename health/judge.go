@@ -179,7 +179,7 @@ func (x *facts) judge() Verdict {
 			}
 			continue
 		}
-		if len(missing) > 0 && (r.needsNodes || len(v.Conditions) == 0) {
+		if len(missing) > 0 && (r.needsNodes || len(v.Conditions) == 0) && r.name != noQuorum { // a quorum may need other members
 			c.Next = x.stepFor(missing) + c.Next
 		}
 		v.Conditions = append(v.Conditions, c)
@@ -196,13 +196,27 @@ func (g group) quote(field func(sighting) string) string {
 	return strings.Join(list[:min(len(list), maxDetails)], " ")
 }
 
+// count adds up what all nodes have counted of an incident, also those on which it has ended sooner.
+// Sightings belong together if they have the same subjects, and less than gap lies between them.
+func (x *facts) count(counted name, incident group, gap time.Duration) (sum uint64) {
+	var began time.Duration // ago
+	for _, s := range incident {
+		began = max(began, s.age+s.For)
+	}
+	ended := incident.age()
+	for _, s := range x.findings[counted] {
+		hasSubject := slices.ContainsFunc(incident, func(o sighting) bool { return o.Subject == s.Subject })
+		if hasSubject && s.age <= began+gap && s.age+s.For+gap >= ended {
+			sum += s.Count
+		}
+	}
+	return sum
+}
+
 // condition puts the sightings of a condition into words.
 func (x *facts) condition(r *rule, g group) Condition {
 	c := Condition{Name: string(r.name), Level: r.level, Nodes: g.nodes(), Evidence: r.means}
-	var count uint64
-	for _, s := range g {
-		count += s.Count
-	}
+	count := max(x.count(r.name, g, r.lasts), x.count(r.countedBy, g, r.lasts))
 	nodes, subjects := words.Few(g.nodes()), words.Few(g.subjects())
 	c.Title = strings.NewReplacer("{nodes}", nodes, "{subjects}", subjects,
 		"{count}", words.Plural(count, r.noun), "{share}", words.Share(float64(count)/cache.Slots)).Replace(r.title)

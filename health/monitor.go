@@ -14,6 +14,8 @@ import (
 	"github.com/peercache/peercache/internal/base/disk"
 	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node"
+	membership "github.com/peercache/peercache/internal/node/membership/members"
+	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/redis/growth"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -151,6 +153,9 @@ func (m *Monitor) read(event cluster.Event) *facts {
 	}
 	if !r.Client {
 		r.readSeeds(m.parts.Gossip, len(members) == 1)
+		for _, id := range membership.Query(m.parts.Members, (*roster.Roster).Silent) {
+			r.overdue = append(r.overdue, m.parts.Members.NameOf(id))
+		}
 		r.isolation = node.Of(m.node).Isolation()
 	}
 	m.updateContacts(members, event)

@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -82,6 +83,8 @@ var cacheCounters = []struct {
 type counters struct {
 	last, thisWindow, lastWindow cluster.Stats
 	windowBegan                  time.Duration
+	// lackedAt has the caches that have just lacked copies. A failover ends that, perhaps before its event is read.
+	lackedAt map[string]time.Duration
 }
 
 // applicationCaches yields all caches but those of peercache itself.
@@ -103,7 +106,14 @@ func cacheIn(s *cluster.Stats, cache string) cacheStats {
 }
 
 func (o *observer) observeCounters(r *reading, x *facts) {
+	if o.lackedAt == nil {
+		o.lackedAt = make(map[string]time.Duration)
+	}
+	maps.DeleteFunc(o.lackedAt, func(_ string, at time.Duration) bool { return o.uptime-at > 2*readEvery })
 	for cache, c := range r.applicationCaches {
+		if c.CopiesMissing > 0 {
+			o.lackedAt[cache] = o.uptime
+		}
 		if c.Protected && c.CopiesMissing > 0 {
 			o.hold(finding{Name: copiesMissing, Subject: cache, Detail: fmt.Sprintf("%s had no room for about %s entries of %s.", o.Node, words.Number(c.CopiesMissing), cache)})
 		}

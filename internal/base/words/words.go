@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 )
 
 // Number writes an integer with commas between thousands.
@@ -64,12 +65,27 @@ func Share(part float64) string {
 	return fmt.Sprintf("About %.0f %%", max(100*part, 1))
 }
 
-// Printable replaces what a terminal or a browser would act on, such as an escape or a change of direction.
+// Printable escapes what a terminal or a browser would act on, such as a change of direction, and bytes that are not UTF-8.
+// It leaves its own results as they are.
 func Printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, isControl) {
+		return text
+	}
+	var b strings.Builder
+	for text != "" {
+		r, size := utf8.DecodeRuneInString(text)
+		char := text[:size]
+		if isControl(r) || !utf8.ValidString(char) {
+			char = strings.Trim(strconv.QuoteToASCII(char), `"`)
 		}
-		return '·'
-	}, strings.ToValidUTF8(text, "·"))
+		b.WriteString(char)
+		text = text[size:]
+	}
+	return b.String()
+}
+
+// isControl is false for the joiners and tags with which Persian, emoji and flags are written. The dashboard's dom.js has the same rule.
+func isControl(r rune) bool {
+	isSpelling := r == '\u200c' || r == '\u200d' || 0xe0020 <= r && r <= 0xe007f
+	return !isSpelling && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
 }
