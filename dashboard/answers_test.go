@@ -43,7 +43,7 @@ func TestDoesTheCacheHelp(t *testing.T) {
 		"good 75.0% of reads are hits":        {"users": {Counts: counts{missed: 25}}, "names": {Local: true, Counts: counts{found: 75}}},
 	} {
 		r := recent{caches: caches}
-		if v := r.benefit(""); v.Level+" "+v.Title != want {
+		if v := r.benefit(true); v.Level+" "+v.Title != want {
 			t.Errorf("it says %+v, want %s", v, want)
 		}
 	}
@@ -59,14 +59,14 @@ func TestBenefitWithoutTheCountsOfANode(t *testing.T) {
 		here := []*member{self}
 		s := &state{Nodes: []nodeState{{Name: "n1"}, {Name: "n2", Why: noAnswer}}}
 		s.judge(health.Verdict{}, now, map[string]*member{"n1": self, "n2": other}, here)
-		if v := s.Benefit; v.Level != "off" || v.Title == "No reads yet" || !strings.Contains(v.Text, "n2 does not report") {
+		if v := s.Benefit; v.Level != "off" || v.Title == "No reads yet" || !strings.Contains(v.Text, "counts of n2 are missing") {
 			t.Errorf("with %d hits, it says %+v", hits, v)
 		}
 	}
 }
 
 func TestIsItBigEnough(t *testing.T) {
-	roomy := nodeState{Name: "n1", figures: figures{Bytes: 600, NearBytes: 350, Budget: 1000}}
+	roomy := nodeState{Name: "n1", figures: figures{Bytes: 600, NearBytes: 350, Budget: 1000}, largest: "users"}
 	full := nodeState{Name: "n1", figures: figures{Bytes: 950, Budget: 1000}}
 	silent := nodeState{Name: "n1", Why: noAnswer, figures: roomy.figures}
 	for _, c := range []struct {
@@ -75,20 +75,25 @@ func TestIsItBigEnough(t *testing.T) {
 		want  string
 	}{
 		{node: roomy, want: "off Nothing is cached yet"},
-		{node: roomy, cache: row{Entries: 1}, want: "good Big enough so far. No cache had evictions in the last 15 minutes. The fullest node uses 25.0%"},
+		{node: roomy, cache: row{Entries: 1}, want: "good Big enough so far. No cache had evictions in the last 15 minutes. The fullest node, n1, uses 25.0% of its Memory, and its largest cache is users."},
 		{node: silent, cache: row{Entries: 1}, want: "off Evictions are not known"},
 		{node: full, cache: row{Entries: 1}, want: "off Memory is nearly full"},
 		{node: full, cache: row{Counts: counts{evicted: 500, missed: 500}}, want: "off Memory is full. 500 evictions"},
+		{node: roomy, cache: row{Counts: counts{evicted: 500}}, want: "off Memory was full. 500 evictions"},
+		{
+			node: full, cache: row{Counts: counts{evicted: 500, missed: 50, missedEvicted: 37}},
+			want: "off Memory is full. 500 evictions made room in the last 15 minutes. In users, evicted keys caused 74.0% of the misses",
+		},
 		{node: full, cache: row{Counts: counts{evicted: 500, missed: 500, missedEvicted: 400}}, want: "warn Memory is too small. More Memory"},
 		{node: full, cache: row{Counts: counts{evicted: 1, evictedProtected: 1}}, want: "warn Memory is too small. Protected caches had 1 eviction"},
-		{node: roomy, cache: row{Local: true, Counts: counts{evicted: 3}}, want: "off A local cache is full. Size is reached in users"},
+		{node: roomy, cache: row{Local: true, Counts: counts{evicted: 3}}, want: "off A local cache has been full. Size was reached in users"},
 	} {
 		r := &recent{caches: rows{}}
 		if c.cache != (row{}) {
 			r.caches["users"] = c.cache
 		}
 		s := &state{Nodes: []nodeState{c.node}, Table: r.table()}
-		s.Sizing = sizingAdvice(s.Table)
+		s.Incomplete = s.incomplete(nil)
 		if v := s.capacity(r); !strings.HasPrefix(v.Level+" "+v.Title+". "+v.Text, c.want) {
 			t.Errorf("it says %+v, want %s", v, c.want)
 		}

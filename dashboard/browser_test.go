@@ -51,6 +51,8 @@ func TestBrowser(t *testing.T) {
 	t.Logf("the page showed the crash after %v", took)
 	b.Await(time.Minute, `document.querySelector('#safety').className.includes('good')`)
 	b.Await(time.Minute, `document.querySelector('#headline').innerText.includes('n3 failed')`)
+	awaitText(b, "#headline", "No node reports a loss of entries")
+	awaitText(b, "#capacity", "counts of n3 are missing")
 	const answers = `parseInt(document.querySelector('#freshness .text').innerText.replace(',', ''))`
 	var before int
 	b.Eval(answers, &before)

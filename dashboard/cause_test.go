@@ -55,7 +55,7 @@ func testUnusedCacheIsNotListed(t *harness.Bubble) {
 func TestNamesOfNodesInText(t *testing.T) {
 	const name = "a\u009b2J\u202eb"
 	s := &state{Self: name, Nodes: []nodeState{{Name: name}}, Events: []event{{Name: name, Why: name}}}
-	if got := s.String(); strings.Count(got, "a·2J·b") != 4 {
+	if got := s.String(); strings.Count(got, `a\u009b2J\u202eb`) != 4 {
 		t.Errorf("it prints %q", got)
 	}
 }

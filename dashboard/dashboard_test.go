@@ -170,7 +170,7 @@ func TestShown(t *testing.T) {
 		"42":                     {"…", "42"},
 		"greeting":               {"gr…", "greeting"},
 		"a1b2c3d4e5f6a7b8c9d0":   {"a1b2…", "a1b2c3d4e5f6a7b8c9d0"},
-		"\x00\xff\n\u202e12345":  {"··…", "····12345"},
+		"\x00\xff\n\u202e12345":  {`\x00\xff…`, `\x00\xff\n\u202e12345`},
 		strings.Repeat("ä", 100): {"ääää…", strings.Repeat("ä", 60) + "…"},
 	} {
 		for i, shows := range []bool{false, true} {

@@ -3,8 +3,10 @@ package dashboard
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -94,11 +96,19 @@ func (d *dashboard) shown(cache, key string) string {
 	if !inFull {
 		n = min(len(key)/4, 4)
 	}
-	clean := []rune(words.Printable(key))
-	if inFull && len(clean) <= most {
-		return string(clean)
+	start := fmt.Sprintf("%.*s", n, key)
+	if inFull && start == key {
+		return words.Printable(key)
 	}
-	return string(clean[:min(n, len(clean))]) + "…"
+	return words.Printable(start) + "…"
+}
+
+// shownName returns a cache's name as it is written, or quoted if it has controls. Different names give different results.
+func shownName(cache string) string {
+	if words.Printable(cache) != cache || strings.HasPrefix(cache, `"`) {
+		return strconv.Quote(cache)
+	}
+	return cache
 }
 
 // showsKeysOf reports whether the keys of a cache may be shown in full.

@@ -1,6 +1,10 @@
 package dashboard
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/health"
@@ -15,63 +19,68 @@ func lineOf(c health.Condition) verdict {
 }
 
 // headline splits the cluster's verdict into the headline and the lines below it. The headline is about the present.
-func (s *state) headline(v health.Verdict, r *recent, here []*member) (verdict, []verdict) {
+func (s *state) headline(v health.Verdict, r *recent) (verdict, []verdict) {
 	var lines []verdict
-	for _, c := range v.Conditions {
-		lines = append(lines, lineOf(c))
-	}
-	for _, c := range v.Earlier {
+	for i, c := range slices.Concat(v.Conditions, v.Earlier) {
 		line := lineOf(c)
-		line.Past = true
+		line.Past = i >= len(v.Conditions)
+		failures := words.Plural(r.total(failed)+r.total(unconfirmed), "call")
+		if strings.HasSuffix(c.Name, "calls_fail") && !strings.HasPrefix(c.Title, failures) && s.Incomplete == "" {
+			line.Text += " With other incidents and causes, " + failures + " failed " + r.span() + "."
+		}
 		lines = append(lines, line)
 	}
-	if len(lines) == 0 {
-		return s.untroubled(r, here), nil
-	}
-	if len(v.Conditions) > 0 {
+	switch {
+	case len(v.Conditions) > 0:
 		return lines[0], lines[1:]
+	case len(lines) > 0:
+		return verdict{Level: "good", Title: "No trouble now", Text: "The earlier trouble is over."}, lines
 	}
-	return verdict{Level: "good", Title: "No trouble now", Text: "The earlier trouble is over."}, lines
-}
-
-// untroubled is the headline if there is no trouble. It speaks only of the time that a node has watched.
-func (s *state) untroubled(r *recent, here []*member) verdict {
-	from := s.Now
-	for _, m := range here {
-		from = min(from, m.Health.Started)
+	title := "No trouble " + r.span()
+	if r.began > r.since {
+		title += ", " + words.Ago(time.Duration(s.Now-r.began)*time.Millisecond)
 	}
-	v := verdict{Level: "good", Title: "No trouble in the last 15 minutes"}
-	if from > r.since {
-		v.Title = "No trouble since the start, " + words.Ago(time.Duration(s.Now-from)*time.Millisecond)
-	}
-	v.Text = "The nodes have counted " + words.Plural(r.total(allCalls), "call") + "."
-	return v
+	return verdict{Level: "good", Title: title, Text: "The nodes have counted " + words.Plural(r.total(allCalls), "call") + "."}, nil
 }
 
 // leastReads is how many reads a hit ratio needs before it says anything about the cache.
 const leastReads = 100
 
-// unreported returns the name of a node whose counts are missing, or "".
-func (s *state) unreported() string {
+// incomplete names the nodes whose counts are missing, because they do not report or their processes have ended.
+// It returns "" if there is none.
+func (s *state) incomplete(here []*member) string {
+	var names []string
 	for _, n := range s.Nodes {
 		if n.Why != "" {
-			return n.Name
+			names = append(names, n.Name)
 		}
 	}
-	return ""
+	for _, m := range here {
+		for name, at := range m.Health.Gone {
+			wasOnlyAway := func(o *member) bool { return o.name == name && o.Health.Started < at-step.Milliseconds() }
+			if !slices.ContainsFunc(here, wasOnlyAway) {
+				names = append(names, name)
+			}
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	return "The figures are incomplete, because counts of " + words.Few(slices.Compact(names)) + " are missing."
 }
 
 // benefit says whether the caches help.
-func (r *recent) benefit(unreported string) verdict {
-	if unreported != "" {
-		return verdict{Level: "off", Title: "The hit ratio is not known", Text: unreported + " does not report its reads."}
-	}
+func (r *recent) benefit(isComplete bool) verdict {
 	hits, reads := r.total(found), r.total(found)+r.total(missed)
+	if reads == 0 && !isComplete {
+		return verdict{Level: "off", Title: "The hit ratio is not known"}
+	}
 	if reads == 0 {
-		return verdict{Level: "off", Title: "No reads yet", Text: "The nodes have counted none in the last 15 minutes."}
+		return verdict{Level: "off", Title: "No reads yet", Text: "The nodes have counted none " + r.span() + "."}
 	}
 	v := verdict{Level: "off", Title: percent(quotient(hits, reads)) + " of reads are hits"}
-	v.Text = "The nodes have counted " + words.Plural(hits, "hit") + " in " + words.Plural(reads, "read") + " in the last 15 minutes."
+	v.Text = "The nodes have counted " + words.Plural(hits, "hit") + " in " + words.Plural(reads, "read") + " " + r.span() + "."
 	var spared uint64
 	for _, c := range r.caches {
 		spared += c.Counts.spared()
@@ -90,36 +99,51 @@ func (r *recent) benefit(unreported string) verdict {
 
 // capacity says whether the caches are big enough. Evictions alone do not say no, because their keys may never be read again.
 func (s *state) capacity(r *recent) verdict {
-	if s.Sizing != "" {
-		return verdict{Level: "warn", Title: "Memory is too small", Text: s.Sizing}
-	}
-	if n := r.total(evictedProtected); n > 0 {
-		return verdict{Level: "warn", Title: "Memory is too small", Text: "Protected caches had " + words.Plural(n, "eviction") + " in the last 15 minutes."}
-	}
-	if full, n := evictionsIn(s.caches(true)); n > 0 {
-		text := "Size is reached in " + words.Few(full) + ": " + words.Plural(n, "eviction") + " made room. A larger Size may give more hits."
-		return verdict{Level: "off", Title: "A local cache is full", Text: text}
-	}
-	if _, n := evictionsIn(s.caches(false)); n > 0 {
-		text := words.Plural(n, "eviction") + " made room. The nodes have counted few or no misses of evicted keys."
-		return verdict{Level: "off", Title: "Memory is full", Text: text}
-	}
-	if name := s.unreported(); name != "" {
-		return verdict{Level: "off", Title: "Evictions are not known", Text: name + " does not report its evictions."}
-	}
-	var fullest float64
+	var fullest nodeState
 	for _, n := range s.Nodes {
-		if n.isFull() {
-			return verdict{Level: "off", Title: "Memory is nearly full", Text: n.Name + " may soon have to evict entries."}
+		if n.Why == "" && n.share() >= fullest.share() {
+			fullest = n
 		}
-		fullest = max(fullest, float64(n.ownBytes())/float64(max(n.Budget, 1)))
 	}
-	if len(s.Table) == 0 {
-		return verdict{Level: "off", Title: "Nothing is cached yet", Text: "No cache has entries."}
-	}
-	v := verdict{Level: "good", Title: "Big enough so far", Text: "No cache had evictions in the last 15 minutes."}
-	if !s.OnlyLocal {
-		v.Text += " The fullest node uses " + percent(&fullest) + " of its Memory."
+	v := s.judgeEvictions(r)
+	if fullest.largest != "" {
+		share := fullest.share()
+		v.Text += " The fullest node, " + fullest.Name + ", uses " + percent(&share) + " of its Memory, and its largest cache is " + fullest.largest + "."
 	}
 	return v
+}
+
+func (s *state) judgeEvictions(r *recent) verdict {
+	if advice := sizingAdvice(s.Table); advice != "" {
+		return verdict{Level: "warn", Title: "Memory is too small", Text: advice}
+	}
+	if n := r.total(evictedProtected); n > 0 {
+		return verdict{Level: "warn", Title: "Memory is too small", Text: "Protected caches had " + words.Plural(n, "eviction") + " " + r.span() + "."}
+	}
+	if full, n := evictionsIn(s.caches(true)); n > 0 {
+		text := "Size was reached in " + words.Few(full) + ": " + words.Plural(n, "eviction") + " made room. A larger Size may give more hits."
+		return verdict{Level: "off", Title: "A local cache has been full", Text: text}
+	}
+	isFull := slices.ContainsFunc(s.Nodes, func(n nodeState) bool { return n.Why == "" && n.isFull() })
+	if _, n := evictionsIn(s.caches(false)); n > 0 {
+		v := verdict{Level: "off", Title: "Memory was full", Text: words.Plural(n, "eviction") + " made room " + r.span() + "."}
+		if isFull {
+			v.Title = "Memory is full"
+		}
+		worst := slices.MaxFunc(s.caches(false), func(a, b cacheState) int { return cmp.Compare(a.MissesEvicted, b.MissesEvicted) })
+		if worst.MissesEvicted > 0 {
+			v.Text += fmt.Sprintf(" In %s, evicted keys caused %s of the misses, which is %s.",
+				cmp.Or(worst.Name, otherCaches), percent(worst.EvictedShare), words.Plural(worst.MissesEvicted, "read"))
+		}
+		return v
+	}
+	switch {
+	case s.Incomplete != "":
+		return verdict{Level: "off", Title: "Evictions are not known", Text: "None was reported."}
+	case isFull:
+		return verdict{Level: "off", Title: "Memory is nearly full", Text: "Entries may soon be evicted."}
+	case len(s.Table) == 0:
+		return verdict{Level: "off", Title: "Nothing is cached yet", Text: "No cache has entries."}
+	}
+	return verdict{Level: "good", Title: "Big enough so far", Text: "No cache had evictions " + r.span() + "."}
 }

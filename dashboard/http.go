@@ -6,12 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 )
 
@@ -42,23 +46,53 @@ func (p *problem) Error() string { return p.text }
 
 // ServeHTTP implements http.Handler.
 func (d *dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	respond(w, r, func(name string) (any, error) { return endpoints[name].serve(d, w, r) })
+	d.o.respond(w, r, func(name string) (any, error) { return endpoints[name].serve(d, w, r) })
 }
 
 // respond sets the security headers, checks the request, and lets serve answer for the endpoint of that name.
-func respond(w http.ResponseWriter, r *http.Request, serve func(name string) (any, error)) {
+func (o *Options) respond(w http.ResponseWriter, r *http.Request, serve func(name string) (any, error)) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Security-Policy", thePage.policy)
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Content-Type-Options", "nosniff")
+	allow := o.Allow
+	if allow == nil {
+		allow = isDirect
+	}
+	if !allow(r) {
+		fail(w, &problem{http.StatusForbidden, "access is refused: the dashboard serves only direct requests to localhost, or those that Options.Allow accepts"})
+		return
+	}
 	switch v, err := route(w, r, serve); {
 	case err != nil:
 		fail(w, err)
 	case v != nil:
 		answer(w, http.StatusOK, v)
 	}
+}
+
+// proxyHeaders are parts of the names of headers that proxies add.
+var proxyHeaders = regexp.MustCompile(`(?i)forward|^via$|-ip$|^x-(envoy|original)-`)
+
+// isDirect reports whether a request comes from this machine, and shows no sign of a proxy. The Host also keeps
+// out other sites that point their name at loopback. HTTP/1.0 is what a plain proxy_pass of nginx speaks.
+func isDirect(r *http.Request) bool {
+	for name := range r.Header {
+		if proxyHeaders.MatchString(name) {
+			return false
+		}
+	}
+	if own, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok && !isLoopback(own.String()) {
+		return false // the sidecar of a service mesh connects from loopback
+	}
+	return isLoopback(r.RemoteAddr) && isLoopback(r.Host) && r.ProtoAtLeast(1, 1)
+}
+
+func isLoopback(hostPort string) bool {
+	host := (&url.URL{Host: hostPort}).Hostname()
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 func route(w http.ResponseWriter, r *http.Request, serve func(name string) (any, error)) (any, error) {
@@ -125,16 +159,37 @@ func (d *dashboard) serveDelete(w http.ResponseWriter, r *http.Request) (any, er
 		return nil, &problem{http.StatusForbidden, "this dashboard only shows: Options.AllowDelete lets it delete"}
 	}
 	t, err := readTarget(w, r)
-	if err == nil && d.isLocal(r.Context(), t.Cache) {
+	if err != nil {
+		return nil, err
+	}
+	if d.isLocal(r.Context(), t.Cache) {
 		return nil, errLocal
 	}
-	if err == nil {
-		err = d.node.Delete(r.Context(), t.Cache, t.Key)
+	if err := d.node.Delete(r.Context(), t.Cache, t.Key); err != nil {
+		return nil, whyNotDeleted(err)
 	}
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
+	w.WriteHeader(http.StatusNoContent)
+	return nil, nil
+}
+
+// whyNotDeleted puts an error into plain words. With a status from 500 on, the page adds that the key may still be there.
+func whyNotDeleted(err error) *problem {
+	var partial *cluster.PartialError
+	switch {
+	case cluster.IsMiss(err):
+		return &problem{http.StatusNotFound, "the key was not found"}
+	case errors.As(err, &partial):
+		return &problem{http.StatusServiceUnavailable, "no confirmation has come from " + words.Few(partial.Members)}
+	case errors.Is(err, cluster.ErrClosed):
+		return &problem{http.StatusServiceUnavailable, "this node has stopped"}
+	case errors.Is(err, cluster.ErrOverloaded):
+		return &problem{http.StatusServiceUnavailable, "the nodes are overloaded"}
+	case errors.Is(err, context.DeadlineExceeded):
+		return &problem{http.StatusGatewayTimeout, "a node has not answered in time"}
+	case errors.Is(err, cluster.ErrUnavailable):
+		return &problem{http.StatusServiceUnavailable, "too few nodes answer"}
 	}
-	return nil, err
+	return &problem{http.StatusServiceUnavailable, strings.TrimPrefix(err.Error(), "cluster: ")}
 }
 
 // fromElsewhere refuses requests that pages of other sites make. Those cannot send JSON either.
@@ -169,13 +224,8 @@ func readTarget(w http.ResponseWriter, r *http.Request) (t target, err error) {
 func fail(w http.ResponseWriter, err error) {
 	status := http.StatusServiceUnavailable
 	var p *problem
-	switch {
-	case errors.As(err, &p):
+	if errors.As(err, &p) {
 		status = p.status
-	case errors.Is(err, cluster.ErrNotFound):
-		status = http.StatusNotFound
-	case errors.Is(err, context.DeadlineExceeded):
-		status = http.StatusGatewayTimeout
 	}
 	answer(w, status, map[string]string{"error": err.Error()})
 }

@@ -2,7 +2,11 @@ package dashboard
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -84,6 +88,65 @@ func testFindAndDelete(t *harness.Bubble) {
 	}
 }
 
+// By default nobody else learns whether a key exists, also not through a proxy on the same machine.
+func TestWhoIsServed(t *testing.T) { harness.Virtual(t, testWhoIsServed) }
+
+func testWhoIsServed(t *harness.Bubble) {
+	nodes, all := start(t, 1, Options{})
+	with := func(header string) func(*http.Request) { return func(r *http.Request) { r.Header.Set(header, "x") } }
+	isAdmin := Options{Allow: func(r *http.Request) bool { return r.Header.Get("Admin") != "" }}
+	wait := cluster.DataWaiting{Nodes: []string{"b"}}
+	plain, guarded := []http.Handler{all[0], Waiting("a", wait)}, []http.Handler{New(nodes[0], isAdmin), isAdmin.Waiting("a", wait)}
+	for name, c := range map[string]struct {
+		change   func(*http.Request)
+		isDirect bool
+	}{
+		"localhost":       {func(*http.Request) {}, true},
+		"IPv6":            {func(r *http.Request) { r.RemoteAddr, r.Host = "[::1]:1", "[::1]" }, true},
+		"another machine": {change: func(r *http.Request) { r.RemoteAddr = "192.0.2.1:1" }},
+		"a Unix socket":   {change: func(r *http.Request) { r.RemoteAddr = "@" }},
+		"a public name":   {change: func(r *http.Request) { r.Host = "localhost.example" }},
+		"plain nginx":     {change: func(r *http.Request) { r.ProtoMinor = 0 }},
+		"a sidecar": {change: func(r *http.Request) {
+			*r = *r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}))
+		}},
+		"Forwarded":         {change: with("Forwarded")},
+		"X-Forwarded-For":   {change: with("X-Forwarded-For")},
+		"X-Forwarded-Proto": {change: with("X-Forwarded-Proto")},
+		"X-Real-IP":         {change: with("X-Real-IP")},
+		"Via":               {change: with("Via")},
+	} {
+		for path, e := range endpoints {
+			isServed := func(h http.Handler, admin string) bool {
+				r, w := httptest.NewRequest(e.method, "http://localhost:8080/"+path, nil), httptest.NewRecorder()
+				r.RemoteAddr = "127.0.0.1:1"
+				r.Header.Set("Admin", admin)
+				c.change(r)
+				h.ServeHTTP(w, r)
+				return w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "Options.Allow accepts")
+			}
+			for i := range plain {
+				if isServed(plain[i], "") != c.isDirect || isServed(guarded[i], "") || !isServed(guarded[i], "yes") {
+					t.Errorf("%s: %T decides wrongly on /%s", name, plain[i], path)
+				}
+			}
+		}
+	}
+}
+
+func TestFailedDeleteIsExplained(t *testing.T) {
+	for want, err := range map[string]error{
+		"404 the key was not found":            cluster.ErrNotFound,
+		"503 too few nodes answer":             errors.Join(cluster.ErrNotFound, cluster.ErrUnavailable),
+		"504 a node has not answered in time":  errors.Join(cluster.ErrUnavailable, context.DeadlineExceeded),
+		"503 no confirmation has come from n2": &cluster.PartialError{Members: []string{"n2"}},
+	} {
+		if p := whyNotDeleted(err); fmt.Sprint(p.status, " ", p.text) != want {
+			t.Errorf("it says %+v, want %s", p, want)
+		}
+	}
+}
+
 // Bad input gets an error that says what is wrong.
 func TestBadInput(t *testing.T) { harness.Virtual(t, testBadInput) }
 
@@ -104,7 +167,7 @@ func testBadInput(t *harness.Bubble) {
 		{"POST", "/find", `{"cache":"c"}`, 400, "the key is not given"},
 		{"POST", "/find", `{"cache":"c","key":"` + strings.Repeat("k", cluster.MaxKey+1) + `"}`, 400, "the limit is 4096"},
 		{"POST", "/find", `{"cache":"unknown","key":"k"}`, 404, "no node has a cache of that name"},
-		{"POST", "/delete", `{"cache":"unknown","key":"k"}`, 404, "not found"},
+		{"POST", "/delete", `{"cache":"unknown","key":"k"}`, 404, "the key was not found"},
 	} {
 		r := browse(all[0], c.method, c.path, c.body)
 		if got := text(t, r); r.StatusCode != c.status || !strings.Contains(got, c.says) {

@@ -81,7 +81,7 @@ func TestStatusOfLocalCaches(t *testing.T) {
 			`users +100 of 100 +\d+\.\d% +1,\d+ +2.00 ms +1 +1,\d+ +0 +0`,
 			`pages +20 \(20 MiB of 64 MiB\) +50.0%`,
 			`lists +20 \(weight 100 of 1,000\)`,
-			`Size is reached in users: 1,\d+ evictions made room`,
+			`Size was reached in users: 1,\d+ evictions made room`,
 			`Local caches need no backups`,
 			`(?s)\nlocal cache .*\nnode +state +hits +calls/s`,
 		}, []string{"slots", "Nobody looks", "Memory is full", "misses of evicted keys", "has a backup", "tags forgotten", "dropped their values"})

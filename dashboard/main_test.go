@@ -37,6 +37,7 @@ func start(t *harness.Bubble, nodes int, o Options) ([]*cluster.Node, []*dashboa
 // browse makes a request as a browser does that shows the page.
 func browse(h http.Handler, method, path, body string, headers ...string) *http.Response {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
+	r.RemoteAddr, r.Host = "127.0.0.1:50000", "localhost:8080"
 	if body != "" {
 		r.Header.Set("Content-Type", "application/json")
 	}

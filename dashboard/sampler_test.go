@@ -31,7 +31,7 @@ func testSampler(t *harness.Bubble) {
 	_ = nodes[2].Close()
 	before := checked(all[0].state(0))
 	s := await(t, all[0], "answers after the crash", func(s *state) bool { return checked(s) > before+some })
-	if s.Freshness.Level != "good" || !strings.HasPrefix(s.Freshness.Title, "0 stale reads") {
+	if s.Freshness.Level != "off" || !strings.Contains(s.Freshness.Text, "counts of n3 are missing") || !strings.HasPrefix(s.Freshness.Title, "0 stale reads") {
 		t.Errorf("it says %+v", s.Freshness)
 	}
 	if list := nodes[0].HotKeys(); len(s.Hot) > 0 {

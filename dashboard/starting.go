@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
@@ -11,21 +12,23 @@ import (
 // Waiting returns the dashboard of a node that does not serve yet, because cluster.Start waits as
 // Config.OnDataWait has said. It names the missing nodes and the time that is left, and says what to do.
 // Serve it in place of the handler of [New] until Start has returned. name is the node's name, and may be empty.
-func Waiting(name string, w cluster.DataWaiting) http.Handler {
-	if name == "" {
-		name = "this node"
-	}
-	return &waitingPage{name, w}
+// It serves only direct requests from loopback.
+func Waiting(name string, w cluster.DataWaiting) http.Handler { return Options{}.Waiting(name, w) }
+
+// Waiting is [Waiting] for the requests that o.Allow accepts.
+func (o Options) Waiting(name string, w cluster.DataWaiting) http.Handler {
+	return &waitingPage{o, cmp.Or(name, "this node"), w}
 }
 
 type waitingPage struct {
+	o    Options
 	name string
 	wait cluster.DataWaiting
 }
 
 // ServeHTTP implements http.Handler.
 func (p *waitingPage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	respond(w, r, func(name string) (any, error) {
+	p.o.respond(w, r, func(name string) (any, error) {
 		switch name {
 		case "":
 			return servePage(w, r)

@@ -15,30 +15,30 @@ import (
 
 // state is what the page shows.
 type state struct {
-	Self      string                 `json:"self"`
-	Now       int64                  `json:"now"`  // Unix time in milliseconds
-	Mark      float64                `json:"mark"` // the next request names it, to get only newer points
-	Slots     int                    `json:"slots"`
-	Headline  verdict                `json:"headline"` // the worst thing of the present
-	Troubles  []verdict              `json:"troubles"` // the others, and then those of the last 15 minutes
-	Benefit   verdict                `json:"benefit"`  // does the cache help?
-	Capacity  verdict                `json:"capacity"` // is it big enough?
-	Table     []cacheState           `json:"table"`
-	Sizing    string                 `json:"sizing,omitempty"`     // says that more memory would help
-	LocalNote string                 `json:"local_note,omitempty"` // is shown below the table of local caches
-	Safety    verdict                `json:"safety"`
-	Zones     verdict                `json:"zones"` // empty if no node has a zone
-	Freshness verdict                `json:"freshness"`
-	Verify    verdict                `json:"verify"`
-	OnlyLocal bool                   `json:"only_local,omitempty"` // no shared cache is in use
-	Wrong     []staleRead            `json:"wrong"`
-	Nodes     []nodeState            `json:"nodes"`
-	Series    map[string][][]float64 `json:"series"` // points by node, see the columns of a point
-	Events    []event                `json:"events"`
-	Hot       []hotKey               `json:"hot"`
-	Caches    []string               `json:"caches"`
-	Delete    bool                   `json:"delete"`             // the page may delete keys
-	Starting  bool                   `json:"starting,omitempty"` // the node does not serve yet, and there is only a headline
+	Self       string                 `json:"self"`
+	Now        int64                  `json:"now"`  // Unix time in milliseconds
+	Mark       float64                `json:"mark"` // the next request names it, to get only newer points
+	Slots      int                    `json:"slots"`
+	Headline   verdict                `json:"headline"` // the worst thing of the present
+	Troubles   []verdict              `json:"troubles"` // the others, and then those of the last 15 minutes
+	Benefit    verdict                `json:"benefit"`  // does the cache help?
+	Capacity   verdict                `json:"capacity"` // is it big enough?
+	Table      []cacheState           `json:"table"`
+	Incomplete string                 `json:"incomplete,omitempty"` // says whose counts are missing
+	LocalNote  string                 `json:"local_note,omitempty"` // is shown below the table of local caches
+	Safety     verdict                `json:"safety"`
+	Zones      verdict                `json:"zones"` // empty if no node has a zone
+	Freshness  verdict                `json:"freshness"`
+	Verify     verdict                `json:"verify"`
+	OnlyLocal  bool                   `json:"only_local,omitempty"` // no shared cache is in use
+	Wrong      []staleRead            `json:"wrong"`
+	Nodes      []nodeState            `json:"nodes"`
+	Series     map[string][][]float64 `json:"series"` // points by node, see the columns of a point
+	Events     []event                `json:"events"`
+	Hot        []hotKey               `json:"hot"`
+	Caches     []string               `json:"caches"`
+	Delete     bool                   `json:"delete"`             // the page may delete keys
+	Starting   bool                   `json:"starting,omitempty"` // the node does not serve yet, and there is only a headline
 }
 
 type nodeState struct {
@@ -55,6 +55,8 @@ type nodeState struct {
 	// Of the last minute, or nil if there was no such read:
 	Hits    *float64 `json:"hits"`    // part of the reads
 	Latency *float64 `json:"latency"` // of reads that another node answered, in milliseconds
+
+	largest string // the shared cache that takes most of its memory
 }
 
 // state asks all members and puts together what the page shows. The points are those since a mark.
@@ -105,8 +107,8 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 	hasLoss := slices.ContainsFunc(slices.Concat(v.Conditions, v.Earlier), isLoss)
 	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0 && !hasLoss // a cache that was lost whole has no row
 	s.Verify = r.verification()
-	s.Sizing = sizingAdvice(s.Table)
-	s.Benefit = r.benefit(s.unreported())
+	s.Incomplete = s.incomplete(here)
+	s.Benefit = r.benefit(s.Incomplete == "")
 	s.Capacity = s.capacity(r)
 	s.Safety = s.safety(here)
 	if s.Safety.Level == "good" {
@@ -114,7 +116,7 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 		if slices.ContainsFunc(v.Conditions, isMove) {
 			s.Safety.Text = "That may change while entries are moving."
 		}
-		s.Safety = s.safetyOfCopies(r, members)
+		s.Safety = s.safetyOfCopies(r)
 	}
 	if s.Safety.Level == "good" && hasLoss {
 		s.Safety.Text = "That holds for those that are left: others were lost."
@@ -129,7 +131,10 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 	s.Zones = s.zones(here)
 	s.judgeLocal(here)
 	s.Freshness, s.Wrong = freshness(members)
-	s.Headline, s.Troubles = s.headline(v, r, here)
+	for _, counted := range []*verdict{&s.Benefit, &s.Capacity, &s.Verify, &s.Freshness} {
+		counted.qualify(s.Incomplete)
+	}
+	s.Headline, s.Troubles = s.headline(v, r)
 }
 
 // backing counts the slots that each member backs up, by their owner.
@@ -161,6 +166,12 @@ func (n *nodeState) fill(m *member) {
 		return
 	}
 	n.figures = m.figures
+	var most int64
+	for name, c := range m.Health.Caches {
+		if !c.Local && name != "" && (c.Bytes > most || c.Bytes == most && name < n.largest) {
+			n.largest, most = name, c.Bytes
+		}
+	}
 	if now := m.points.last(5 * step); len(now) > 0 {
 		n.Calls = now.sum(calls) / (time.Duration(len(now)) * step).Seconds()
 	}
@@ -225,7 +236,7 @@ func (d *dashboard) hot(members []*member) []hotKey {
 	var list []hotKey
 	for _, k := range ids[:min(len(ids), hotShown)] {
 		w := d.node.Where(k.cache, k.key)
-		list = append(list, hotKey{k.cache, d.shown(k.cache, k.key), w.Slot, w.Owner, sums[k]})
+		list = append(list, hotKey{shownName(k.cache), d.shown(k.cache, k.key), w.Slot, w.Owner, sums[k]})
 	}
 	return list
 }

@@ -3,6 +3,7 @@ package local_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -41,7 +42,7 @@ func TestCacheIsShownBesideTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		observer, db := new(steps), new(table)
 		n := clustertest.Start(t, 1, func(c *cluster.Config) { c.Observer = observer })[0]
-		page := dashboard.New(n, dashboard.Options{})
+		page := dashboard.New(n, dashboard.Options{Allow: func(*http.Request) bool { return true }})
 		db.reloaded(t, open(t, n, options{Load: db.load}), 1, 1, 1)
 		synctest.Wait()
 

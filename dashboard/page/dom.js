@@ -3,9 +3,13 @@
 
 const $ = selector => document.querySelector(selector)
 
+// printable escapes controls, as words.Printable does. All text gets into the page through it.
+const controls = /(?![\u200c\u200d\u{e0020}-\u{e007f}])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
+const printable = words => words.replace(controls, c => '\\u' + c.codePointAt(0).toString(16).padStart(4, '0'))
+
 function make(tag, properties, ...children) {
   const e = Object.assign(document.createElement(tag), properties)
-  e.append(...children)
+  e.append(...children.map(child => typeof child === 'string' ? printable(child) : child))
   return e
 }
 
@@ -20,10 +24,10 @@ function draw(tag, attributes) {
 const updates = new WeakMap()
 function list(parent, items, id, create) {
   const old = new Map([...parent.children].map(e => [e.dataset.id, e]))
+  const unused = new Set(parent.children)
   items.forEach((item, i) => {
     let e = old.get(String(id(item)))
-    if (e) old.delete(e.dataset.id)
-    else {
+    if (!unused.delete(e)) {
       const [element, update] = create(item)
       e = element
       e.dataset.id = id(item)
@@ -32,15 +36,17 @@ function list(parent, items, id, create) {
     updates.get(e)?.(item)
     if (parent.children[i] !== e) parent.insertBefore(e, parent.children[i] ?? null)
   })
-  for (const e of old.values()) e.remove()
+  for (const e of unused) e.remove()
 }
 
 function text(e, value) {
+  value = printable(value)
   if (e.textContent !== value) e.textContent = value
 }
 
 // prose is text for sentences that name flags. A line never breaks within a flag.
 function prose(e, value) {
+  value = printable(value)
   if (e.textContent === value) return
   const isFlag = word => /^\(?-[a-z-]{2,24}\W?$/.test(word)
   e.replaceChildren(...value.split(/( )/).map(word => isFlag(word) ? make('span', { className: 'flag', textContent: word }) : word))
@@ -74,4 +80,4 @@ function colour(name) {
   return colours.get(name)
 }
 
-const nodeName = name => make('span', { className: 'node ' + colour(name), textContent: name })
+const nodeName = name => make('span', { className: 'node ' + colour(name) }, make('bdi', {}, name))

@@ -4,43 +4,37 @@ function showCaches(s) {
   list($('#caches'), s.caches ?? [], name => name, name => [make('option', { value: name })])
 }
 
-async function post(path, target) {
-  const answer = await request(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(target) })
-  if (answer.status === 204) return null
-  const body = await answer.json().catch(() => ({ error: `the server answered ${answer.status}` }))
-  if (!answer.ok) throw new Error(body.error)
-  return body
-}
+// A delete may wait for a failover.
+const post = (path, target) => request(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(target) }, 30)
 
 const result = $('#find .result')
 
 function showPlace(p, target) {
-  const copies = p.copies ?? []
+  const copies = p.copies ?? [], silent = p.silent ?? []
   const at = kind => copies.filter(c => c.kind === kind && !c.tombstone).map(c => c.node).sort(byName)
   const value = copies.find(c => !c.tombstone)
   const row = (what, names, none) => names.length || none
-    ? [make('dt', { textContent: what }), make('dd', {}, ...names.map(nodeName), names.length ? '' : none)] : []
-  const missing = names => names.filter(name => !copies.some(c => c.node === name && !c.tombstone))
+    ? [make('dt', {}, what), make('dd', {}, ...names.map(nodeName), names.length ? '' : none)] : []
+  const missing = names => names.filter(name => !silent.includes(name) && !copies.some(c => c.node === name && !c.tombstone))
   result.replaceChildren(make('dl', {},
     ...row('Slot', [], number(p.slot)),
     ...row('Value', [], value
       ? size(value.bytes) + (value.expires_in_seconds ? `, for another ${duration(value.expires_in_seconds)}` : '')
+      : silent.length ? 'not known: the key may be on a node that does not answer'
       : copies.length ? 'none: it was deleted' : 'none'),
     ...row('Owner', [p.owner]),
     ...row('Backup', p.backups ?? []),
     ...(value ? row('Near copies', at('near'), 'none') : []),
     ...(value ? row('Not there yet', missing([p.owner, ...p.backups ?? []])) : []),
-    ...row('No answer from', p.silent ?? [])))
-  if (latest?.delete && value) {
+    ...row('No answer from', silent)))
+  if (latest?.delete && (value || silent.length)) {
     const button = make('button', { type: 'button', className: 'danger', textContent: 'Delete…' })
     button.addEventListener('click', () => remove(target))
     result.append(button)
   }
 }
 
-function complain(err) {
-  result.replaceChildren(make('p', { className: 'error', textContent: err.message }))
-}
+const tell = (words, className = '') => result.replaceChildren(make('p', { className }, words))
 
 $('#find form').addEventListener('submit', async e => {
   e.preventDefault()
@@ -49,7 +43,7 @@ $('#find form').addEventListener('submit', async e => {
   try {
     showPlace(await post('find', target), target)
   } catch (err) {
-    complain(err)
+    tell(err.refused ? `The key was not looked up: ${err.message}.` : `The search has failed, so the key may be there: ${err.message}.`, 'error')
   }
 })
 
@@ -60,10 +54,11 @@ function remove(target) {
   sure.addEventListener('close', async () => {
     if (sure.returnValue !== 'delete') return
     try {
+      tell('Deleting…')
       await post('delete', target)
-      result.replaceChildren(make('p', { textContent: 'Deleted on all nodes.' }))
+      tell('Deleted on all nodes.')
     } catch (err) {
-      complain(err)
+      tell(err.refused ? `Nothing was deleted: ${err.message}.` : `The key may still be there: ${err.message}. Try again.`, 'error')
     }
   }, { once: true })
   sure.showModal()

@@ -15,12 +15,13 @@ function showNodes(s) {
 
 function showHot(s) {
   const hot = s.hot ?? []
-  list($('#hot tbody'), hot, k => [k.cache, k.slot, k.key], k => {
-    const reads = make('td', { className: 'num' }), owner = make('td')
-    const row = make('tr', {}, make('td', { className: 'key', textContent: k.key === '…' ? '(masked)' : k.key }), make('td', { textContent: k.cache }), owner, reads)
-    return [row, k => {
+  list($('#hot tbody'), hot, k => hot.indexOf(k), () => { // masked keys may look the same
+    const key = make('td', { className: 'key' }), cache = make('td'), owner = make('td'), reads = make('td', { className: 'num' })
+    return [make('tr', {}, key, cache, owner, reads), k => {
+      text(key, k.key === '…' ? '(masked)' : k.key)
+      text(cache, k.cache)
       text(reads, number(k.reads))
-      if (owner.textContent !== k.owner) owner.replaceChildren(nodeName(k.owner))
+      if (owner.textContent !== printable(k.owner)) owner.replaceChildren(nodeName(k.owner))
     }]
   })
   $('#hot table').hidden = !hot.length
@@ -52,8 +53,6 @@ function showVerdicts(s) {
   const progress = $('#safety progress')
   progress.hidden = s.safety.level !== 'busy'
   progress.value = s.safety.part
-  $('#strip').hidden = s.freshness.level === 'off'
-  list($('.wrong'), s.wrong ?? [], w => [w.at, w.through, w.found], w => [make('li', {
-    textContent: `${clock(w.at)}: ${w.through} returned write ${w.found}, after write ${w.newest} had been acknowledged.`,
-  })])
+  list($('.wrong'), s.wrong ?? [], w => [w.at, w.through, w.found], w => [make('li', {},
+    `${clock(w.at)}: ${w.through} returned write ${w.found}, after write ${w.newest} had been acknowledged.`)])
 }

@@ -1,22 +1,35 @@
-// The page asks for the state every second while it can be seen.
+// The page asks for the state every second while it can be seen. Otherwise it only keeps its tab's title true.
 
-const EVERY = 1000
-let mark = 0, self = '', lastAnswer = Date.now(), timer = 0, asking = false
+const EVERY = 1000, EVERY_IF_HIDDEN = 10_000
+let mark = 0, self = '', lastAnswer = 0, timer = 0, asking = false
 
-// request is fetch with the token, if the server wants one. A token in a header and not in a cookie
-// cannot be used by pages of other sites.
-async function request(path, options = {}) {
+// request returns the JSON of an answer, or throws an error in plain words. Its field refused says that nothing was done.
+// It sends the token, if the server wants one. A token in a header and not in a cookie cannot be used by pages of other sites.
+async function request(path, options = {}, seconds = 5) {
   const token = sessionStorage.getItem('peercache-token')
+  if (/[^ -~]/.test(token ?? '')) { // fetch would throw
+    await login('That token has curly quotes, or another character that no token has. Enter it without them.')
+    return request(path, options, seconds)
+  }
   const headers = { ...options.headers, ...(token ? { Authorization: 'Bearer ' + token } : {}) }
-  const answer = await fetch(path, { ...options, headers, signal: AbortSignal.timeout(5000) })
-  if (answer.status !== 401) return answer
-  await login()
-  return request(path, options)
+  const answer = await fetch(path, { ...options, headers, signal: AbortSignal.timeout(seconds * 1000) }).catch(err => {
+    throw new Error(err.name === 'TimeoutError' ? `the server has not answered within ${seconds} s` : 'the server cannot be reached')
+  })
+  if (answer.status === 401) {
+    await login(token ? 'The server has refused that token.' : '')
+    return request(path, options, seconds)
+  }
+  if (answer.status === 204) return null
+  const body = await answer.json().catch(() => null) // a proxy answers with a page of its own
+  if (answer.ok && body) return body
+  if (typeof body?.error !== 'string') throw new Error(`the answer has the status ${answer.status}, and is not from the dashboard`)
+  throw Object.assign(new Error(body.error), { refused: answer.status < 500 })
 }
 
-function login() {
+function login(complaint) {
   const dialog = $('#login'), field = dialog.querySelector('input')
   field.value = ''
+  text(dialog.querySelector('.error'), complaint)
   if (!dialog.open) dialog.showModal()
   return new Promise(done => dialog.addEventListener('close', () => {
     sessionStorage.setItem('peercache-token', field.value.trim())
@@ -25,36 +38,40 @@ function login() {
 }
 
 async function refresh() {
-  if (asking || document.hidden) return
+  if (asking) return
   asking = true
   clearTimeout(timer)
   try {
-    const answer = await request('state?since=' + mark)
-    if (!answer.ok) throw new Error((await answer.json()).error)
-    const s = await answer.json()
-    if (s.self !== self) { // another node answers now: it may have other points
-      if (self) series.clear()
-      const again = mark > 0
-      self = s.self
-      mark = 0
-      if (again) return
-    }
-    mark = s.mark
-    lastAnswer = Date.now()
-    show(s)
-    contact(s.starting ? 'not serving' : 'live')
+    if (document.hidden) entitle((await request('verdict')).conditions[0]?.title ?? 'No trouble now')
+    else await update()
   } catch (err) {
-    contact(err instanceof TypeError || err.name === 'TimeoutError' ? `no answer since ${clock(lastAnswer)}` : err.message, true)
+    entitle('No contact')
+    contact('no contact', `This page has no contact with its node: ${err.message}.` + (lastAnswer ? ` What it shows is from ${clock(lastAnswer)}.` : ''))
   } finally {
     asking = false
-    timer = setTimeout(refresh, EVERY)
+    timer = setTimeout(refresh, document.hidden ? EVERY_IF_HIDDEN : EVERY)
   }
 }
 
-function contact(words, lost = false) {
+async function update() {
+  const s = await request('state?since=' + mark)
+  if (s.self !== self) { // another node answers now: it may have other points
+    if (self) series.clear()
+    const again = mark > 0
+    self = s.self
+    mark = 0
+    if (again) return
+  }
+  mark = s.mark
+  lastAnswer = Date.now()
+  show(s)
+  contact(s.starting ? 'not serving' : 'live')
+}
+
+function contact(words, alarm = '') {
   text($('#contact'), words)
-  $('#contact').classList.toggle('lost', lost)
-  document.body.classList.toggle('away', lost)
+  text($('#lost'), alarm)
+  document.body.classList.toggle('away', alarm !== '')
 }
 
 function show(s) {

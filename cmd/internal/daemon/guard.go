@@ -65,6 +65,9 @@ func (a *api) admit(r *http.Request) error {
 	return nil
 }
 
+// mayView is the dashboard's Options.Allow. For the page itself, see isOpen.
+func (a *api) mayView(r *http.Request) bool { return r.URL.Path == "/" || a.admit(r) == nil }
+
 // isThisMachine reports whether a Host header has an IP address or localhost.
 func isThisMachine(host string) bool {
 	if h, _, err := net.SplitHostPort(host); err == nil {

@@ -47,12 +47,17 @@ func (h *startingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case path == "/healthz":
 		answer(w, http.StatusOK, map[string]string{"status": "ok"})
 	case path == "/": // the page has no data, and goes on asking until the node serves
-		dashboard.Waiting(h.name, cluster.DataWaiting{}).ServeHTTP(w, r)
+		h.page(cluster.DataWaiting{}).ServeHTTP(w, r)
 	case wait != nil && (path == "/state" || path == "/status" || path == "/verdict" || path == "/metrics"):
 		h.serveWait(w, r, wait)
 	default:
 		answer(w, http.StatusServiceUnavailable, &problem{Code: "not_ready", Message: startingMessage(wait)})
 	}
+}
+
+func (h *startingHandler) page(wait cluster.DataWaiting) http.Handler {
+	guard := &api{token: h.token}
+	return dashboard.Options{Allow: guard.mayView}.Waiting(h.name, wait)
 }
 
 // serveWait answers with the guards that the api has.
@@ -67,7 +72,7 @@ func (h *startingHandler) serveWait(w http.ResponseWriter, r *http.Request, wait
 		return
 	}
 	if r.URL.Path != "/metrics" {
-		dashboard.Waiting(h.name, *wait).ServeHTTP(w, r)
+		h.page(*wait).ServeHTTP(w, r)
 		return
 	}
 	registry := prometheus.NewRegistry()
