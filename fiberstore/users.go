@@ -151,7 +151,7 @@ func (s *Storage) userIn(values map[any]any) (string, error) {
 	if s.o.User != nil {
 		return s.o.User(values), nil
 	}
-	return usersessions.UserName(values[s.o.UserKey])
+	return usersessions.UserName(usersessions.Lookup(values, s.o.UserKey))
 }
 
 func (s *Storage) isOf(values map[any]any, user string) bool {

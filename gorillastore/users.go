@@ -82,7 +82,7 @@ func (s *Store) userIn(values map[any]any) (string, error) {
 	if s.User != nil {
 		return s.User(values), nil
 	}
-	return usersessions.UserName(values[s.UserKey])
+	return usersessions.UserName(usersessions.Lookup(values, s.UserKey))
 }
 
 func (s *Store) isOf(values map[any]any, user string) bool {

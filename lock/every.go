@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"strconv"
 	"time"
 
@@ -12,16 +11,19 @@ import (
 	"github.com/peercache/peercache/internal/base/backoff"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 )
 
 // Every runs the job with this name once in each period, on one of the replicas that call Every. It returns at once, and
 // the job stays scheduled until ctx ends or the node leaves. The job gets the start of its period. Periods follow the
-// clock in UTC, so 24 hours start at midnight. The current period counts too, but a missed one is not made up for.
+// clock in UTC, so 24 hours start at midnight, and a week on Monday.
+// The current period counts too, but a missed one is not made up for. A Locker takes each name once.
 //
 // The job holds a lock, so a long run delays the next. Its context ends when that lock is lost, ctx ends, or the node
 // leaves. Leave waits for the job to return. If its replica leaves or crashes before the job has returned nil, another
-// replica runs it again. An error or a panic is logged, and each replica tries again after pauses that double from 1 s.
+// replica takes over. After a crash that takes up to Options.TTL, so shorter periods may be missed.
+// An error or a panic is logged, and each replica tries again after pauses that double from 1 s.
 //
 // So a job can run twice in a period: after an attempt that did not finish, if its success is not recorded in time, if
 // the cluster loses that record, as in a restart of all replicas, or if two hold the lock (see the package's comment).
@@ -34,10 +36,15 @@ func (l *Locker) Every(ctx context.Context, name string, period time.Duration, r
 		return fmt.Errorf("lock: the job's period is %v: want 1s to 366 days, like time.Hour", period)
 	case run == nil:
 		return errors.New("lock: Every needs a function")
+	case ctx.Err() != nil:
+		return fmt.Errorf("lock: %w", ctx.Err())
 	}
 	running := node.Of(l.node).Parts().Tasks.Context()
 	if running.Err() != nil {
 		return fmt.Errorf("lock: %w", cluster.ErrClosed)
+	}
+	if _, isTaken := l.jobs.LoadOrStore(name, nil); isTaken {
+		return errors.New("lock: a job with this name is scheduled already")
 	}
 	j := &job{Locker: l, name: name, lockName: "job:" + name, recordKey: "job-done:" + name, period: period, run: run}
 	ctx, cancel := context.WithCancel(ctx)
@@ -49,6 +56,7 @@ func (l *Locker) Every(ctx context.Context, name string, period time.Duration, r
 	})
 	go func() { // ends with ctx, once the job has returned
 		defer close(stopped)
+		defer l.jobs.Delete(name)
 		defer forgetClose()
 		defer forgetLeave()
 		j.schedule(ctx)
@@ -107,13 +115,10 @@ func (j *job) runIfDue(ctx context.Context) (start time.Time, err error) {
 }
 
 // call survives a panic, which would otherwise end one replica after the other.
-func (j *job) call(ctx context.Context, start time.Time) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("it panicked with a %T\n%s", p, debug.Stack())
-		}
-	}()
-	return j.run(ctx, start)
+func (j *job) call(ctx context.Context, start time.Time) error {
+	late := time.AfterFunc(j.period, func() { j.log.Warn("lock: a job runs for longer than its period, and delays the next", "job", j.name) })
+	defer late.Stop()
+	return callback.New(nil, j.log, nil).Call("a job", func() error { return j.run(ctx, start) })
 }
 
 // recordDone goes on after ctx has ended or the lock is lost, because the work is done. The record expires, so a clock

@@ -203,3 +203,30 @@ func TestSimJobThatFinishesDuringLeaveIsDone(t *testing.T) {
 		}
 	})
 }
+
+func TestJobIsScheduledOnceAndWarnsIfItHangs(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		l := open(t, harness.StartNodes(t, 1, nil)[0], 0)
+		var logged harness.NodeLog
+		l.log = slog.New(slog.NewTextHandler(&logged, nil))
+		ctx, cancel := context.WithCancel(t.Context())
+		hangs := func(ctx context.Context, _ time.Time) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		if err := l.Every(ctx, "report", time.Minute, hangs); err != nil {
+			t.Fatal(err)
+		}
+		if err := l.Every(ctx, "report", time.Hour, hangs); err == nil {
+			t.Error("a second job has got the same name")
+		}
+		time.Sleep(2 * time.Minute)
+		if got := logged.Count("longer than its period"); got != 1 {
+			t.Errorf("%d warnings, want 1", got)
+		}
+		cancel()
+		if err := l.Every(ctx, "other", time.Hour, hangs); !errors.Is(err, context.Canceled) {
+			t.Errorf("with an ended context, the error is %v", err)
+		}
+	})
+}

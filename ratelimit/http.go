@@ -7,9 +7,12 @@ import (
 	"time"
 )
 
-// Middleware limits requests by the key that the function returns, such as a user or [RemoteIP]. It answers a refused
-// request with 429 and Retry-After. If Allow fails, Options.OnError answers.
+// Middleware limits requests by the key that the function returns, such as a user. Nil stands for [RemoteIP]. It answers a
+// refused request with 429 and Retry-After. If Allow fails, Options.OnError answers.
 func (l *Limiter) Middleware(key func(*http.Request) string) func(http.Handler) http.Handler {
+	if key == nil {
+		key = RemoteIP
+	}
 	onError := l.o.OnError
 	if onError == nil {
 		onError = l.answerUnavailable

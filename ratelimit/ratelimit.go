@@ -47,8 +47,8 @@ import (
 	"github.com/peercache/peercache/internal/quietlog"
 )
 
-// Options configure a Limiter. Limit and Per are required. While a deploy changes them, each replica applies its own to
-// the calls of all replicas.
+// Options configure a Limiter. Limit and Per are required. While a deploy changes Limit, each replica applies its own to
+// the calls of all replicas. Another Per starts a count of its own.
 type Options struct {
 	// Limit is how many calls of one key may pass within Per.
 	Limit int
@@ -77,6 +77,7 @@ const (
 // Limiter enforces one limit for each key. Its methods may be called from any goroutine.
 type Limiter struct {
 	name         string
+	prefix       string // of its keys in the cache
 	o            Options
 	entries      *cluster.Cache[[]byte]
 	refusedUntil recent.Map[digest, time.Time]
@@ -86,7 +87,7 @@ type Limiter struct {
 // digest stands for a key, which may be long or secret.
 type digest [16]byte
 
-// New returns the limiter with this name. The limiters of one name on all replicas count together.
+// New returns the limiter with this name. The limiters of one name and Per on all replicas count together.
 func New(n *cluster.Node, name string, o Options) (*Limiter, error) {
 	switch {
 	case name == "" || len(name) > 255:
@@ -102,6 +103,7 @@ func New(n *cluster.Node, name string, o Options) (*Limiter, error) {
 	}
 	return &Limiter{
 		name:         name,
+		prefix:       name + ":" + o.Per.String() + ":",
 		o:            o,
 		entries:      entries,
 		refusedUntil: recent.New[digest, time.Time](maxRefusals),
@@ -149,7 +151,7 @@ func (l *Limiter) Allow(ctx context.Context, key string) (Result, error) {
 
 // count adds a call to the key's log, if the limit allows that.
 func (l *Limiter) count(ctx context.Context, id digest) (v verdict, err error) {
-	key := l.name + ":" + base64.RawURLEncoding.EncodeToString(id[:])
+	key := l.prefix + base64.RawURLEncoding.EncodeToString(id[:])
 	err = l.entries.Edit(ctx, key, func(e *cluster.Entry[[]byte]) (write bool, err error) {
 		v, err = admit(e, time.Now(), l.o.Limit, l.o.Per)
 		return v.allowed, err

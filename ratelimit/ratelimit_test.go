@@ -133,3 +133,29 @@ func TestRemoteIP(t *testing.T) {
 		}
 	}
 }
+
+func TestShorterWindowIsNotHeldUpByALongerOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := clustertest.Start(t, 1)[0]
+		daily, brief := open(t, n, Options{Limit: 5, Per: 24 * time.Hour}), open(t, n, Options{Limit: 5, Per: time.Second})
+		for i, l := range []*Limiter{daily, brief, brief, brief, brief, brief, brief, brief} {
+			if r, err := l.Allow(t.Context(), "ada"); err != nil || !r.Allowed {
+				t.Fatalf("call %d: %+v, %v", i, r, err)
+			}
+			time.Sleep(2 * time.Second)
+		}
+	})
+}
+
+func TestMiddlewareLimitsAddressesByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		handler := open(t, clustertest.Start(t, 1)[0], Options{Limit: 1, Per: time.Minute}).Middleware(nil)(http.NotFoundHandler())
+		for _, want := range []int{http.StatusNotFound, http.StatusTooManyRequests} {
+			w := httptest.NewRecorder()
+			handler.ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
+			if w.Code != want {
+				t.Errorf("the status is %d, want %d", w.Code, want)
+			}
+		}
+	})
+}

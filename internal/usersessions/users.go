@@ -27,6 +27,19 @@ import (
 // ErrNoUser is the error of a call for the sessions of the user "".
 var ErrNoUser = errors.New("the user is empty")
 
+// Lookup returns a session's value under a key, which may be of any string type.
+func Lookup(values map[any]any, key string) any {
+	if id, ok := values[key]; ok {
+		return id
+	}
+	for k, id := range values {
+		if v := reflect.ValueOf(k); v.Kind() == reflect.String && v.String() == key {
+			return id
+		}
+	}
+	return nil
+}
+
 // UserName returns the user that a session's value names, or "" for nil. The error has no part of the value.
 func UserName(id any) (string, error) {
 	if marshaler, ok := id.(encoding.TextMarshaler); ok {

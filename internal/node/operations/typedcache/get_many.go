@@ -42,15 +42,16 @@ func (c *Core) getMany(ctx context.Context, ns *registry.Namespace, keys []strin
 	return c.parts.Errors.KeysError(g.failed, g.errs)
 }
 
-// readParts gives each part the time of a whole call. Once a part has failed after that time, the remaining keys
-// share its error, so that an outage is not waited for again and again. A loader can answer during an outage.
+// readParts gives each part the time of a whole call. Once a part has failed after that time or after the end of ctx, the
+// remaining keys share its error, so that an outage is not waited for again and again. A loader can answer during an outage.
 func (g *manyGet) readParts(ctx context.Context, keys []string) {
 	deadline := g.parts.Clock.Uptime() + g.parts.Gate.TimeoutWith(ctx, g.callWait())
 	for len(keys) > 0 {
 		count := min(len(keys), calls.KeysPerRead)
 		outage := g.readPart(ctx, keys[:count])
 		keys = keys[count:]
-		if outage != nil && g.loader == nil && g.parts.Clock.Uptime() >= deadline {
+		isOver := ctx.Err() != nil || g.loader == nil && g.parts.Clock.Uptime() >= deadline
+		if outage != nil && isOver {
 			g.failed = append(g.failed, keys...)
 			for range keys {
 				g.errs = append(g.errs, g.FailRead(outage))
@@ -60,7 +61,7 @@ func (g *manyGet) readParts(ctx context.Context, keys []string) {
 	}
 }
 
-// readPart returns an error of a key whose owner is unavailable, if there is one.
+// readPart returns an error of a key whose owner is unavailable, or of any key once ctx has ended.
 func (g *manyGet) readPart(ctx context.Context, keys []string) (outage error) {
 	r := g.readValues(ctx, g.ns, keys, g.values)
 	defer r.Release()
@@ -71,7 +72,7 @@ func (g *manyGet) readPart(ctx context.Context, keys []string) (outage error) {
 			g.ends = append(g.ends, keyEnd{keys[i], r.Got[i].Expires})
 		case err != nil && !failure.IsMiss(err):
 			g.failed, g.errs = append(g.failed, keys[i]), append(g.errs, err)
-			if errors.Is(err, failure.ErrUnavailable) {
+			if errors.Is(err, failure.ErrUnavailable) || ctx.Err() != nil {
 				outage = err
 			}
 		}
