@@ -1,7 +1,6 @@
 package codec
 
 import (
-	"encoding/binary"
 	"fmt"
 
 	"github.com/peercache/peercache/internal/protocol"
@@ -12,11 +11,8 @@ import (
 func AppendAnswer(b []byte, a *protocol.Answer, digest uint64) []byte {
 	certain := a.DeletionKnown || a.Exists // they share a flag, and the status tells them apart
 	b = append(b, byte(a.Status), Flags(a.Lease, a.Loaded, len(a.Tags) > 0, certain, a.HeldBack, a.AtBackup, a.DeletionPossible, a.Extended))
-	if a.Status == protocol.Found {
-		return appendFound(b, a)
-	}
 	c := writer(b, nil)
-	c.answer(a, &digest)
+	c.answer(a, len(a.Tags) > 0, &digest)
 	return c.b
 }
 
@@ -34,11 +30,7 @@ func DecodeAnswer(b []byte, a *protocol.Answer) (digest uint64, err error) {
 	a.HeldBack, a.AtBackup = flags&16 != 0, flags&32 != 0
 	a.DeletionPossible = flags&64 != 0
 	a.Extended = flags&128 != 0
-	if a.Status == protocol.Found {
-		c.found(a, flags&4 != 0)
-	} else {
-		c.answer(a, &digest)
-	}
+	c.answer(a, flags&4 != 0, &digest)
 	if err := c.Err(); err != nil {
 		err = fmt.Errorf("answer of status %d: %w", a.Status, err)
 		*a = protocol.Answer{}
@@ -47,35 +39,17 @@ func DecodeAnswer(b []byte, a *protocol.Answer) (digest uint64, err error) {
 	return digest, nil
 }
 
-// appendFound encodes a Found, the most common answer, by hand for speed. Keep its fields in the
-// same order as in coder.found.
-func appendFound(b []byte, a *protocol.Answer) []byte {
-	b = binary.AppendUvarint(b, a.Version)
-	b = binary.AppendUvarint(b, a.Count)
-	b = AppendDuration(b, a.Left)
-	b = binary.AppendUvarint(b, a.Generation.Count)
-	b = AppendMember(b, a.Generation.Raiser)
-	if len(a.Tags) > 0 {
-		c := writer(b, nil)
-		c.tags(&a.Tags)
-		b = c.b
-	}
-	return append(b, a.Value...)
-}
-
-func (c *coder) found(a *protocol.Answer, tagged bool) {
-	c.version(&a.Version)
-	c.version(&a.Count)
-	a.Left = c.Duration()
-	c.generation(&a.Generation)
-	if tagged {
-		c.tags(&a.Tags)
-	}
-	a.Value = c.remaining()
-}
-
-func (c *coder) answer(a *protocol.Answer, digest *uint64) {
+func (c *coder) answer(a *protocol.Answer, tagged bool, digest *uint64) {
 	switch a.Status {
+	case protocol.Found:
+		c.version(&a.Version)
+		c.version(&a.Count)
+		c.duration(&a.Left)
+		c.generation(&a.Generation)
+		if tagged {
+			c.tags(&a.Tags)
+		}
+		c.rest(&a.Value)
 	case protocol.Missing, protocol.Unknown:
 		c.version(&a.Newest)
 		number(c, &a.Taken)
