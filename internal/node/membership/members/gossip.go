@@ -12,7 +12,6 @@ import (
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/formats/codec"
-	"github.com/peercache/peercache/internal/node/formats/compat"
 	"github.com/peercache/peercache/internal/node/membership/peers"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 )
@@ -110,11 +109,6 @@ func (m *Members) hear(e gossip.Event) {
 		m.cfg.Log.Warn("cluster: a member's metadata is malformed", "member", e.Member.ID)
 		return
 	}
-	if !compat.SameMajor(rec.Speaks, codec.Protocol) {
-		m.cfg.Log.Warn("cluster: a member speaks another version of the protocol: it is ignored",
-			"member", e.Member.ID, "its version", rec.Speaks.Major, "own version", codec.Protocol.Major)
-		return
-	}
 	if !m.Believes(&rec) || GossipID(&rec) != e.Member.ID {
 		m.cfg.Log.Warn("cluster: a member's metadata was not written by that member", "member", e.Member.ID)
 		return
@@ -145,7 +139,7 @@ func (m *Members) GossipListsMember() bool {
 	return slices.ContainsFunc(m.gossip.Load().Members(), func(g gossip.Member) bool {
 		d := codec.NewDecoder(g.Meta)
 		rec := roster.DecodeRecord(&d)
-		usable := d.Err() == nil && compat.SameMajor(rec.Speaks, codec.Protocol) && GossipID(&rec) == g.ID
+		usable := d.Err() == nil && GossipID(&rec) == g.ID
 		isGone := func(r *roster.Roster) bool { return r.Gone(rec.ID) }
 		return usable && rec.InTable() && !Query(m, isGone) && m.Believes(&rec)
 	})

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 
 	"github.com/peercache/peercache/internal/node/formats/codec"
-	"github.com/peercache/peercache/internal/node/formats/compat"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -32,9 +31,9 @@ func NewIdentity(secret string, old []string) (protocol.Member, *wire.Credential
 }
 
 // Believes reports whether a record is from the member that it is about. Without a secret
-// everything is believed. The roster ignores records of another major version.
+// everything is believed.
 func (m *Members) Believes(rec *roster.Record) bool {
-	return m.cfg.Peers.Credentials() == nil || !compat.SameMajor(rec.Speaks, codec.Protocol) ||
+	return m.cfg.Peers.Credentials() == nil ||
 		Query(m, func(r *roster.Roster) bool { return r.Members.Has(rec) }) || m.isOwn(rec) || rec.Signed()
 }
 
