@@ -2,7 +2,7 @@
 //
 // A [Network] has hosts, each with a name and an IP address. A [Process] on a host listens,
 // dials and sends packets as on a real network. Process.Listen and Process.Dial return a
-// net.Listener and a net.Conn, and Process.Transport returns a transport for memberlist.
+// net.Listener and a net.Conn, and Process.ForMemberlist returns a transport for memberlist.
 //
 // Between two hosts there are two routes, one for each direction. A [Link] sets the
 // latency, loss, bandwidth and cut of one route. A test can also kill, freeze and thaw a

@@ -57,7 +57,7 @@ func TestDial(t *testing.T) {
 // A node's real sockets do the same, so its Close does not wait for a silent address.
 func TestShutdownEndsADial(t *testing.T) {
 	simulated(t, Link{Latency: lat}, func(t *testing.T, _ *Network, _, b *Process) {
-		transport, err := b.Transport(addrB)
+		transport, err := b.ForMemberlist(addrB)
 		if err != nil {
 			t.Fatal(err)
 		}

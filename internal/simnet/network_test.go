@@ -56,7 +56,7 @@ func TestNetworkClose(t *testing.T) {
 				t.Errorf("a waiting call returned %v", err)
 			}
 		}
-		if _, err := a.Transport("10.0.0.1:1"); !errors.Is(err, net.ErrClosed) {
+		if _, err := a.ForMemberlist("10.0.0.1:1"); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("a transport of a closed network: %v", err)
 		}
 	})

@@ -25,10 +25,8 @@ type Transport struct {
 	endDials context.CancelFunc
 }
 
-var _ memberlist.Transport = (*Transport)(nil)
-
-// Transport listens for packets and streams. Port 0 means any free port.
-func (p *Process) Transport(addr string) (*Transport, error) {
+// ForMemberlist listens for packets and streams. Port 0 means any free port.
+func (p *Process) ForMemberlist(addr string) (memberlist.Transport, error) {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
 	l, err := p.listen(addr)
@@ -38,15 +36,6 @@ func (p *Process) Transport(addr string) (*Transport, error) {
 	l.packets, l.streams = make(chan *memberlist.Packet, maxPackets), make(chan net.Conn, maxBacklogged)
 	dials, endDials := context.WithCancel(context.Background())
 	return &Transport{l, dials, endDials}, nil
-}
-
-// ForMemberlist is Transport with the result type that a node's settings want.
-func (p *Process) ForMemberlist(addr string) (memberlist.Transport, error) {
-	t, err := p.Transport(addr)
-	if err != nil {
-		return nil, err
-	}
-	return t, nil
 }
 
 // FinalAdvertiseAddr implements memberlist.Transport.

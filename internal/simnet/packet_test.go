@@ -12,13 +12,13 @@ import (
 )
 
 // transports returns a transport of each process.
-func transports(t *testing.T, a, b *Process) (x, y *Transport) {
+func transports(t *testing.T, a, b *Process) (x, y memberlist.Transport) {
 	t.Helper()
-	x, err := a.Transport("10.0.0.1:7946")
+	x, err := a.ForMemberlist("10.0.0.1:7946")
 	if err != nil {
 		t.Fatal(err)
 	}
-	y, err = b.Transport("10.0.0.2:7946")
+	y, err = b.ForMemberlist("10.0.0.2:7946")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func TestMemberlist(t *testing.T) {
 		var procs []*Process
 		for i := range 5 {
 			p := n.Host(fmt.Sprint("m", i), fmt.Sprintf("10.0.1.%d", i+1)).Process()
-			tr, err := p.Transport(fmt.Sprintf("10.0.1.%d:7946", i+1))
+			tr, err := p.ForMemberlist(fmt.Sprintf("10.0.1.%d:7946", i+1))
 			if err != nil {
 				t.Fatal(err)
 			}
