@@ -22,7 +22,7 @@ type Member struct {
 // Members lists all members by name, including this node but no clients. A failed member is listed as dead for a
 // minute.
 func (n *Node) Members() []Member {
-	parts := node.Of(n).Parts()
+	parts := node.Of(n)
 	self, others, lost := parts.Members.Records()
 	var list []Member
 	add := func(rec *roster.Record, state string) {

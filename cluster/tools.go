@@ -64,7 +64,7 @@ type Held struct {
 // Where returns a key's slot, its owner and backups, and this node's copy. It asks no other
 // member.
 func (n *Node) Where(cacheName, key string) Where {
-	parts := node.Of(n).Parts()
+	parts := node.Of(n)
 	hash := ring.NewHasher(cacheName).Hash(key)
 	w := Where{Slot: ring.SlotOf(hash), Backups: []string{}}
 	if holders := node.Of(n).Holders(w.Slot); len(holders) > 0 {

@@ -53,9 +53,9 @@ type Traffic struct {
 	WaitsParked  int     `json:"waits_parked"`  // of other members, for a change of a key of this node
 }
 
-func traffic(parts *node.Parts) Traffic {
+func traffic(parts *node.Node) Traffic {
 	t := Traffic{
-		Latency: make(map[string]Latency), Peers: make(map[string]PeerStats), Revocations: latencyOf(parts.Revoked),
+		Latency: make(map[string]Latency), Peers: make(map[string]PeerStats), Revocations: latencyOf(&parts.Revoked),
 		Waiting: parts.Caches.UnlistedCalls.Calls(), WritingBytes: parts.Shared.Writes.Used(), WaitsParked: parts.Server.ParkedWaits(),
 	}
 	for k := range wire.Kind(codec.KindCount) {

@@ -69,7 +69,7 @@ func startOn(host *simnet.Host, cfg cluster.Config) (*cluster.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.ending = node.Of(n).Parts().Tasks.Context()
+	p.ending = node.Of(n).Tasks.Context()
 	*node.Attached[process](node.Of(n)) = p
 	return n, nil
 }

@@ -52,7 +52,7 @@ func (d *dashboard) sample(ctx context.Context) {
 
 // watch writes and reads a key until too many of its writes have an unknown outcome.
 func (d *dashboard) watch(ctx context.Context, key string) {
-	ticker := node.Of(d.node).Parts().Tasks.NewTicker(probeEvery)
+	ticker := node.Of(d.node).Tasks.NewTicker(probeEvery)
 	defer ticker.Stop()
 	var r register
 	for !r.full() && ctx.Err() == nil {

@@ -102,7 +102,7 @@ type fallbackLog struct {
 func (p peer) logFallback(err error) {
 	n := node.Of(p.node)
 	log := node.Attached[fallbackLog](n)
-	log.once.Do(func() { log.Logger = quietlog.New(n.Parts().Config.Logger, 1, quietlog.Message) })
+	log.once.Do(func() { log.Logger = quietlog.New(n.Config.Logger, 1, quietlog.Message) })
 	group, _, _ := strings.Cut(p.request, "/")
 	log.Warn("groupcachepeers: this process runs the getter for another one's key, because "+causeOf(err), "group", group, "owner", p.name)
 }

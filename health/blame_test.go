@@ -67,7 +67,7 @@ func TestLoneReplicaBesideARefusedOneIsAmber(t *testing.T) {
 		time.Sleep(10 * time.Second) // a node that has only just started believes a refusal
 		wrong := s.StartOn(s.hosts["c"], "c", s.Addrs(), withAnotherSecret)
 		defer wrong.Close()
-		search := node.Of(s.nodes["a"]).Parts().Gossip
+		search := node.Of(s.nodes["a"]).Gossip
 		search.Search()
 		harness.Eventually(s.T, "a is refused", func() bool { return slices.ContainsFunc(search.Seeds(), gossip.Seed.Refused) })
 		v := health.Watch(s.nodes["a"].Node).Verdict(s.T.Context())

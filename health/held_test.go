@@ -33,7 +33,7 @@ func (s *site) useClocks() {
 
 func (s *site) expectHeld(name string, by time.Duration) {
 	s.T.Helper()
-	if held := node.Of(s.nodes[name].Node).Parts().Clock.Held(); (held - by).Abs() > 10*time.Millisecond {
+	if held := node.Of(s.nodes[name].Node).Clock.Held(); (held - by).Abs() > 10*time.Millisecond {
 		s.T.Errorf("%s holds its time back by %v, want %v", name, held, by)
 	}
 }
@@ -83,7 +83,7 @@ func TestClientWithAClockAheadIsHeldBack(t *testing.T) {
 		s.must(s.sessions("client").Set(s.T.Context(), "key", "user"))
 		time.Sleep(compared)
 		s.expectNoHarm()
-		if lead := node.Of(client.Node).Parts().Clock.Wall().Sub(s.hosts["a"].Now()); lead.Abs() > 5*time.Second {
+		if lead := node.Of(client.Node).Clock.Wall().Sub(s.hosts["a"].Now()); lead.Abs() > 5*time.Second {
 			s.T.Errorf("the client's time leads by %v", lead)
 		}
 		s.stop("client")

@@ -32,7 +32,7 @@ const (
 type Monitor struct {
 	starting sync.Once
 	node     *cluster.Node
-	parts    *node.Parts
+	parts    *node.Node
 	informed chan struct{} // closed when the members have been asked what happened before
 
 	mu        sync.Mutex // guards what follows
@@ -53,7 +53,7 @@ func Watch(n *cluster.Node) *Monitor {
 }
 
 func (m *Monitor) start(n *cluster.Node) {
-	m.node, m.parts = n, node.Of(n).Parts()
+	m.node, m.parts = n, node.Of(n)
 	m.informed = make(chan struct{})
 	m.reports = make(map[uint64]*report)
 	m.contacts = make(map[string]*contact)

@@ -17,7 +17,7 @@ type slotScan struct {
 	forgot   bool   // one has begun empty, and has raised its watermark since, so a merge will drop its old entries
 }
 
-func scanSlots(parts *node.Parts) (scan slotScan) {
+func scanSlots(parts *node.Node) (scan slotScan) {
 	view := parts.Members.View()
 	intact := 0
 	for num := range cache.Slots {

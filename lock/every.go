@@ -35,7 +35,7 @@ func (l *Locker) Every(ctx context.Context, name string, period time.Duration, r
 	case run == nil:
 		return errors.New("lock: Every needs a function")
 	}
-	running := node.Of(l.node).Parts().Tasks.Context()
+	running := node.Of(l.node).Tasks.Context()
 	if running.Err() != nil {
 		return fmt.Errorf("lock: %w", cluster.ErrClosed)
 	}

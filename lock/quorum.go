@@ -17,7 +17,7 @@ type quorum struct {
 }
 
 func quorumOf(n *cluster.Node) quorum {
-	parts := node.Of(n).Parts()
+	parts := node.Of(n)
 	return quorum{isSet: parts.Config.Fence > 0, authority: parts.Authority, members: parts.Members}
 }
 

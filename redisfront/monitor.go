@@ -49,7 +49,7 @@ func (s *Server) startMonitor() {
 
 // repeat ends with ctx, or with the server's node.
 func (s *Server) repeat(ctx context.Context, check func()) {
-	ticker := node.Of(s.node).Parts().Tasks.Beat.NewTicker(monitorEvery)
+	ticker := node.Of(s.node).Tasks.Beat.NewTicker(monitorEvery)
 	defer ticker.Stop()
 	for {
 		select {

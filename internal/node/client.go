@@ -19,33 +19,33 @@ func (ownersDecide) Of(uint32) protocol.Generation { return protocol.Generation{
 
 // follow starts a client. It opens no port.
 func (n *Node) follow() (err error) {
-	n.authority.Awake(math.MaxInt64 / 2) // a pause cannot make it answer with an old value
+	n.Authority.Awake(math.MaxInt64 / 2) // a pause cannot make it answer with an old value
 	cfg := gossip.Config{
-		Join: n.cfg.Join, Discover: n.discoverer(), Label: peers.Label(n.cfg.Cluster),
-		History: n.cfg.history(), Resolver: n.cfg.Env.Resolver,
+		Join: n.Config.Join, Discover: n.discoverer(), Label: peers.Label(n.Config.Cluster),
+		History: n.Config.history(), Resolver: n.Config.Env.Resolver,
 	}
-	if n.cfg.Secret != "" {
-		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {
+	if n.Config.Secret != "" {
+		if cfg.Keys, err = gossipKeys(n.Config.Secret, n.Config.OldSecrets); err != nil {
 			return err
 		}
 	}
-	return n.follower.Follow(cfg, n.cfg.Env.Dial)
+	return n.Follower.Follow(cfg, n.Config.Env.Dial)
 }
 
 // shortage returns an error if this node has too few members. Call it only after the node has joined.
 func (n *Node) shortage() error {
-	if n.cfg.Client {
-		return n.follower.Shortage()
+	if n.Config.Client {
+		return n.Follower.Shortage()
 	}
 	return n.joiner.Shortage()
 }
 
 // onConnected is told when a member has a connection.
 func (n *Node) onConnected(p *peers.Peer) {
-	if n.cfg.Client {
-		n.follower.OnConnected(p)
+	if n.Config.Client {
+		n.Follower.OnConnected(p)
 	} else {
-		n.members.OnConnected(p)
+		n.Members.OnConnected(p)
 	}
 	n.services.changed()
 }

@@ -12,11 +12,11 @@ import (
 
 // reportWait tells the application what the node waits for.
 func (n *Node) reportWait(w restart.Waiting) {
-	if n.cfg.OnDataWait == nil {
+	if n.Config.OnDataWait == nil {
 		return
 	}
 	err := n.callbacks.Call("the function OnDataWait", func() error {
-		n.cfg.OnDataWait(w)
+		n.Config.OnDataWait(w)
 		return nil
 	})
 	if err != nil {

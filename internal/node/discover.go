@@ -11,7 +11,7 @@ var errDiscoverHangs = errors.New("the function has not returned")
 // discoverer returns Config.Discover as gossip needs it: it returns when its context ends, and does not
 // panic. Only one call of the application's function runs at a time. Without that function the result is nil.
 func (n *Node) discoverer() func(ctx context.Context, self string) ([]string, error) {
-	if n.cfg.Discover == nil {
+	if n.Config.Discover == nil {
 		return nil
 	}
 	type result struct {
@@ -29,7 +29,7 @@ func (n *Node) discoverer() func(ctx context.Context, self string) ([]string, er
 		go func() { // ends with the application's function
 			var r result
 			r.err = n.callbacks.Call("Discover", func() error {
-				entries, err := n.cfg.Discover(ctx, self)
+				entries, err := n.Config.Discover(ctx, self)
 				r.entries = slices.Clone(entries)
 				return err
 			})

@@ -15,9 +15,9 @@ import (
 
 const Tombstone = tombstone
 
-// NodeInside has the parts of a Node, and what Parts leaves out.
+// NodeInside is a Node with the parts that it does not export.
 type NodeInside struct {
-	*Parts
+	*Node
 	Alarm  *tasks.Alarm
 	Pinger *members.Pinger
 	Reach  *reach.Reach
@@ -28,5 +28,5 @@ type NodeInside struct {
 }
 
 func (n *Node) Inside() NodeInside {
-	return NodeInside{n.Parts(), n.alarm, n.pinger, n.reach, n.leaver, &n.memory, n.loads, n.calls}
+	return NodeInside{n, n.alarm, n.pinger, n.reach, n.leaver, &n.memory, n.loads, n.calls}
 }

@@ -18,11 +18,11 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	if err := gate.CheckName(len(cacheName)); err != nil {
 		return err
 	}
-	ns := n.caches.GetOrUnlisted(cacheName)
+	ns := n.Caches.GetOrUnlisted(cacheName)
 	if ns.Number == registry.Unlisted { // a mistyped name must not take a place in the registry
 		_, err := n.calls.SendRead(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), new(protocol.Answer))
 		if err == nil {
-			ns, err = n.caches.Add([]byte(cacheName))
+			ns, err = n.Caches.Add([]byte(cacheName))
 		}
 		if err != nil {
 			return err
@@ -40,5 +40,5 @@ func (n *Node) wantsKeys() bool {
 		return false
 	}
 	staying := !n.quit.Load() && !n.Gate.IsShut()
-	return staying && n.members.View().Owned > 0 && n.store.Used() <= 0.5
+	return staying && n.Members.View().Owned > 0 && n.Store.Used() <= 0.5
 }

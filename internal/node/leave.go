@@ -17,7 +17,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	if n.folder == nil {
 		ctx = leaving
 	}
-	if n.cfg.Client {
+	if n.Config.Client {
 		n.handoverErr.Store(new(error)) // it cannot fail, even if ctx has ended
 	}
 	warn := func() {}
@@ -29,7 +29,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	case <-n.hasLeft:
 		n.awaitClosed(ctx)
 	case <-ctx.Done():
-		if !n.restarts.Saving() {
+		if !n.Restarts.Saving() {
 			warn() // the process may end before leave gets to it
 		}
 	}
@@ -54,7 +54,7 @@ func (n *Node) finishErrands(ctx context.Context) {
 	end, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, time.Until(end)/2)
 	defer cancel()
-	n.tasks.Go(func(context.Context) { // ends with ctx
+	n.Tasks.Go(func(context.Context) { // ends with ctx
 		n.pinger.AwaitFencedOff(ctx)
 		cancel()
 	})
@@ -91,34 +91,34 @@ func handoverTime(ctx context.Context) (context.Context, context.CancelFunc) {
 func (n *Node) leave(ctx context.Context, warn func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stop := context.AfterFunc(n.tasks.Context(), cancel)
+	stop := context.AfterFunc(n.Tasks.Context(), cancel)
 	defer stop()
 	n.logLeaving("cluster: leaving", nil)
 	handing, cancel := handoverTime(ctx)
 	defer cancel()
 	n.finishErrands(handing)
 	owners := n.Ring()
-	isLast := len(owners) == 1 && owners[n.cfg.Name] > 0 // then nobody serves its keys after the handover
+	isLast := len(owners) == 1 && owners[n.Config.Name] > 0 // then nobody serves its keys after the handover
 	if isLast {
 		n.runOnLeave(handing)
 	}
 	handOver := n.leaver.HandOver
 	if n.folder != nil {
-		handOver = n.restarts.HandOver
+		handOver = n.Restarts.HandOver
 		n.Journal.Save(handing)
 	}
 	err := handOver(handing)
-	n.events.handedOver(n.slots.HandedOver())
+	n.events.handedOver(n.Slots.HandedOver())
 	if !isLast {
 		n.runOnLeave(handing)
 	}
 	n.Journal.HandOver(handing)
 	n.services.leave(handing)
-	n.store.FreeEnded(handing) // so that warn counts only live entries
+	n.Store.FreeEnded(handing) // so that warn counts only live entries
 	if n.folder != nil {
 		var hungUp error
-		err = n.restarts.Stop(ctx, err, lifecycle.Node{
-			DataDir:     n.cfg.DataDir,
+		err = n.Restarts.Stop(ctx, err, lifecycle.Node{
+			DataDir:     n.Config.DataDir,
 			HasServed:   n.hasServed,
 			RefuseCalls: n.Gate.Shut,
 			HangUp:      func() { hungUp = n.hangUp() },
@@ -148,12 +148,12 @@ func (n *Node) Close() error {
 	if n.listener != nil {
 		n.listener.Close()
 	}
-	if n.gossip != nil {
-		_ = n.gossip.Close() // hangUp has its error
+	if n.Gossip != nil {
+		_ = n.Gossip.Close() // hangUp has its error
 	}
 	n.folder.Close() // when the node serves no more, and before its entries are freed: Leave may be saving them
 	late := time.AfterFunc(freeAfter, n.free)
-	n.tasks.Wait()
+	n.Tasks.Wait()
 	late.Stop()
 	if err := n.unfinishedRemovals(); err != nil {
 		n.log.Warn("cluster: closed with work left", "err", err)
@@ -169,11 +169,11 @@ const freeAfter = 5 * time.Second
 
 // free frees all that grows with the entries. The node has no connection any more.
 func (n *Node) free() {
-	n.slots.Free() // first, so that a call in flight gets ErrClosed and does not see an empty store
-	n.store.Free() // before Close, which would move the cold entries to the heap
-	n.store.Close()
-	n.contents.Free()
-	for _, p := range n.peers.All() {
+	n.Slots.Free() // first, so that a call in flight gets ErrClosed and does not see an empty store
+	n.Store.Free() // before Close, which would move the cold entries to the heap
+	n.Store.Close()
+	n.Contents.Free()
+	for _, p := range n.Peers.All() {
 		p.Take(nil)
 	}
 	n.HotKeys.Free()
@@ -183,12 +183,12 @@ func (n *Node) free() {
 // for what is still running.
 func (n *Node) hangUp() error {
 	n.Gate.Shut()
-	n.tasks.Stop()
+	n.Tasks.Stop()
 	if n.listener != nil {
 		n.listener.Shut()
 	}
-	if n.gossip != nil {
-		return n.gossip.Shut()
+	if n.Gossip != nil {
+		return n.Gossip.Shut()
 	}
 	return nil
 }

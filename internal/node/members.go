@@ -10,7 +10,7 @@ import (
 
 // Ring returns how many slots each member owns by the table. The keys are the members' names.
 func (n *Node) Ring() map[string]int {
-	v, counts := n.members.View(), make(map[string]int)
+	v, counts := n.Members.View(), make(map[string]int)
 	for slot := range cache.Slots {
 		if owner := v.Owner(slot); owner != nil {
 			counts[owner.Name]++
@@ -21,7 +21,7 @@ func (n *Node) Ring() map[string]int {
 
 // Holders returns the names of a slot's owner and then its backups, including any extra backup.
 func (n *Node) Holders(slot int) []string {
-	v := n.members.View()
+	v := n.Members.View()
 	if slot < 0 || slot >= cache.Slots {
 		return nil
 	}
@@ -45,10 +45,10 @@ func (n *Node) Ready() error {
 	}
 	select {
 	case <-n.joined:
-		if err := n.shortage(); err != nil || n.authority.MayAnswer() {
+		if err := n.shortage(); err != nil || n.Authority.MayAnswer() {
 			return err
 		}
-		if n.cfg.Fence == 0 && n.members.PatienceNow() > 0 { // or a rush would take all replicas out of the load balancer
+		if n.Config.Fence == 0 && n.Members.PatienceNow() > 0 { // or a rush would take all replicas out of the load balancer
 			return nil
 		}
 		return errors.New("cluster: the process was paused, and is asking the members what it missed")

@@ -42,47 +42,47 @@ import (
 )
 
 // Node is one member of the cluster, or a client of it, inside the application. All its methods
-// may be called from any goroutine.
+// may be called from any goroutine. The exported fields are for the packages above it, which must not replace them.
 type Node struct {
-	cfg Config
-	id  protocol.Member
-	log *slog.Logger
+	Config Config
+	ID     protocol.Member
+	log    *slog.Logger
 
 	// The parts. Each one imports only those before it, see connectParts.
-	tasks     *tasks.Group
+	Tasks     *tasks.Group
 	errands   tasks.Errands
 	alarm     *tasks.Alarm
 	topics    wake.Topics
-	clock     *hlc.Clock
-	authority *authority.Authority
-	leases    authority.Leases
-	store     *cache.Store
-	ends      *ends.Table
-	caches    *registry.Registry
-	shared    *protocol.Shared
-	slots     *slots.Slots
-	peers     *peers.Peers
-	contents  *contents.Contents
+	Clock     *hlc.Clock
+	Authority *authority.Authority
+	Leases    authority.Leases
+	Store     *cache.Store
+	Ends      *ends.Table
+	Caches    *registry.Registry
+	Shared    *protocol.Shared
+	Slots     *slots.Slots
+	Peers     *peers.Peers
+	Contents  *contents.Contents
 	folder    *datadir.Folder // nil without Config.DataDir
 	events    *events
-	members   *members.Members
-	steps     *members.Steps
+	Members   *members.Members
+	Steps     *members.Steps
 	pinger    *members.Pinger
 	reach     *reach.Reach
-	gossip    *gossip.Gossip // nil before the start, and on a client
+	Gossip    *gossip.Gossip // nil before the start, and on a client
 	joiner    *lifecycle.Joiner
 	leaver    *lifecycle.Leaver
 	waves     *lifecycle.Waves
-	restarts  *lifecycle.Restarts
-	follower  *client.Follower // nil on a member
-	clients   *client.Clients
+	Restarts  *lifecycle.Restarts
+	Follower  *client.Follower // nil on a member
+	Clients   *client.Clients
 	memory    memory.Reader
 	Journal   *journal.Journal
-	server    *server.Server
+	Server    *server.Server
 	listener  *wire.Server
 	services  services
 
-	// The layers of the application's calls, from the bottom to the top. Package cluster uses the exported ones.
+	// The layers of the application's calls, from the bottom to the top.
 	Gate      *gate.Gate
 	callbacks *callback.Runner
 	HotKeys   *hotkeys.Counter
@@ -91,13 +91,13 @@ type Node struct {
 	Listings  *listing.Lister
 	loads     *loading.Loads
 	remover   *removal.Remover
-	permits   *permits.Permits
-	waits     *waiting.Waits
+	Permits   *permits.Permits
+	Waits     *waiting.Waits
 	Changes   *change.Changes
 	Typed     *typedcache.Caches
 
 	onLeave sync.Map // its keys are the functions of OnLeave
-	revoked latency.Histogram
+	Revoked latency.Histogram
 	setting sync.Mutex // held by SetSecrets
 
 	// The stages of the node's life, in order.
@@ -112,11 +112,14 @@ type Node struct {
 	attached sync.Map // of other packages; see Attached
 }
 
+// Joined is closed when the node first serves.
+func (n *Node) Joined() <-chan struct{} { return n.joined }
+
 // Name returns the node's name.
-func (n *Node) Name() string { return n.cfg.Name }
+func (n *Node) Name() string { return n.Config.Name }
 
 // GossipAddr returns the address that the node listens on for gossip. A client has none.
-func (n *Node) GossipAddr() string { return n.members.Self().Gossip }
+func (n *Node) GossipAddr() string { return n.Members.Self().Gossip }
 
 // PeerAddr returns the address that the node listens on for other nodes. A client has none.
-func (n *Node) PeerAddr() string { return n.members.Self().Peer }
+func (n *Node) PeerAddr() string { return n.Members.Self().Peer }

@@ -47,7 +47,7 @@ func (n *Node) runOnLeave(ctx context.Context) {
 // It leaves half of the time of ctx to the handover.
 func (n *Node) finishCancelledRemovals(ctx context.Context) {
 	end, _ := ctx.Deadline()
-	ctx, cancel := context.WithTimeout(ctx, min(n.cfg.RequestTimeout, time.Until(end)/2))
+	ctx, cancel := context.WithTimeout(ctx, min(n.Config.RequestTimeout, time.Until(end)/2))
 	defer cancel()
 	n.remover.AwaitRemovals(ctx)
 	n.Journal.AwaitFinished(ctx)

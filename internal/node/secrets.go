@@ -40,7 +40,7 @@ func deriveKeys(label, secret string, old []string) ([][]byte, error) {
 
 // SetSecrets is documented at cluster.Node.SetSecrets.
 func (n *Node) SetSecrets(secret string, old ...string) error {
-	if n.peers.Credentials() == nil {
+	if n.Peers.Credentials() == nil {
 		return errors.New("cluster: a node that was started without a Secret cannot be given one")
 	}
 	keys, err := gossipKeys(secret, old)
@@ -49,16 +49,16 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 	}
 	n.setting.Lock()
 	defer n.setting.Unlock()
-	if err := n.peers.Credentials().Change(secret, old); err != nil {
+	if err := n.Peers.Credentials().Change(secret, old); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
 	if n.folder != nil {
 		derived, _ := deriveKeys(folderKeys, secret, old) // gossipKeys has checked them
 		n.folder.SetSecrets(derived)
 	}
-	if n.cfg.Client {
-		n.follower.SetKeys(keys)
+	if n.Config.Client {
+		n.Follower.SetKeys(keys)
 		return nil
 	}
-	return n.gossip.SetKeys(keys)
+	return n.Gossip.SetKeys(keys)
 }

@@ -26,7 +26,7 @@ func Start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 		n.log.Warn("cluster: with this version of Go, a loader may see another request's values in a web framework's context: upgrade peercache", "err", err)
 	}
 	if cfg.Env.JoinsLater {
-		n.tasks.Go(func(ctx context.Context) { _ = n.join(ctx) }) // ends with the node
+		n.Tasks.Go(func(ctx context.Context) { _ = n.join(ctx) }) // ends with the node
 		return n, nil
 	}
 	joining, cancel := handoverTime(ctx)
@@ -62,51 +62,51 @@ func listen(ctx context.Context, cfg Config) (*Node, error) {
 
 // open binds the ports and starts the node's goroutines.
 func (n *Node) open(ctx context.Context) error {
-	if n.cfg.Client {
+	if n.Config.Client {
 		return n.follow()
 	}
-	listen := n.cfg.Env.Listen
+	listen := n.Config.Env.Listen
 	if listen == nil {
 		listen = new(net.ListenConfig).Listen
 	}
-	ln, err := listen(ctx, "tcp", n.cfg.Peer)
+	ln, err := listen(ctx, "tcp", n.Config.Peer)
 	if err != nil {
-		return fmt.Errorf("cluster: Peer %s: %w", n.cfg.Peer, err)
+		return fmt.Errorf("cluster: Peer %s: %w", n.Config.Peer, err)
 	}
-	at, err := n.cfg.advertised(ctx)
+	at, err := n.Config.advertised(ctx)
 	if err != nil {
 		_ = ln.Close()
 		return err
 	}
 	peer := at.peerAddr(ln)
-	n.members.SetPeerAddr(peer)
-	if n.listener, err = n.peers.Listen(ln, n.reach.OnAccepted); err != nil {
+	n.Members.SetPeerAddr(peer)
+	if n.listener, err = n.Peers.Listen(ln, n.reach.OnAccepted); err != nil {
 		_ = ln.Close()
 		return err
 	}
 	cfg := gossip.Config{
-		Bind: n.cfg.Bind, Advertise: at.gossip.String(), Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
-		History: n.cfg.history(), Transport: n.cfg.Env.Transport, Resolver: n.cfg.Env.Resolver, Discover: n.discoverer(),
+		Bind: n.Config.Bind, Advertise: at.gossip.String(), Join: n.Config.Join, Label: peers.Label(n.Config.Cluster),
+		History: n.Config.history(), Transport: n.Config.Env.Transport, Resolver: n.Config.Env.Resolver, Discover: n.discoverer(),
 	}
 	if at.guessed {
 		cfg.Readvertise = address.ChooseFor
 	}
-	if n.cfg.Secret != "" {
-		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {
+	if n.Config.Secret != "" {
+		if cfg.Keys, err = gossipKeys(n.Config.Secret, n.Config.OldSecrets); err != nil {
 			return err
 		}
 	}
-	if n.gossip, err = n.members.StartGossip(cfg); err != nil {
+	if n.Gossip, err = n.Members.StartGossip(cfg); err != nil {
 		return err
 	}
-	n.tasks.Go(n.Journal.Follow)           // ends with the node
-	n.tasks.Go(func(ctx context.Context) { // ends with the node
-		n.alarm.Run(ctx, n.clock.Uptime, slots.TickEvery, func() {
-			n.cfg.Env.Stall()
-			n.slots.Tick(n.clock.Uptime())
-			n.members.Tick()
-			n.waves.Tick(n.clock.Uptime())
-			n.events.handedOver(n.slots.HandedOver())
+	n.Tasks.Go(n.Journal.Follow)           // ends with the node
+	n.Tasks.Go(func(ctx context.Context) { // ends with the node
+		n.alarm.Run(ctx, n.Clock.Uptime, slots.TickEvery, func() {
+			n.Config.Env.Stall()
+			n.Slots.Tick(n.Clock.Uptime())
+			n.Members.Tick()
+			n.waves.Tick(n.Clock.Uptime())
+			n.events.handedOver(n.Slots.HandedOver())
 		})
 	})
 	return nil
@@ -123,8 +123,8 @@ func (c Config) history() *gossip.History {
 // join returns when the node serves.
 func (n *Node) join(ctx context.Context) error {
 	join := n.joiner.Join
-	if n.cfg.Client {
-		join = n.follower.AwaitTable
+	if n.Config.Client {
+		join = n.Follower.AwaitTable
 	}
 	if err := join(ctx); err != nil {
 		return err

@@ -19,7 +19,7 @@ const (
 // whileJoinProgresses returns a context that ends when the join is stuck, and not before stuckAt. It leaves the time for closing.
 func (n *Node) whileJoinProgresses(ctx context.Context, stuckAt time.Time) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	n.tasks.Go(func(context.Context) { // ends with ctx
+	n.Tasks.Go(func(context.Context) { // ends with ctx
 		var highest uint64
 		for ctx.Err() == nil {
 			left := time.Until(stuckAt) - closeFor
@@ -54,10 +54,10 @@ func (n *Node) undoJoin(ctx context.Context) {
 // undoContext gives a node with copies all the time of a Leave, even if ctx has ended. The other holders may be in
 // its wave, and give up too.
 func (n *Node) undoContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	hasCopies := n.slots.Held() > 0
+	hasCopies := n.Slots.Held() > 0
 	switch {
-	case hasCopies && n.cfg.Env.LeaveContext != nil:
-		return n.cfg.Env.LeaveContext()
+	case hasCopies && n.Config.Env.LeaveContext != nil:
+		return n.Config.Env.LeaveContext()
 	case hasCopies:
 		return context.WithCancel(context.WithoutCancel(ctx))
 	case n.folder != nil:

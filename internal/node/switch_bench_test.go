@@ -108,16 +108,16 @@ func (d *desk) join() {
 		d.t.Fatal(err)
 	}
 	d.t.Cleanup(func() { d.close(n) })
-	n.authority.Awake(math.MaxInt64 / 2) // nobody watches whether it was stopped
+	n.Authority.Awake(math.MaxInt64 / 2) // nobody watches whether it was stopped
 
-	if d.namespace, err = n.caches.Add([]byte("c")); err != nil {
+	if d.namespace, err = n.Caches.Add([]byte("c")); err != nil {
 		d.t.Fatal(err)
 	}
 	for _, o := range d.order {
-		o.members.Heard(roster.FromItself, n.members.Self())
-		n.members.Heard(roster.FromItself, o.members.Self())
+		o.Members.Heard(roster.FromItself, n.Members.Self())
+		n.Members.Heard(roster.FromItself, o.Members.Self())
 	}
-	d.nodes[n.id], d.order = n, append(d.order, n)
+	d.nodes[n.ID], d.order = n, append(d.order, n)
 	d.carry()
 	d.copyFor(n)
 	d.measure(func() { d.advance(n, roster.Active) })
@@ -188,20 +188,20 @@ func (d *desk) call() {
 func (d *desk) make(c *waitingCall) {
 	hash := d.namespace.Hasher.Hash(c.key)
 	slot := ring.SlotOf(hash)
-	h := d.order[len(d.order)-1].members.View().Owner(slot)
+	h := d.order[len(d.order)-1].Members.View().Owner(slot)
 	n := d.nodes[h.ID]
 	c.at = make(server.LocalCall, 1)
-	ref, deadline := cache.Ref{Hash: hash, Cache: d.namespace.Number, Key: c.key}, n.clock.Uptime()+time.Hour
+	ref, deadline := cache.Ref{Hash: hash, Cache: d.namespace.Number, Key: c.key}, n.Clock.Uptime()+time.Hour
 	if c.write {
-		n.slots.Write(slots.Caller{Waiter: c.at}, protocol.WriteCall{Ref: ref, Value: make([]byte, 200), Deadline: deadline}, n.clock.Uptime())
+		n.Slots.Write(slots.Caller{Waiter: c.at}, protocol.WriteCall{Ref: ref, Value: make([]byte, 200), Deadline: deadline}, n.Clock.Uptime())
 	} else {
-		n.slots.Get(slots.Caller{Waiter: c.at}, protocol.Get{From: n.id, Ref: ref, Deadline: deadline}, n.clock.Uptime())
+		n.Slots.Get(slots.Caller{Waiter: c.at}, protocol.Get{From: n.ID, Ref: ref, Deadline: deadline}, n.Clock.Uptime())
 	}
 }
 
 // advance moves a node on to a state. It has no gossip to spread that.
 func (d *desk) advance(n *Node, to roster.State) {
-	n.members.Update(func(r *roster.Roster, _ time.Duration) { r.Advance(to) })
+	n.Members.Update(func(r *roster.Roster, _ time.Duration) { r.Advance(to) })
 }
 
 // leave lets the node that came last leave.
@@ -210,14 +210,14 @@ func (d *desk) leave() {
 	n := d.order[len(d.order)-1]
 	d.copyWithout(n)
 	d.measure(func() { d.advance(n, roster.Leaving) })
-	if held := n.slots.Held(); held > 0 {
+	if held := n.Slots.Held(); held > 0 {
 		d.t.Fatalf("%d slots are not handed over", held)
 	}
 	d.advance(n, roster.Left)
 	d.order = d.order[:len(d.order)-1]
-	delete(d.nodes, n.id)
+	delete(d.nodes, n.ID)
 	for _, o := range d.order {
-		o.members.Update(func(r *roster.Roster, now time.Duration) { r.Ended(now, n.id, "goodbye") })
+		o.Members.Update(func(r *roster.Roster, now time.Duration) { r.Ended(now, n.ID, "goodbye") })
 	}
 	d.carry()
 	d.close(n)
@@ -225,10 +225,10 @@ func (d *desk) leave() {
 }
 
 func (d *desk) close(n *Node) {
-	if n.tasks.Context().Err() == nil {
-		n.tasks.Stop()
-		n.tasks.Wait()
-		n.store.Close()
+	if n.Tasks.Context().Err() == nil {
+		n.Tasks.Stop()
+		n.Tasks.Wait()
+		n.Store.Close()
 		n.events.close()
 	}
 }
@@ -241,12 +241,12 @@ func (d *desk) carry() {
 		some := false
 		d.call()
 		for _, n := range d.nodes {
-			for to, l := range n.peers.All() {
+			for to, l := range n.Peers.All() {
 				b, _ = l.Take(b)
 				if len(b) > 0 && d.nodes[to] != nil {
 					some = true
 					d.bytes += len(b)
-					d.use(func() { d.nodes[to].server.OnBatch(n.id, nil, b) })
+					d.use(func() { d.nodes[to].Server.OnBatch(n.ID, nil, b) })
 					d.call()
 				}
 			}
@@ -264,7 +264,7 @@ func (d *desk) carry() {
 		time.Sleep(time.Millisecond) // until a message is sent again
 		d.used += time.Millisecond
 		for _, n := range d.nodes {
-			d.use(func() { n.slots.Tick(n.clock.Uptime()) })
+			d.use(func() { n.Slots.Tick(n.Clock.Uptime()) })
 		}
 	}
 }
@@ -274,8 +274,8 @@ func (d *desk) settled() {
 	d.t.Helper()
 	served, dropped := 0, uint64(0)
 	for _, n := range d.order {
-		served += n.slots.Served()
-		dropped += n.peers.Dropped() + n.peers.Malformed()
+		served += n.Slots.Served()
+		dropped += n.Peers.Dropped() + n.Peers.Malformed()
 	}
 	if served != cache.Slots || dropped > 0 {
 		d.t.Fatalf("%d slots of %d are served, %d messages were dropped", served, cache.Slots, dropped)
@@ -287,37 +287,37 @@ func (d *desk) put(key string) {
 	d.keys = append(d.keys, key)
 	hash := d.namespace.Hasher.Hash(key)
 	slot := ring.SlotOf(hash)
-	h := d.order[0].members.View().Owner(slot)
+	h := d.order[0].Members.View().Owner(slot)
 	n := d.nodes[h.ID]
-	n.slots.Write(slots.Caller{}, protocol.WriteCall{
-		Ref: cache.Ref{Hash: hash, Cache: d.namespace.Number, Key: key}, Value: make([]byte, 200), Deadline: n.clock.Uptime() + time.Hour,
-	}, n.clock.Uptime())
+	n.Slots.Write(slots.Caller{}, protocol.WriteCall{
+		Ref: cache.Ref{Hash: hash, Cache: d.namespace.Number, Key: key}, Value: make([]byte, 200), Deadline: n.Clock.Uptime() + time.Hour,
+	}, n.Clock.Uptime())
 	d.carry()
 }
 
 // copyFor copies ahead what a node needs to join.
 func (d *desk) copyFor(n *Node) {
-	v := d.order[0].members.View()
-	next := n.cfg.Env.Rings.InZones(append([]string{n.cfg.Name}, v.Ring.Names()...), nil, n.cfg.Backups)
+	v := d.order[0].Members.View()
+	next := n.Config.Env.Rings.InZones(append([]string{n.Config.Name}, v.Ring.Names()...), nil, n.Config.Backups)
 	d.copyTo(v, next)
 }
 
 // copyWithout copies ahead what others need when a node leaves.
 func (d *desk) copyWithout(n *Node) {
-	v := n.members.View()
+	v := n.Members.View()
 	var names []string
 	for _, o := range d.order {
 		if o != n {
-			names = append(names, o.cfg.Name)
+			names = append(names, o.Config.Name)
 		}
 	}
-	d.copyTo(v, n.cfg.Env.Rings.InZones(names, nil, v.Backups))
+	d.copyTo(v, n.Config.Env.Rings.InZones(names, nil, v.Backups))
 }
 
 func (d *desk) copyTo(v *members.View, next *ring.Ring) {
 	byName := make(map[string]*Node)
 	for _, n := range d.order {
-		byName[n.cfg.Name] = n
+		byName[n.Config.Name] = n
 	}
 	for slot := range cache.Slots {
 		h := v.Owner(slot)
@@ -327,8 +327,8 @@ func (d *desk) copyTo(v *members.View, next *ring.Ring) {
 		for _, i := range next.Holders(slot) {
 			to := byName[next.Names()[i]]
 			held := false
-			to.slots.Look(slot, func(s *protocol.Slot) { held = s.Holds() })
-			if to.id != h.ID && !held {
+			to.Slots.Look(slot, func(s *protocol.Slot) { held = s.Holds() })
+			if to.ID != h.ID && !held {
 				d.copySlot(slot, d.nodes[h.ID], to)
 			}
 		}
@@ -338,13 +338,13 @@ func (d *desk) copyTo(v *members.View, next *ring.Ring) {
 func (d *desk) copySlot(slot int, from, to *Node) {
 	d.t.Helper()
 	ask := codec.Copy{Slots: []int{slot}}
-	reply, err := from.contents.OnCopy(nil, to.id, codec.Append(nil, ask))
+	reply, err := from.Contents.OnCopy(nil, to.ID, codec.Append(nil, ask))
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	piece, err := codec.DecodeCopyPiece(reply, ask, to.caches)
+	piece, err := codec.DecodeCopyPiece(reply, ask, to.Caches)
 	if err != nil || piece.Done != 1 {
 		d.t.Fatalf("%d of 1 slot is copied: %v", piece.Done, err)
 	}
-	to.slots.Look(slot, func(s *protocol.Slot) { s.Staged(piece.Items, to.clock.Uptime()) })
+	to.Slots.Look(slot, func(s *protocol.Slot) { s.Staged(piece.Items, to.Clock.Uptime()) })
 }

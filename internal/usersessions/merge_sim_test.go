@@ -330,7 +330,7 @@ var cacheStories = map[string]mergeStory{
 		p.cut()
 		p.fill(here, "bob", tagOf("bob"))
 		p.must(store.EndOthers(p.ctx, "ada"))
-		parts := node.Of(p.nodes[0].Node).Parts()
+		parts := node.Of(p.nodes[0].Node)
 		for tag := range uint64(ends.Room) { // as if it had ended the sessions of so many users, whose listings would take long
 			version, _ := parts.Clock.Next(0)
 			parts.Ends.Note(ends.Record{Scope: ends.Scope{Tag: tag}, Version: version})

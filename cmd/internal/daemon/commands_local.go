@@ -55,7 +55,7 @@ func removeLocal(ctx context.Context, n *node.Node, kind listing.Kind, keys, tag
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.Gate.Timeout(ctx))
 	defer cancel()
-	counts := n.Parts().Caches.GetOrUnlisted(kind.Cache).Counts
+	counts := n.Caches.GetOrUnlisted(kind.Cache).Counts
 	removal := n.Journal.Removal(kind.Cache, counts, keys, tags, len(keys)+len(tags) == 0)
 	if len(keys) > 0 && kind.Shape != "" { // during a deploy, other replicas may give the row another text
 		removal = removal.WithShape(kind.Shape)

@@ -213,7 +213,7 @@ func (p *process) announce(w io.Writer) error {
 
 // wait returns when the process must end.
 func (p *process) wait(stop context.Context, cfg config, hangUps <-chan os.Signal) {
-	tick := node.Of(p.node).Parts().Tasks.Beat.NewTicker(secretInterval)
+	tick := node.Of(p.node).Tasks.Beat.NewTicker(secretInterval)
 	defer tick.Stop()
 	container := memlimit.OfContainer()
 	for {

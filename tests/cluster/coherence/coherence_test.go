@@ -149,7 +149,7 @@ func (w *workload) watchPauses(done <-chan struct{}) (pauses []harness.Span) {
 		begun := w.history.Now()
 		w.mu.RLock()
 		for _, n := range w.all {
-			count, isBehind := node.Of(n).Parts().Authority.Stops()
+			count, isBehind := node.Of(n).Authority.Stops()
 			if count > caughtUp[n] {
 				pauses = append(pauses, harness.Span{From: previous - shortest, To: w.history.Now()})
 			}

@@ -25,7 +25,7 @@ func TestSimReturnFromAPartitionDelaysHandoffs(t *testing.T) {
 		returning, rest := nodes[0], nodes[1:]
 		s.Isolate(returning)
 		s.Apart(rest)
-		peers := node.Of(returning).Parts().Peers
+		peers := node.Of(returning).Peers
 		before := peers.Messages(protocol.Take)
 		replaced := harness.TableReplaced(returning.Node)
 		s.Net.Heal()
@@ -53,10 +53,10 @@ func TestSimRefusalEndsPatienceOnlyAfterARelaySearch(t *testing.T) {
 		nodes := s.Cluster(smallCrowd)
 		s.Settled()
 		paused, seeker, relays := nodes[0], nodes[1], nodes[2:]
-		requests := func() int { return int(node.Of(seeker).Parts().Peers.Requests(codec.KindRelay)) }
-		id := node.Of(paused).Parts().ID
+		requests := func() int { return int(node.Of(seeker).Peers.Requests(codec.KindRelay)) }
+		id := node.Of(paused).ID
 		isAwaited := func() bool {
-			return members.Query(node.Of(seeker).Parts().Members, func(r *roster.Roster) bool { return r.Losses.IsAwaited(id) })
+			return members.Query(node.Of(seeker).Members, func(r *roster.Roster) bool { return r.Losses.IsAwaited(id) })
 		}
 		paused.Freeze()
 		defer paused.Thaw()
@@ -84,7 +84,7 @@ func TestSimRefusalRespectsAWaitThatHasJustBegun(t *testing.T) {
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(smallCrowd)
 		s.Settled()
-		seeker := node.Of(nodes[0]).Parts()
+		seeker := node.Of(nodes[0])
 		const id = protocol.Member(42)
 		closedPort := s.Host().Addr() + harness.SimPort
 		seeker.Members.Update(func(r *roster.Roster, now time.Duration) {

@@ -24,7 +24,7 @@ func TestSimFencedReadAwaitsNoWrite(t *testing.T) {
 		s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[2:]), simnet.BlackHole)
 		s.Net.SetLink(owner.Host.Name(), reader.Host.Name(), simnet.Link{Latency: 30 * time.Millisecond})
 		s.Net.SetLink(reader.Host.Name(), owner.Host.Name(), simnet.Link{Latency: 30 * time.Millisecond})
-		authority := node.Of(reader).Parts().Authority
+		authority := node.Of(reader).Authority
 		for begin := time.Now(); !authority.FencedOff(); time.Sleep(time.Millisecond) {
 			if time.Since(begin) > 5*time.Second {
 				s.T.Fatal("the reader has kept its quorum")

@@ -84,10 +84,10 @@ func (h slowHandoff) run(s *harness.Simulation) {
 		joiner := s.StartOn(s.Host(), "joiner", s.Addrs(), nil)
 		s.Use(joiner)
 		time.Sleep(500 * time.Millisecond) // it has copied a small part by then
-		node.Of(joiner.Node).Parts().Steps.Advance(roster.Active)
+		node.Of(joiner.Node).Steps.Advance(roster.Active)
 	}
 	for _, n := range nodes[min(h.to, h.from):] {
-		node.Of(n.Node).Parts().Steps.Advance(roster.Leaving)
+		node.Of(n.Node).Steps.Advance(roster.Leaving)
 		load.Go(func() { s.Leave(n) })
 	}
 	begin := time.Now()
@@ -157,7 +157,7 @@ func listingsAfterHang(t *testing.T, h hangWithData) {
 		}
 		for i, n := range nodes {
 			s.Net.SetUplink(n.Host.Name(), simnet.Uplink{Bandwidth: 25e6 / 8, Queue: 20 * time.Millisecond})
-			parts := node.Of(n.Node).Parts()
+			parts := node.Of(n.Node)
 			for key := i; key < copiedValues && h.backups > 1; key += len(nodes) { // as if each had evicted other values
 				parts.Store.Drop(parts.Caches.Get("data").Ref(fmt.Sprint(key)), cache.OwnedOnly)
 			}
@@ -222,7 +222,7 @@ func TestSimListingFindsKeysThatMove(t *testing.T) {
 		harness.WaitActive(s.T, client.Node)
 		s.MoveAway(nodes[1], 20*time.Millisecond)
 		s.Net.SetLink(client.Host.Name(), nodes[1].Host.Name(), simnet.Link{Latency: 150 * time.Millisecond})
-		node.Of(nodes[1].Node).Parts().Steps.Advance(roster.Leaving)
+		node.Of(nodes[1].Node).Steps.Advance(roster.Leaving)
 		offerCalls(20, 0, time.Second, func(int) error {
 			keys, next, err := client.C.KeysPage(s.T.Context(), 0, 2*movedKeys)
 			if err == nil && next == 0 && len(keys) != movedKeys {
@@ -245,7 +245,7 @@ func TestSimNodeThatHasLeftAnswersNothing(t *testing.T) {
 				time.Sleep(2 * time.Second) // all members count towards the quorum by then
 				s.Isolate(nodes[0])
 				defer s.Kill(nodes[0])
-				parts := node.Of(nodes[0].Node).Parts()
+				parts := node.Of(nodes[0].Node)
 				parts.Steps.Advance(state)
 				time.Sleep(3 * timing.Default)
 				if err = errors.Join(err, nodes[1].C.Set(ctx, key, []byte("new"))); err != nil {

@@ -116,7 +116,7 @@ func countSent(nodes []*harness.SimNode) (messages, relays uint64) {
 			continue
 		}
 		counted[n] = true
-		peers := node.Of(n).Parts().Peers
+		peers := node.Of(n).Peers
 		for kind := range protocol.Kinds {
 			messages += peers.Messages(kind)
 		}

@@ -11,7 +11,7 @@ import (
 
 // Drift moves the clock of a node's host in steps that the node follows, as if it had drifted. A jump forward would be ignored.
 func Drift(h *simnet.Host, n *cluster.Node, by time.Duration) {
-	clock := node.Of(n).Parts().Clock
+	clock := node.Of(n).Clock
 	for by != 0 {
 		step := min(by, 4*time.Second)
 		h.JumpClock(step)

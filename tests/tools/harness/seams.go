@@ -24,20 +24,20 @@ func Joined(n *cluster.Node) <-chan struct{} { return node.Of(n).Joined() }
 
 // TableReplaced is closed when a node gets its next table.
 func TableReplaced(n *cluster.Node) <-chan struct{} {
-	return node.Of(n).Parts().Members.View().Replaced
+	return node.Of(n).Members.View().Replaced
 }
 
-func slotsServed(n *cluster.Node) int { return node.Of(n).Parts().Slots.Served() }
+func slotsServed(n *cluster.Node) int { return node.Of(n).Slots.Served() }
 
 // tableOf returns the digest of a node's table, and the number of active members in it.
 func tableOf(n *cluster.Node) (digest uint64, active int) {
-	table := node.Of(n).Parts().Members.View().Table
+	table := node.Of(n).Members.View().Table
 	return table.Digest, len(table.Active)
 }
 
 // connectedPeers returns to how many members a node has a connection.
 func connectedPeers(n *cluster.Node) (count int) {
-	for _, peer := range node.Of(n).Parts().Peers.All() {
+	for _, peer := range node.Of(n).Peers.All() {
 		if peer.Connected() {
 			count++
 		}
@@ -52,9 +52,9 @@ func NodeOf[V any](c *cluster.Cache[V]) *cluster.Node {
 
 // KeyBackedUpBy returns a key of the cache "numbers" with that owner and that backup.
 func (s *Simulation) KeyBackedUpBy(owner, backup *SimNode) string {
-	v := node.Of(owner).Parts().Members.View()
+	v := node.Of(owner).Members.View()
 	for _, key := range s.OwnedBy(owner, "numbers", 50) {
-		if v.Table.Place(ring.SlotOf(ring.NewHasher("numbers").Hash(key)))[1] == node.Of(backup).Parts().ID {
+		if v.Table.Place(ring.SlotOf(ring.NewHasher("numbers").Hash(key)))[1] == node.Of(backup).ID {
 			return key
 		}
 	}

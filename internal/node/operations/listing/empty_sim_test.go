@@ -22,7 +22,7 @@ func listInParts(n *harness.SimNode, table uint64, size int) (all codec.KeysPiec
 	}
 	for part := range slices.Chunk(slots, size) {
 		x := codec.ListKeys{Cache: n.Keep.Name(), From: codec.SlotStart(part[0]), Count: 1000, Slots: part, Table: table}
-		p := node.Of(n).Parts().Server.ListKeys(x)
+		p := node.Of(n).Server.ListKeys(x)
 		all.Keys = append(all.Keys, p.Keys...)
 		all.Next, all.Stalled = p.Next, p.Stalled
 		if p.Stalled {
@@ -35,7 +35,7 @@ func listInParts(n *harness.SimNode, table uint64, size int) (all codec.KeysPiec
 // A request for many slots skips the empty ones. It must list the same keys as requests for few, and stall at the same slot.
 func compareParts(s *harness.Simulation, n *harness.SimNode, when string, otherTable uint64) (stalled bool) {
 	synctest.Wait()
-	table := node.Of(n).Parts().Members.View().Table.MembersDigest + otherTable
+	table := node.Of(n).Members.View().Table.MembersDigest + otherTable
 	want := listInParts(n, table, 16)
 	for _, size := range []int{cache.Slots / 4, cache.Slots} {
 		if got := listInParts(n, table, size); !reflect.DeepEqual(got, want) {
@@ -55,11 +55,11 @@ func TestSimSkippingEmptySlotsChangesNoAnswer(t *testing.T) {
 			s.T.Error("only another table must stall the listing")
 		}
 
-		before := node.Of(n).Parts().Members.View()
+		before := node.Of(n).Members.View()
 		s.Kill(nodes[2])
 		<-before.Replaced
 		for !compareParts(s, n, "before the takeover", 0) {
-			<-node.Of(n).Parts().Members.View().Replaced
+			<-node.Of(n).Members.View().Replaced
 		}
 		for compareParts(s, n, "during the takeover", 0) {
 			time.Sleep(10 * time.Millisecond)

@@ -46,14 +46,14 @@ func TestSimKeysBelowFence(t *testing.T) {
 		s.Fill(50)
 		n := nodes[0]
 		s.Isolate(n)
-		harness.Eventually(t, "it is fenced off", node.Of(n).Parts().Authority.FencedOff)
+		harness.Eventually(t, "it is fenced off", node.Of(n).Authority.FencedOff)
 		if keys, _, err := n.Keep.KeysPage(context.Background(), 0, 0); !errors.Is(err, failure.ErrFenced) {
 			t.Errorf("%d keys, error %v", len(keys), err)
 		}
 		// It does not answer other members either, not even for a slot that it still serves.
 		for slot := range cache.Slots {
-			x := codec.ListKeys{Cache: n.Keep.Name(), From: codec.SlotStart(slot), Count: 10, Slots: []int{slot}, Table: node.Of(n).Parts().Members.View().Table.MembersDigest}
-			if p := node.Of(n).Parts().Server.ListKeys(x); !p.Stalled || p.Next != x.From || len(p.Keys) > 0 {
+			x := codec.ListKeys{Cache: n.Keep.Name(), From: codec.SlotStart(slot), Count: 10, Slots: []int{slot}, Table: node.Of(n).Members.View().Table.MembersDigest}
+			if p := node.Of(n).Server.ListKeys(x); !p.Stalled || p.Next != x.From || len(p.Keys) > 0 {
 				t.Fatalf("slot %d: %+v", slot, p)
 			}
 		}

@@ -47,7 +47,7 @@ func TestLoaderReturnsTheErrorOfAHungOne(t *testing.T) {
 func testLoaderReturnsTheErrorOfAHungOne(t *harness.Bubble) {
 	runs := 0
 	nodes := harness.StartNodes(t, 1, nil)
-	hung := node.Of(nodes[0]).Parts().Config.Errors.NewLoad(loading.ErrHung.Error())
+	hung := node.Of(nodes[0]).Config.Errors.NewLoad(loading.ErrHung.Error())
 	c := harness.OpenEach(t, nodes, "outer", cluster.Options[int]{Load: func(context.Context, string) (int, error) {
 		runs++
 		time.Sleep(time.Second)

@@ -72,8 +72,8 @@ func testEarlyFailuresAreCounted(t *harness.Bubble) {
 			t.Errorf("%s: %v, and the stats are %+v, want %+v", name, err, handle.Stats(), c.want)
 		}
 	}
-	for i := 0; len(node.Of(n).Parts().Caches.All()) < registry.Unlisted; i++ {
-		if _, err := node.Of(n).Parts().Caches.Add(fmt.Append(nil, "c", i)); err != nil {
+	for i := 0; len(node.Of(n).Caches.All()) < registry.Unlisted; i++ {
+		if _, err := node.Of(n).Caches.Add(fmt.Append(nil, "c", i)); err != nil {
 			t.Fatal(err)
 		}
 	}

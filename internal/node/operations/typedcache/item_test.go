@@ -26,8 +26,8 @@ func testUpdateOfAnEvictedValue(t *harness.Bubble) {
 	if _, err := caches[0].Get(ctx, key); err != nil {
 		t.Fatal(err)
 	}
-	ns := node.Of(nodes[1]).Parts().Caches.Get("c")
-	if !node.Of(nodes[1]).Parts().Store.Drop(cache.Ref{Hash: ns.Hasher.Hash(key), Cache: ns.Number, Key: key}, cache.OwnedOnly) {
+	ns := node.Of(nodes[1]).Caches.Get("c")
+	if !node.Of(nodes[1]).Store.Drop(cache.Ref{Hash: ns.Hasher.Hash(key), Cache: ns.Number, Key: key}, cache.OwnedOnly) {
 		t.Fatal("the owner has no such entry")
 	}
 	begin := time.Now()

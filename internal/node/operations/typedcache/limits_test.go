@@ -197,7 +197,7 @@ func TestLongTags(t *testing.T) {
 			t.Errorf("Set returns %.200v", err)
 		}
 
-		parts := node.Of(harness.NodeOf(c)).Parts()
+		parts := node.Of(harness.NodeOf(c))
 		ns := parts.Caches.Get("c")
 		if _, err := parts.Store.Put(ns.Ref("old"), cache.Entry{Version: 1, Value: []byte("v"), Tags: []uint64{ns.Tag(tooLong)}}); err != nil {
 			t.Fatal(err)

@@ -12,5 +12,5 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 func register[V any](c *cluster.Cache[V]) (*registry.Namespace, error) {
-	return node.Of(harness.NodeOf(c)).Parts().Caches.Add([]byte(c.Name()))
+	return node.Of(harness.NodeOf(c)).Caches.Add([]byte(c.Name()))
 }

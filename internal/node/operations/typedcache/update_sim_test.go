@@ -98,7 +98,7 @@ func TestSimUpdateAfterALostPermit(t *testing.T) {
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		_, caches, key := s.Numbers()
 		ns, _ := register(caches[0])
-		node.Of(harness.NodeOf(caches[0])).Parts().Permits.AwaitPermit(context.Background(), ns, ns.Hasher.Hash(key)) // and never gives it back
+		node.Of(harness.NodeOf(caches[0])).Permits.AwaitPermit(context.Background(), ns, ns.Hasher.Hash(key)) // and never gives it back
 		r := runRace(s.T, caches, key, 2, 2*tasks.PermitFor)
 		if (r.longest-tasks.PermitFor).Abs() > 50*time.Millisecond || slices.Min(r.wins) < 10 {
 			s.Errorf("the nodes won %v, and a call took %v", r.wins, r.longest)

@@ -36,7 +36,7 @@ func TestWaitRefusals(t *testing.T) {
 				t.Errorf("a long key: %v", err)
 			}
 		}
-		parts := node.Of(n).Parts()
+		parts := node.Of(n)
 		crowded, err := parts.Caches.Add([]byte("crowded"))
 		if err != nil {
 			t.Fatal(err)
@@ -78,9 +78,9 @@ func TestSimWaitAtFullOwner(t *testing.T) {
 	slow.Test(t)
 	harness.Simulate(t, 6, simnet.LAN(), func(s *harness.Simulation) {
 		t, nodes := s.T, s.Cluster(2)
-		c, conn := nodes[0].C, node.Of(nodes[0]).Parts().Peers.Get(node.Of(nodes[1]).Parts().ID).Conn()
+		c, conn := nodes[0].C, node.Of(nodes[0]).Peers.Get(node.Of(nodes[1]).ID).Conn()
 		key := "0"
-		for i := 1; node.Of(nodes[0]).Parts().Members.View().Owner(ring.SlotOf(node.Behind(c).Core().Namespace().Hasher.Hash(key))).Peer == nil; i++ {
+		for i := 1; node.Of(nodes[0]).Members.View().Owner(ring.SlotOf(node.Behind(c).Core().Namespace().Hasher.Hash(key))).Peer == nil; i++ {
 			key = fmt.Sprint(i)
 		}
 		for id := range uint64(server.MaxParkedWaits + 1) {
