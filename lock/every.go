@@ -39,7 +39,7 @@ func (l *Locker) Every(ctx context.Context, name string, period time.Duration, r
 	case ctx.Err() != nil:
 		return fmt.Errorf("lock: %w", ctx.Err())
 	}
-	running := node.Of(l.node).Parts().Tasks.Context()
+	running := node.Of(l.node).Tasks.Context()
 	if running.Err() != nil {
 		return fmt.Errorf("lock: %w", cluster.ErrClosed)
 	}
