@@ -191,7 +191,7 @@ func TestImportSaysWhatIsMissing(t *testing.T) {
 	runTool(t, 1, []string{"import", "-join", p.gossip, "redis://:wrong@" + old}, "WRONGPASS")
 	runTool(t, 1, append(args, "-db", "20"), "no such database")
 	runTool(t, 3, append(args, "-db", "2"), "no keys to copy")
-	runTool(t, 2, append(args, "-dryrun"), "the nearest is -dry-run")
+	runTool(t, 2, append(args, "-dryrun"), "a flag is unknown")
 	runTool(t, 2, append(args, "-db", "one"), "want numbers")
 	runTool(t, 2, append(args, "-tls-ca", "ca.pem"), "rediss://")
 }

@@ -135,7 +135,7 @@ func TestCommandsWithWrongArguments(t *testing.T) {
 		"got 1 arguments: want CACHE KEY": {"get", "c"},
 		"got 2 arguments: want CACHE":     {"clear", "c", "d", "-y"},
 		"an argument is empty":            {"delete", "c", "a", ""},
-		"the nearest is -ttl":             {"set", "c", "k", "v", "-tll", "1s"},
+		"a flag is unknown":               {"set", "c", "k", "v", "-tll", "1s"},
 		"-- ends them":                    {"get", "c", "-secretkey"},
 		"want a duration":                 {"set", "c", "k", "v", "-ttl", "60"},
 	} {

@@ -54,9 +54,9 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	case errors.Is(err, flag.ErrHelp):
 		return config{}, err
 	case err != nil:
-		return config{}, prog.unknownFlag(err, options)
-	case fs.NArg() > 0:
-		return config{}, prog.strayArgument(fs.Arg(0), len(args)-fs.NArg()+1)
+		return config{}, flagError(err)
+	case fs.NArg() > 0: // it may be a password, so the error does not repeat it
+		return config{}, fmt.Errorf("argument %d is not a flag: -h lists the flags, and the commands that may come before them", len(args)-fs.NArg()+1)
 	case *version:
 		return config{}, errVersion
 	}

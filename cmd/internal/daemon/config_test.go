@@ -87,7 +87,7 @@ func TestBadFlags(t *testing.T) {
 		want []string
 	}{
 		{[]string{"-x"}, nil, []string{"-x", "-h lists the flags"}},
-		{[]string{"extra"}, nil, []string{`"extra"`}},
+		{[]string{"extra"}, nil, []string{"argument 1 is not a flag"}},
 		{[]string{"-bind"}, nil, []string{"-bind"}},
 		{[]string{"-bind", "127.0.0.1"}, nil, []string{`-bind "127.0.0.1"`, "want host:port"}},
 		{[]string{"-bind", "127.0.0.1:65536"}, nil, []string{`-bind "127.0.0.1:65536"`, "want host:port"}},

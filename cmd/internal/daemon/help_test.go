@@ -15,8 +15,8 @@ func TestHelpAndVersionAreCommands(t *testing.T) {
 		runs(t, exitOK, want, env, strings.Fields(command)...)
 	}
 	runs(t, exitOK, "peercache health", env, "help")
-	runs(t, exitUsage, "the nearest command is status", env, "stauts")
-	runs(t, exitUsage, "the command comes before its flags", env, "-http", "9100", "health")
+	runs(t, exitUsage, "argument 1 is not a flag", env, "stauts")
+	runs(t, exitUsage, "argument 3 is not a flag", env, "-http", "9100", "health")
 }
 
 // make dist names the release in this way.
@@ -39,24 +39,10 @@ func TestPortAlone(t *testing.T) {
 	}
 }
 
-func TestFlagsOfRedisGetAHint(t *testing.T) {
+func TestFlagOfRedisDoesNotShowItsPassword(t *testing.T) {
 	const password = "Xq7hunter2"
-	for args, want := range map[string]string{
-		"--requirepass " + password:      passwordVariable,
-		"--requirepass=" + password:      passwordVariable,
-		"--maxmemory 1gb":                "use -memory",
-		"--maxmemory-policy allkeys-lru": "evicts",
-		"--port 6379":                    "use -redis",
-		"--bind 0.0.0.0":                 "Redis clients connect at -redis",
-		"--unixsocket /x.sock":           "-redis unix:",
-		"--appendonly yes":               "-data-dir",
-		"--replicaof a 6379":             "-join",
-		"--tls-cert-file c":              "-redis-tls-cert",
-		"--maxclients 100":               "open files",
-		"/etc/redis/redis.conf":          "no configuration file",
-		"redis-server --port 6379":       "leave out redis-server",
-	} {
-		if out := runs(t, exitUsage, want, variables(), strings.Fields(args)...); strings.Contains(out, password) {
+	for _, args := range []string{"--requirepass " + password, "--requirepass=" + password, "redis-server --requirepass " + password} {
+		if out := runs(t, exitUsage, "-h lists the flags", variables(), strings.Fields(args)...); strings.Contains(out, password) {
 			t.Errorf("the error has the password: %s", out)
 		}
 	}

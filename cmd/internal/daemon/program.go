@@ -12,7 +12,7 @@
 //   - run.go starts and ends it with its node, and leave.go has the signals and the leave.
 //   - options.go lists the flags, and config.go reads them with package settings.
 //   - slips.go warns of settings that are probably mistyped.
-//   - help.go has the version, and the hints for wrong arguments.
+//   - help.go has the commands help and version.
 //   - watch.go and health.go are the commands status and health, and local.go finds their node.
 //   - supervisor.go outlasts a closed terminal, notifies systemd, and ends the process with its parent.
 //   - files.go divides the limit of open files.

@@ -34,14 +34,6 @@ type redisConfig struct {
 func (c *config) withSidecarOptions(common []settings.Option) []settings.Option {
 	web := &common[slices.IndexFunc(common, func(o settings.Option) bool { return o.Flag == "http" })]
 	web.Help, web.Set = web.Help+"; off for none", orOff(web.Set)
-	bind := &common[slices.IndexFunc(common, func(o settings.Option) bool { return o.Flag == "bind" })]
-	setBind := bind.Set
-	bind.Set = func(v string) error {
-		if err := setBind(v); err != nil { // redis-server has a flag of this name
-			return fmt.Errorf("%w; it is for other nodes, and Redis clients connect at -redis", err)
-		}
-		return nil
-	}
 	r := &c.redis
 	return append([]settings.Option{
 		settings.New("redis", "", "where Redis clients connect: host:port, a port on loopback, or unix:PATH; any other address than loopback or a Unix socket needs a password", orOff(r.setAddr)),

@@ -19,8 +19,6 @@ func TestUnknownVariables(t *testing.T) {
 		"PEER_CACHE_JOIN=" + value:          "PEERCACHE_JOIN",
 		"\uFEFFPEERCACHE_NAME=" + value:     "PEERCACHE_NAME",
 		"PEERCACHE_SECRET " + value + "=x":  "PEERCACHE_SECRET",
-		"PEERCACHE_HTTP_PORT=8080":          "PEERCACHE_HTTP",
-		"PEERCACHE_TOKEN=" + value:          "PEERCACHE_HTTP_TOKEN",
 		"PEERCACHE_MEMORY=1g":               "",
 		"PEERCACHE_HTTP_TOKEN=" + value:     "",
 		"PEERCACHE_EMPTY=":                  "",

@@ -71,8 +71,7 @@ func TestDoubtfulSettingsNameTheCause(t *testing.T) {
 		"-leave-timeout 9999999w": "over 292 years",
 		"-fence true":             "want a number from 0",
 		"-sampler maybe":          "on or off",
-		"-memroy 1g":              "the nearest is -memory",
-		"-near_ttl 1s":            "the nearest is -near-ttl",
+		"-memroy 1g":              "not defined: -memroy",
 	} {
 		if _, err := DemoNode.parseConfig(strings.Fields(args), variables()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", args, err, want)

@@ -8,8 +8,8 @@ import (
 	"github.com/peercache/peercache/internal/config/typed"
 )
 
-// MaxTypo is how many edits count as a typo. Two swapped letters are two.
-const MaxTypo = 2
+// maxTypo is how many edits count as a typo. Two swapped letters are two.
+const maxTypo = 2
 
 // These warnings are about the setting that the attribute "setting" names.
 const (
@@ -48,12 +48,13 @@ func WarnOfVariables(warn Warner, environ []string, env func(string) string, opt
 		}
 		shown := variableName.FindString(name)
 		upper := strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToUpper(shown))
-		switch best, edits := Nearest(upper, known); {
+		best := slices.MinFunc(known, func(a, b string) int { return distance(upper, a) - distance(upper, b) })
+		switch {
 		case name == Removed.Variable():
 			warn("a variable is ignored, because it "+Removed.Help, "variable", name)
 		case shown != name && strings.HasPrefix(upper, Prefix):
 			warn("a variable is ignored, because its name has blanks or other stray characters", "variable", shown, "nearest", best)
-		case edits <= MaxTypo || strings.HasPrefix(upper, Prefix) && areRelated(upper, best):
+		case distance(upper, best) <= maxTypo:
 			warn("an unknown variable is ignored", "variable", shown, "nearest", best)
 		case strings.HasPrefix(upper, Prefix):
 			warn("an unknown variable is ignored", "variable", shown)
@@ -80,23 +81,6 @@ func WarnOfName(warn Warner, setting, name string) {
 	} else if unexpanded.MatchString(name) {
 		warn("a name has a variable that was not expanded", "setting", setting)
 	}
-}
-
-// Nearest returns the known name with the least edit distance to a name, and that distance. If that is
-// more than a typo, it prefers a name that is a part of the other, as MEMORY is of MAX_MEMORY.
-func Nearest(name string, known []string) (best string, edits int) {
-	byDistance := func(a, b string) int { return distance(name, a) - distance(name, b) }
-	best = slices.MinFunc(known, byDistance)
-	related := slices.DeleteFunc(slices.Clone(known), func(k string) bool { return !areRelated(name, k) })
-	if distance(name, best) > MaxTypo && len(related) > 0 {
-		best = slices.MinFunc(related, byDistance)
-	}
-	return best, distance(name, best)
-}
-
-func areRelated(a, b string) bool {
-	a, b = strings.TrimPrefix(a, Prefix), strings.TrimPrefix(b, Prefix)
-	return strings.Contains(a, b) || strings.Contains(b, a)
 }
 
 // distance is the Levenshtein distance: how many bytes must be added, removed or replaced.
