@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"slices"
@@ -47,22 +46,14 @@ func (c *copyConfig) options() []settings.Option {
 
 // addFlags adds the other flags.
 func (c *copyConfig) addFlags(fs *flag.FlagSet) {
-	fs.Func("prefix", "", func(v string) error {
+	fs.Func("prefix", "copy only the keys that begin with this text; repeat the flag for more", func(v string) error {
 		c.Prefixes = append(c.Prefixes, strings.TrimSuffix(v, "*")) // as in a pattern
 		return nil
 	})
-	fs.BoolVar(&c.DryRun, "dry-run", false, "")
-	fs.BoolVar(&c.Merge, "merge", false, "")
-	fs.BoolVar(&c.Overwrite, "overwrite", false, "")
-	fs.BoolVar(&c.insecure, "tls-insecure", false, "")
-}
-
-func printCopyFlags(w io.Writer) {
-	fmt.Fprint(w, "  -tls-insecure\t\taccept any certificate; whoever intercepts the connection gets the password and the keys\n",
-		"  -prefix\t\tcopy only the keys that begin with this text; repeat the flag for more\n",
-		"  -dry-run\t\tcount what would be copied, and write nothing\n",
-		"  -merge\t\tcopy although the target has keys; these stay as they are\n",
-		"  -overwrite\t\tlike -merge, but replace the keys that both have\n")
+	fs.BoolVar(&c.DryRun, "dry-run", false, "count what would be copied, and write nothing")
+	fs.BoolVar(&c.Merge, "merge", false, "copy although the target has keys; these stay as they are")
+	fs.BoolVar(&c.Overwrite, "overwrite", false, "like -merge, but replace the keys that both have")
+	fs.BoolVar(&c.insecure, "tls-insecure", false, "accept any certificate; whoever intercepts the connection gets the password and the keys")
 }
 
 func (c *copyConfig) setServerName(v string) error {
