@@ -3,10 +3,8 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"io/fs"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -72,10 +70,6 @@ func assignments(text string) map[string]string {
 func isNode(ctx context.Context, at string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_, body, err := fetch(ctx, &http.Client{Transport: new(http.Transport)}, at, "/readyz", "")
-	var said struct{ Status, Code string }
-	if err != nil || json.Unmarshal(body, &said) != nil {
-		return false
-	}
-	return said.Status == "ready" || said.Code == "not_ready"
+	err := checkHealth(ctx, at)
+	return err == nil || errors.Is(err, errNotReady)
 }

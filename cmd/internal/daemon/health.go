@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,18 +24,20 @@ func (prog Program) runHealth(ctx context.Context, args []string, env func(strin
 	return exitOK
 }
 
+var errNotReady = errors.New("not ready")
+
 func checkHealth(ctx context.Context, at string) error {
 	// The zero Transport uses no proxy, which a container may have for its other requests.
 	code, body, err := fetch(ctx, &http.Client{Transport: new(http.Transport)}, at, "/readyz", "")
 	if err != nil {
 		return err
 	}
-	var said struct{ Status, Error string }
+	var said struct{ Status, Code, Error string }
 	switch _ = json.Unmarshal(body, &said); { // what is no JSON leaves it empty
 	case code == http.StatusOK && said.Status == "ready":
 		return nil
-	case code == http.StatusServiceUnavailable && said.Error != "":
-		return fmt.Errorf("not ready: %s", said.Error)
+	case code == http.StatusServiceUnavailable && said.Code == "not_ready":
+		return fmt.Errorf("%w: %s", errNotReady, said.Error)
 	}
 	return fmt.Errorf("no node is at %s: /readyz was answered with the status %d and another text than a node's", settings.WithoutPassword(at), code)
 }

@@ -31,7 +31,7 @@ const (
 
 // refuser answers every command with startingReply, from a time on until it is stopped.
 type refuser struct {
-	listener net.Listener
+	listener deadlineListener
 	tls      *tls.Config // nil for none
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -40,10 +40,13 @@ type refuser struct {
 }
 
 // deadlineListener is a TCP or Unix listener.
-type deadlineListener interface{ SetDeadline(time.Time) error }
+type deadlineListener interface {
+	net.Listener
+	SetDeadline(time.Time) error
+}
 
 func newRefuser(l net.Listener, config *tls.Config) *refuser {
-	r := &refuser{listener: l}
+	r := &refuser{listener: l.(deadlineListener)}
 	if l.Addr().Network() != "unix" {
 		r.tls = config
 	}
@@ -53,9 +56,6 @@ func newRefuser(l net.Listener, config *tls.Config) *refuser {
 
 // after begins to refuse after a time, unless an earlier call does so before. Do not call it after stop.
 func (r *refuser) after(d time.Duration) {
-	if _, canStop := r.listener.(deadlineListener); !canStop {
-		return
-	}
 	r.running.Go(func() { // ends with stop
 		select {
 		case <-time.After(d):
@@ -67,14 +67,13 @@ func (r *refuser) after(d time.Duration) {
 
 // stop closes the refused connections, because their AUTH or SELECT has failed. The listener stays open.
 func (r *refuser) stop() {
-	l, canStop := r.listener.(deadlineListener)
-	if !canStop || r.ctx.Err() != nil {
+	if r.ctx.Err() != nil {
 		return
 	}
 	r.cancel()
-	_ = l.SetDeadline(time.Unix(1, 0)) // fails only for a closed listener, whose Accept has returned
+	_ = r.listener.SetDeadline(time.Unix(1, 0)) // fails only for a closed listener, whose Accept has returned
 	r.running.Wait()
-	_ = l.SetDeadline(time.Time{})
+	_ = r.listener.SetDeadline(time.Time{})
 }
 
 func (r *refuser) accept() {
