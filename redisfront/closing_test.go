@@ -103,8 +103,7 @@ func TestEachClosedConnectionHasOneReason(t *testing.T) {
 
 func TestClientThatStallsShowsWhileItLasts(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
-		var log harness.NodeLog
-		f := startVirtual(t, Options{Logger: log.Logger()})
+		f := startVirtual(t, Options{})
 		subscriber, idle, bulk := f.dialNamed(), f.dialInMemory(), f.dialInMemory()
 		subscriber.talk("SUBSCRIBE x => [subscribe x :1]")
 		idle.talk("SUBSCRIBE y => [subscribe y :1]")
@@ -128,9 +127,6 @@ func TestClientThatStallsShowsWhileItLasts(t *testing.T) {
 		synctest.Wait()
 		if got := f.Stats().Stalled; got != 0 {
 			t.Errorf("%d clients stall, although all read", got)
-		}
-		if log.Count("does not read its messages", "worker") != 1 || log.Count("does not read its replies") != 1 || log.Count("reads again") != 2 {
-			t.Errorf("the log is:\n%s", &log)
 		}
 		f.expectClosed()
 	})

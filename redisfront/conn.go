@@ -54,8 +54,6 @@ type conn struct {
 	name       atomic.Pointer[string]
 	subscribed atomic.Bool // it has or had a subscription
 	blamed     atomic.Bool // the reason for its end is counted
-
-	stallLogged bool // only the monitor uses it
 }
 
 func (s *Server) newConn(socket net.Conn, encrypt bool) *conn {

@@ -31,12 +31,7 @@ func (s *Server) startMonitor() {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	// Two goroutines, because a member that hangs delays the check of the patterns.
-	m.running.Go(func() {
-		s.repeat(ctx, func() {
-			s.closeForgotten()
-			s.logStalls()
-		})
-	})
+	m.running.Go(func() { s.repeat(ctx, s.closeForgotten) })
 	if len(s.patterns) > 0 {
 		m.running.Go(func() {
 			s.repeat(ctx, func() {
@@ -119,23 +114,4 @@ func (s *Server) stalls() []symptoms.Stall {
 		}
 	}
 	return slices.DeleteFunc(list, func(sum symptoms.Stall) bool { return sum.Count == 0 })
-}
-
-// logStalls logs when a client stops reading, and when it goes on.
-func (s *Server) logStalls() {
-	for _, c := range s.allConns() {
-		stalled := c.stalledFor() > 0
-		if stalled == c.stallLogged {
-			continue
-		}
-		c.stallLogged = stalled
-		switch {
-		case stalled && c.subscribed.Load():
-			s.log.Warn("redisfront: a subscriber does not read its messages", "client", c.label())
-		case stalled:
-			s.log.Warn("redisfront: a client does not read its replies", "client", c.label())
-		case c.outbox.Err() == nil:
-			s.log.Info("redisfront: a client reads again", "client", c.label())
-		}
-	}
 }
