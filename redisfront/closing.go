@@ -158,12 +158,7 @@ type closeCount struct {
 	total   uint64
 	client  string // the last one
 	at      time.Time
-	minutes [symptoms.Kept/time.Minute + 1]minuteCount // a ring
-}
-
-type minuteCount struct {
-	minute int64 // since 1970
-	count  int
+	earlier int // how many came before it, without a pause of symptoms.Kept
 }
 
 func (all *closings) note(reason closeReason, client string, now time.Time) {
@@ -171,13 +166,11 @@ func (all *closings) note(reason closeReason, client string, now time.Time) {
 	defer all.mu.Unlock()
 	c := &all.reasons[reason]
 	c.total++
-	c.client, c.at = client, now
-	minute := now.Unix() / 60
-	slot := &c.minutes[uint64(minute)%uint64(len(c.minutes))]
-	if slot.minute != minute {
-		*slot = minuteCount{minute: minute}
+	c.earlier++
+	if now.Sub(c.at) >= symptoms.Kept {
+		c.earlier = 0
 	}
-	slot.count++
+	c.client, c.at = client, now
 }
 
 func (all *closings) totals() map[string]uint64 {
@@ -194,21 +187,14 @@ func (all *closings) totals() map[string]uint64 {
 func (all *closings) recent(now time.Time) (list []symptoms.Closing) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	firstMinute := now.Add(-symptoms.Kept).Unix() / 60
 	for reason := range all.reasons {
 		c, texts := &all.reasons[reason], &closeTexts[reason]
 		if texts.title == "" || now.Sub(c.at) >= symptoms.Kept {
 			continue
 		}
-		count := 0
-		for _, slot := range c.minutes {
-			if slot.minute >= firstMinute {
-				count += slot.count
-			}
-		}
 		list = append(list, symptoms.Closing{
 			Reason: texts.name, Title: texts.title, Why: texts.why, Remedy: texts.remedy,
-			Client: c.client, Age: now.Sub(c.at), Earlier: max(count-1, 0),
+			Client: c.client, Age: now.Sub(c.at), Earlier: c.earlier,
 		})
 	}
 	return list

@@ -135,7 +135,7 @@ func TestClientThatStallsShowsWhileItLasts(t *testing.T) {
 func TestClosingsAreForgotten(t *testing.T) {
 	var all closings
 	start := time.Now()
-	for _, after := range []time.Duration{0, 10 * time.Minute, 20 * time.Minute} {
+	for _, after := range []time.Duration{-10 * time.Minute, 10 * time.Minute, 20 * time.Minute} {
 		all.note(closedGap, "client", start.Add(after))
 	}
 	if got := all.recent(start.Add(21 * time.Minute)); len(got) != 1 || got[0].Earlier != 1 || got[0].Age != time.Minute {

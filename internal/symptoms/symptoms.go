@@ -50,7 +50,7 @@ type Closing struct {
 	Remedy  string
 	Client  string
 	Age     time.Duration
-	Earlier int // how many came before it, in about the time of Kept
+	Earlier int // how many came before it, without a pause of Kept
 }
 
 // Script is the last script that a listener has stopped.
