@@ -3,15 +3,11 @@ package redisfront
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/redis/layout"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -26,8 +22,6 @@ const (
 	// matchPollIdle is the time between two checks while no other key is written. By them a restarted
 	// node learns what the others know, before these restart too.
 	matchPollIdle = time.Minute
-	// matchAskAtOnce is how many members a check asks at the same time.
-	matchAskAtOnce = 16
 )
 
 // matches finds the patterns that no key has ever matched, on any node. Their prefix or database may be wrong,
@@ -122,10 +116,10 @@ func (s *Server) checkMatches(ctx context.Context) {
 	for _, use := range m.patterns {
 		switch matched := use.matched.Load(); {
 		case matched && use.warned.Swap(false):
-			s.o.Logger.Info("redisfront: a pattern has now matched a key", "pattern", use.name())
+			s.o.Logger.Info("redisfront: a pattern has now matched a key", "pattern", use.place.Unquoted())
 		case !matched && certain && m.sawOther && !use.warned.Swap(true):
 			s.o.Logger.Warn("redisfront: a pattern has matched no key, although clients write other keys",
-				"pattern", use.name(), "remedy", use.remedy())
+				"pattern", use.place.Unquoted(), "remedy", use.remedy())
 		}
 	}
 }
@@ -136,15 +130,14 @@ func (s *Server) learnMatches(ctx context.Context) (certain bool) {
 	if len(s.matches.unproven()) == 0 {
 		return true
 	}
-	var asking errgroup.Group // each call ends after the node's RequestTimeout
-	asking.SetLimit(matchAskAtOnce)
-	asking.Go(func() error { return s.countMatches(ctx) })
-	for _, member := range s.node.Members() {
-		if member.State == "alive" && !member.Self {
-			asking.Go(func() error { return s.askMatches(ctx, member.Name) })
+	answers, err := askListeners[[]layout.Place](ctx, s.node, matchesService, "")
+	matched := slices.Concat(answers...)
+	for _, use := range s.matches.patterns {
+		if slices.Contains(matched, use.place) {
+			use.matched.Store(true)
 		}
 	}
-	return asking.Wait() == nil
+	return s.countMatches(ctx) == nil && err == nil
 }
 
 // countMatches finds the matches that no listener can tell of: those before a restart, or of an import.
@@ -163,37 +156,8 @@ func (s *Server) countMatches(ctx context.Context) error {
 	return err
 }
 
-func (s *Server) askMatches(ctx context.Context, member string) error {
-	answer, err := s.node.Ask(ctx, member, matchesService, "")
-	if errors.Is(err, cluster.ErrUnavailable) || errors.Is(err, cluster.ErrOverloaded) || ctx.Err() != nil {
-		return err
-	}
-	if err != nil { // it has no listener
-		return nil
-	}
-	var matched []layout.Place
-	if err := json.Unmarshal(answer, &matched); err != nil {
-		return err
-	}
-	for _, use := range s.matches.patterns {
-		if slices.Contains(matched, use.place) {
-			use.matched.Store(true)
-		}
-	}
-	return nil
-}
-
 // isUnmatched reports whether the warning holds now.
 func (use *patternUse) isUnmatched() bool { return use.warned.Load() && !use.matched.Load() }
-
-// name returns the pattern for the log, which adds quotes itself.
-func (use *patternUse) name() string {
-	name := string(use.place.Prefix + "*=" + use.place.Cache)
-	if use.place.DB != 0 {
-		name += fmt.Sprintf(",db=%d", use.place.DB)
-	}
-	return name
-}
 
 func (use *patternUse) remedy() string {
 	if db := use.otherDB.Load() - 1; db >= 0 {

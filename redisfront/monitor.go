@@ -2,11 +2,16 @@ package redisfront
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -62,6 +67,28 @@ func (m *monitor) close() {
 	m.remove()
 	m.cancel()
 	m.running.Wait()
+}
+
+// askListeners returns the JSON answers of the other members. One without a listener gives the zero value, and so
+// does one that is silent, which is an error too.
+func askListeners[T any](ctx context.Context, n *cluster.Node, service, request string) ([]T, error) {
+	members := slices.DeleteFunc(n.Members(), func(m cluster.Member) bool { return m.State != "alive" || m.Self })
+	answers := make([]T, len(members))
+	var asking errgroup.Group // each call ends after the node's RequestTimeout
+	asking.SetLimit(16)
+	for i, member := range members {
+		asking.Go(func() error {
+			switch answer, err := n.Ask(ctx, member.Name, service, request); {
+			case err == nil:
+				return json.Unmarshal(answer, &answers[i])
+			case errors.Is(err, cluster.ErrUnavailable), errors.Is(err, cluster.ErrOverloaded), ctx.Err() != nil:
+				return err
+			}
+			return nil
+		})
+	}
+	err := asking.Wait()
+	return answers, err
 }
 
 // report appends the server's symptoms.

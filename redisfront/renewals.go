@@ -3,11 +3,9 @@ package redisfront
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
@@ -79,19 +77,10 @@ func (s *Server) checkRenewals(ctx context.Context) {
 
 func (s *Server) countRenewals(ctx context.Context, cache string) (renewals, error) {
 	sum := s.rewrites.renewalsOf(cache)
-	for _, member := range s.node.Members() {
-		if member.State != "alive" || member.Self {
-			continue
-		}
-		answer, err := s.node.Ask(ctx, member.Name, renewalsService, cache)
-		if errors.Is(err, cluster.ErrUnavailable) || errors.Is(err, cluster.ErrOverloaded) {
-			return sum, err
-		}
-		var counts renewals
-		if err == nil && json.Unmarshal(answer, &counts) == nil { // otherwise it has no listener
-			sum.Deletions += counts.Deletions
-			sum.Dropped += counts.Dropped
-		}
+	answers, err := askListeners[renewals](ctx, s.node, renewalsService, cache)
+	for _, counts := range answers {
+		sum.Deletions += counts.Deletions
+		sum.Dropped += counts.Dropped
 	}
-	return sum, nil
+	return sum, err
 }

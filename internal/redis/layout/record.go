@@ -88,10 +88,13 @@ func (r *Record) Difference() (text string, conflict bool) {
 }
 
 // String returns the place as users write it, in quotes.
-func (p Place) String() string {
+func (p Place) String() string { return fmt.Sprintf("%q", p.Unquoted()) }
+
+// Unquoted is String for a log, which adds quotes itself.
+func (p Place) Unquoted() string {
 	text := string(p.Prefix + "*=" + p.Cache)
 	if p.DB != 0 {
 		text += fmt.Sprintf(",db=%d", p.DB)
 	}
-	return fmt.Sprintf("%q", text)
+	return text
 }
