@@ -1,9 +1,9 @@
 package redisfront
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/peercache/peercache/internal/redis/glob"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
@@ -41,63 +41,32 @@ func (c *conn) page(cursor uint64, pattern []byte, count int) (keys [][]byte, ne
 	return keys, next, problem
 }
 
-type scanOptions struct {
-	pattern []byte
-	kind    *string // of TYPE
-	count   int
-}
-
-func parseScanOptions(args [][]byte) (o scanOptions, problem resp.Reply) {
-	o.count = defaultCount
-	for option := range slices.Chunk(args, 2) {
-		switch name := word(option[0]); {
-		case len(option) < 2:
-			return o, errSyntax
-		case name == "match":
-			o.pattern = append([]byte{}, option[1]...)
-		case name == "type":
-			kind := word(option[1])
-			o.kind = &kind
-		case name != "count":
-			return o, errSyntax
-		default:
-			n, ok := keyop.ParseInt(option[1])
-			if !ok {
-				return o, errInteger
-			}
-			if o.count = int(min(max(n, 0), maxCount)); n < 1 {
-				return o, errSyntax
-			}
-		}
-	}
-	if o.pattern != nil && string(o.pattern) != "*" || o.kind != nil {
-		o.count = max(o.count, minFiltered)
-	}
-	return o, problem
-}
-
 func (c *conn) scan(args [][]byte) resp.Reply {
 	cursor, ok := keyop.ParseCursor(args[1])
 	if !ok {
 		return resp.Error("ERR invalid cursor")
 	}
-	o, problem := parseScanOptions(args[2:])
+	o, problem := keyop.ParseScanOptions(args[2:], true)
 	if failed(problem) {
 		return problem
 	}
-	keys, next, problem := c.page(cursor, o.pattern, o.count)
+	count := int(min(cmp.Or(o.Count, defaultCount), maxCount))
+	if o.Pattern != nil && string(o.Pattern) != "*" || o.Type != nil {
+		count = max(count, minFiltered)
+	}
+	keys, next, problem := c.page(cursor, o.Pattern, count)
 	if failed(problem) {
 		return problem
 	}
 	var types resp.Reply
-	if o.kind != nil {
+	if o.Type != nil {
 		if types = (spread{1, sameCommand, 0, list}).run(c, []byte("type"), keys); failed(types) {
 			return types
 		}
 	}
-	items := make([]resp.Reply, 0, len(keys))
+	items, kind := make([]resp.Reply, 0, len(keys)), word(o.Type)
 	for i, key := range keys {
-		if o.kind == nil || string(types.Items[i].Bytes) == *o.kind && *o.kind != "none" {
+		if o.Type == nil || string(types.Items[i].Bytes) == kind && kind != "none" {
 			items = append(items, resp.Bulk(key))
 		}
 	}

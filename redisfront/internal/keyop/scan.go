@@ -43,12 +43,15 @@ func scan(k kind, items, args [][]byte) resp.Reply {
 	var found []resp.Reply
 	// Redis does not look at the options if the key is missing.
 	if len(items) > 0 {
-		pattern, problem := scanPattern(args[1:])
+		o, problem := ParseScanOptions(args[1:], false)
 		if failed(problem) {
 			return problem
 		}
+		if len(o.Pattern) > maxScanPattern {
+			return resp.Error(fmt.Sprintf("TOOLARGE the pattern is over the limit of %d bytes", maxScanPattern))
+		}
 		for entry := range slices.Chunk(items, k.width()) {
-			if glob.Match(pattern, entry[0]) {
+			if o.Pattern == nil || glob.Match(o.Pattern, entry[0]) {
 				found = append(found, bulks(entry)...)
 			}
 		}
@@ -56,28 +59,34 @@ func scan(k kind, items, args [][]byte) resp.Reply {
 	return resp.Array(resp.Bulk([]byte("0")), resp.Array(found...))
 }
 
-func scanPattern(options [][]byte) ([]byte, resp.Reply) {
-	pattern := []byte("*")
+// ScanOptions are the options of SCAN and its relatives. One that is not given is nil or 0.
+type ScanOptions struct {
+	Pattern, Type []byte
+	Count         int64
+}
+
+// ParseScanOptions reads what follows the cursor. Only SCAN takes TYPE.
+func ParseScanOptions(args [][]byte, takesType bool) (o ScanOptions, problem resp.Reply) {
 	var buffer [maxWord]byte
-	for option := range slices.Chunk(options, 2) {
-		if len(option) < 2 {
-			return nil, errSyntax
-		}
-		switch string(lower(&buffer, option[0])) {
-		case "match":
-			pattern = option[1]
-		case "count":
-			if n, ok := ParseInt(option[1]); !ok {
-				return nil, errNotInteger
-			} else if n < 1 {
-				return nil, errSyntax
+	for option := range slices.Chunk(args, 2) {
+		switch name := string(lower(&buffer, option[0])); {
+		case len(option) < 2:
+			return o, errSyntax
+		case name == "match":
+			o.Pattern = append([]byte{}, option[1]...)
+		case name == "type" && takesType:
+			o.Type = append([]byte{}, option[1]...)
+		case name == "count":
+			var ok bool
+			if o.Count, ok = ParseInt(option[1]); !ok {
+				return o, errNotInteger
+			}
+			if o.Count < 1 {
+				return o, errSyntax
 			}
 		default:
-			return nil, errSyntax
+			return o, errSyntax
 		}
 	}
-	if len(pattern) > maxScanPattern {
-		return nil, resp.Error(fmt.Sprintf("TOOLARGE the pattern is over the limit of %d bytes", maxScanPattern))
-	}
-	return pattern, resp.Reply{}
+	return o, problem
 }
