@@ -36,9 +36,6 @@ const (
 	fills                          // adds to a collection, and has a short reply
 )
 
-// maxName is longer than the name of any command.
-const maxName = 32
-
 func commandTable() map[string]*command {
 	table := make(map[string]*command)
 	for _, name := range keyop.Names() {
@@ -132,17 +129,8 @@ func ownCommands() []command {
 
 // lookup finds a command by its name in any case.
 func (s *Server) lookup(name []byte) *command {
-	var lower [maxName]byte
-	if len(name) > maxName {
-		return nil
-	}
-	for i, c := range name {
-		if c >= 'A' && c <= 'Z' {
-			c += 'a' - 'A'
-		}
-		lower[i] = c
-	}
-	return s.commands[string(lower[:len(name)])]
+	var buffer [keyop.MaxWord]byte
+	return s.commands[string(keyop.Lower(&buffer, name))]
 }
 
 func (c *command) accepts(args int) bool { return keyop.Command{Arity: c.arity}.Accepts(args) }

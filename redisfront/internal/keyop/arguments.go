@@ -32,12 +32,12 @@ func boolean(b bool) resp.Reply {
 	return resp.Int(0)
 }
 
-// maxWord is longer than the name of any command or option.
-const maxWord = 16
+// MaxWord is longer than the name of any command or option.
+const MaxWord = 32
 
-// lower returns word in lower case, in buffer. It returns nothing for a word that does not fit.
-func lower(buffer *[maxWord]byte, word []byte) []byte {
-	if len(word) > maxWord {
+// Lower returns word in lower case, in buffer. It returns nothing for a word that does not fit.
+func Lower(buffer *[MaxWord]byte, word []byte) []byte {
+	if len(word) > MaxWord {
 		return nil
 	}
 	for i, c := range word {

@@ -123,8 +123,8 @@ func Names() []string { return slices.Sorted(maps.Keys(commands)) }
 
 // Lookup finds a command by its name in any case.
 func Lookup(name []byte) (Command, bool) {
-	var buffer [maxWord]byte
-	c, ok := commands[string(lower(&buffer, name))]
+	var buffer [MaxWord]byte
+	c, ok := commands[string(Lower(&buffer, name))]
 	return c, ok
 }
 

@@ -194,9 +194,9 @@ type rangeOptions struct {
 }
 
 func (o *rangeOptions) read(args [][]byte) resp.Reply {
-	var buffer [maxWord]byte
+	var buffer [MaxWord]byte
 	for ; len(args) > 0; args = args[1:] {
-		switch option := string(lower(&buffer, args[0])); {
+		switch option := string(Lower(&buffer, args[0])); {
 		case option == "withscores":
 			o.withScores = true
 		case option == "limit" && len(args) > 2:

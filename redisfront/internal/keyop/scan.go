@@ -67,9 +67,9 @@ type ScanOptions struct {
 
 // ParseScanOptions reads what follows the cursor. Only SCAN takes TYPE.
 func ParseScanOptions(args [][]byte, takesType bool) (o ScanOptions, problem resp.Reply) {
-	var buffer [maxWord]byte
+	var buffer [MaxWord]byte
 	for option := range slices.Chunk(args, 2) {
-		switch name := string(lower(&buffer, option[0])); {
+		switch name := string(Lower(&buffer, option[0])); {
 		case len(option) < 2:
 			return o, errSyntax
 		case name == "match":

@@ -22,9 +22,9 @@ type addOptions struct{ nx, xx, gt, lt, ch, incr bool }
 
 // read takes the options from the front of args, and returns the rest.
 func (o *addOptions) read(args [][]byte) [][]byte {
-	var buffer [maxWord]byte
+	var buffer [MaxWord]byte
 	for ; len(args) > 0; args = args[1:] {
-		switch string(lower(&buffer, args[0])) {
+		switch string(Lower(&buffer, args[0])) {
 		case "nx":
 			o.nx = true
 		case "xx":
