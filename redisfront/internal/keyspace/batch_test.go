@@ -23,7 +23,7 @@ func newBatch(t *testing.T) (*Batch, func(args ...string) *Step) {
 	}
 	b := &Batch{Runner: NewRunner(node), Memory: &budget.Account{Pool: new(budget.Pool)}}
 	t.Cleanup(b.Runner.Cancel)
-	space := NewSpace(Space{Cache: cache})
+	space := &Space{Cache: cache}
 	return b, func(words ...string) *Step {
 		b.Add(Database{space}, parse(words...), 0)
 		b.Run(false)

@@ -37,7 +37,7 @@ func (b *Batch) addSet(s *Step) bool {
 		u.releaseRoom()
 		return false
 	}
-	t.batch.Add(b.Runner.ctx, s.space.memory, s.key, r.Stored, timeToLive(r, t.now), &s.Err)
+	t.batch.Add(b.Runner.ctx, s.space.Core(), s.key, r.Stored, timeToLive(r, t.now), &s.Err)
 	t.steps = append(t.steps, s)
 	s.record = keyop.Record{}
 	return true

@@ -29,18 +29,10 @@ type Space struct {
 	ReportsTags bool
 	// OnKey, if not nil, learns of each command's key before the command runs. It must not keep the key.
 	OnKey func(key []byte, writes bool)
-
-	memory *typedcache.Core
-}
-
-// NewSpace returns a space that is ready for use, with the exported fields of s.
-func NewSpace(s Space) *Space {
-	s.memory = node.Behind(s.Cache).Core()
-	return &s
 }
 
 // Core returns the cache behind Cache. Its invalidations end with their context, as that of a closed server does.
-func (s *Space) Core() *typedcache.Core { return s.memory }
+func (s *Space) Core() *typedcache.Core { return node.Behind(s.Cache).Core() }
 
 // Database has its spaces in an order that is the same on all nodes, longer prefixes first. The
 // last prefix is empty.

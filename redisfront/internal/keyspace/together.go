@@ -47,7 +47,7 @@ func (u unit) answerFromMemory() bool {
 	if u.access() != keyop.Reads {
 		return false
 	}
-	value, ok := u.first.space.memory.Hit(u.first.key)
+	value, ok := u.first.space.Core().Hit(u.first.key)
 	if !ok {
 		return false
 	}
