@@ -123,7 +123,7 @@ func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Re
 	}
 	if m.memory <= maxReusedMemory && m.steps <= maxReusedSteps {
 		m.reset()
-		c.engine.keepMachine(m)
+		c.engine.idle <- m
 	}
 	return reply
 }

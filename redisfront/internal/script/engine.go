@@ -49,9 +49,10 @@ type Engine struct {
 
 	// permits has one element for each script that runs or is being compiled.
 	permits chan struct{}
+	// idle has room for all machines, because only the holder of a permit makes one.
+	idle chan *machine
 
 	mu       sync.Mutex // guards the rest
-	idle     []*machine // at most one for each permit
 	scripts  *simplelru.LRU[string, *Script]
 	size     int   // of all scripts
 	lastTime int64 // that uniqueTime has returned
@@ -60,6 +61,7 @@ type Engine struct {
 // New returns an engine without scripts.
 func New() *Engine {
 	e := &Engine{permits: make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8)), OnStop: func(_, _ string) {}}
+	e.idle = make(chan *machine, cap(e.permits))
 	// NewLRU fails only for a size below 1.
 	e.scripts, _ = simplelru.NewLRU(maxScripts, func(_ string, s *Script) { e.size -= s.size })
 	return e
@@ -151,21 +153,12 @@ func notStarted(err error) resp.Reply {
 }
 
 func (e *Engine) takeMachine() *machine {
-	e.mu.Lock()
-	if last := len(e.idle) - 1; last >= 0 {
-		m := e.idle[last]
-		e.idle[last], e.idle = nil, e.idle[:last]
-		e.mu.Unlock()
+	select {
+	case m := <-e.idle:
 		return m
+	default:
+		return newMachine()
 	}
-	e.mu.Unlock()
-	return newMachine()
-}
-
-func (e *Engine) keepMachine(m *machine) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.idle = append(e.idle, m)
 }
 
 // sha1Hex returns the name of a script. Unlike sha1.Sum, it does not panic where SHA-1 is forbidden.

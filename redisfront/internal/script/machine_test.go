@@ -26,7 +26,8 @@ func TestScriptLeavesNothingForTheNext(t *testing.T) {
 	if want != `[0 0 0 0 0 0 "function" 1 0 0 2]` {
 		t.Fatal(want)
 	}
-	first := e.idle[0]
+	first := <-e.idle
+	e.idle <- first
 	for _, source := range []string{
 		`left = 1`, `function left() end`, `_G.left = 1`, `rawset(_G, "left", 1)`, `string.left = 1`, `function string:left() end`,
 		`rawset(string, "left", 1)`, `table.insert(math, 1)`, `redis.call = 1`, `redis = nil`, `_G["(concat)"] = nil`,
@@ -42,7 +43,7 @@ func TestScriptLeavesNothingForTheNext(t *testing.T) {
 			t.Errorf("after %s: %s", source, got)
 		}
 	}
-	if len(e.idle) != 1 || e.idle[0] != first {
+	if len(e.idle) != 1 || <-e.idle != first {
 		t.Error("the interpreter was not reused")
 	}
 }
