@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/redis/growth"
 )
 
@@ -40,9 +39,7 @@ type Runner struct {
 
 	decoding chan struct{} // has an element for each command that runs on a large hash or set
 
-	alone      atomic.Bool
-	aloneUntil atomic.Int64 // in milliseconds since start
-	start      time.Time
+	start time.Time
 }
 
 // NewRunner returns a Runner without goroutines. It starts them when a batch needs them.
@@ -114,14 +111,3 @@ func (r *Runner) takePlace() bool {
 }
 
 func (r *Runner) givePlaces(count int) { r.places.Add(int64(count)) }
-
-// isAlone reports whether this node owned all keys a moment ago. Then no call waits for the
-// network, and workers would only cost time. A client owns none, also beside a single member.
-func (r *Runner) isAlone() bool {
-	const checkEvery = 100
-	if now, until := time.Since(r.start).Milliseconds(), r.aloneUntil.Load(); now >= until && r.aloneUntil.CompareAndSwap(until, now+checkEvery) {
-		owners := node.Of(r.node).Ring()
-		r.alone.Store(len(owners) == 1 && owners[r.node.Name()] > 0)
-	}
-	return r.alone.Load()
-}

@@ -25,9 +25,6 @@ func (b *Batch) share(keys []*Step, busy bool) {
 	if b.waiting = keys; !busy && len(keys) > 0 {
 		keys = keys[1:]
 	}
-	if len(keys) == 0 || b.Runner.isAlone() {
-		return
-	}
 	for range keys {
 		if !b.Runner.help(b) {
 			return
