@@ -9,7 +9,7 @@ import (
 // travels with that deadline. If it comes later, the peer sends what it has left out since, from its history.
 // Later messages may have arrived by then, so these get new positions.
 
-// Subscribing notes a new subscription. Until the deadline it waits for each peer that has a link.
+// Subscribing notes when a new subscription stops waiting for the peers. Call Unconfirmed for each one without a link.
 func (n *Node) Subscribing(deadline time.Duration) { n.promised = min(n.promised, deadline) }
 
 // Unconfirmed notes that a subscription, of which no link tells the peer, counts from a time on.

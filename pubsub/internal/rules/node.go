@@ -108,9 +108,6 @@ func (n *Node) hasUnnamedSince(since time.Duration) bool {
 	return n.unnamed.Position > 0 && n.unnamed.At >= since
 }
 
-// Subscribed notes that a subscription has begun. Call Unconfirmed for each peer without a link.
-func (n *Node) Subscribed(now time.Duration) { n.promised = min(n.promised, now) }
-
 // HistoryBytes returns the size of the history.
 func (n *Node) HistoryBytes() int { return n.history.bytes }
 

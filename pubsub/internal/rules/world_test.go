@@ -229,7 +229,7 @@ func (w *world) onAck(x int, f *Frame) {
 func (w *world) promise() {
 	w.now++
 	w.promised = w.interest
-	w.sides[nodeS].node.Subscribed(w.clock(nodeS))
+	w.sides[nodeS].node.Subscribing(w.clock(nodeS))
 }
 
 func (w *world) publish(channel byte) {
