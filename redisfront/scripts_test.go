@@ -119,7 +119,8 @@ func TestScriptsOfABlockShareABudget(t *testing.T) {
 		if got := run("for i = 1, 400000 do end return 7", noKey); !strings.HasPrefix(got, "[:7 :7 -STOPPED") || strings.Count(got, "-STOPPED") != 398 {
 			t.Errorf("long scripts without a key get %.200s", got)
 		}
-		if got := run("while true do end", ownKey); strings.Count(got, "another script of the block") != 399 {
+		const mostAtOnce = 8
+		if got := run("while true do end", ownKey); strings.Count(got, "another script of the block") < 400-mostAtOnce {
 			t.Errorf("endless scripts on many keys get %.200s", got)
 		}
 		if got := run("for i = 1, 6000 do end return 7", ownKey); strings.Contains(got, "STOPPED") {

@@ -86,13 +86,13 @@ func (c *Call) Key() ([]byte, bool) {
 // script fails where Redis would go on: at a second key, at its budget, or at a command that is
 // not served.
 func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Reply {
-	if c.Block != nil && c.Block.exceeded.Load() {
-		return c.stopped("another script of the block exceeded its budget")
-	}
 	if err := c.engine.acquire(ctx); err != nil {
 		return notStarted(err)
 	}
 	defer c.engine.release()
+	if c.Block != nil && c.Block.exceeded.Load() {
+		return c.stopped("another script of the block exceeded its budget")
+	}
 
 	m := c.engine.takeMachine()
 	m.run = run{call: c, now: now, budget: newBudget(ctx), json: defaultJSONSettings()}

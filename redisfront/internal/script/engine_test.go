@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 )
@@ -59,6 +60,26 @@ func TestScriptWaitsForAPermit(t *testing.T) {
 	if got := call.Run(ctx, nil, testNow); !strings.Contains(string(got.Bytes), "did not start") {
 		t.Errorf("got %q", got.Bytes)
 	}
+}
+
+// The keys of a block run at the same time, so most of its scripts wait for a permit.
+func TestWaitingScriptDoesNotStartAfterItsBlockHasExceeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := New()
+		call, _ := e.Parse(t.Context(), evalCommand("return 1", "1 k"))
+		call.Block = new(Block)
+		for range cap(e.permits) {
+			e.permits <- struct{}{}
+		}
+		reply := make(chan string)
+		go func() { reply <- string(call.Run(t.Context(), new(keyop.Record), testNow).Bytes) }()
+		synctest.Wait()
+		call.Block.exceeded.Store(true)
+		e.release()
+		if got := <-reply; !strings.Contains(got, "another script of the block") {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 func BenchmarkRateLimiter(b *testing.B) {
