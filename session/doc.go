@@ -14,9 +14,6 @@
 //	}
 //	err = sessions.Delete(ctx, token) // signs out, after the session is deleted in the database
 //
-// The shop calls a [Strategy]. [Cluster] keeps sessions on all replicas, and [InMemory] keeps them
-// in one process.
-//
 // A [CachedSession] remembers the JSON that the shop wrote. An unchanged session comes back byte for
 // byte. A changed one keeps its other fields, including unknown ones. Set and Get copy the session,
 // so callers may change theirs.

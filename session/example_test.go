@@ -12,34 +12,6 @@ import (
 	"github.com/peercache/peercache/session"
 )
 
-func ExampleNewInMemory() {
-	ctx := context.Background()
-	sessions, err := session.NewInMemory(session.DefaultSize)
-	if err != nil {
-		log.Fatal(err)
-	}
-	err = sessions.Set(ctx, session.CachedSession{
-		ID:      session.NumberID(353),
-		Token:   "c7c6749e",
-		Expires: time.Now().Add(time.Hour),
-		User:    &session.CachedSessionUser{ID: session.NumberID(1), Identifier: "superadmin"},
-	})
-	if err != nil {
-		log.Fatal(err)
-	}
-	s, err := sessions.Get(ctx, "c7c6749e")
-	fmt.Println(s.User.Identifier, err)
-
-	if err := sessions.Delete(ctx, "c7c6749e"); err != nil { // signs out
-		log.Fatal(err)
-	}
-	_, err = sessions.Get(ctx, "c7c6749e")
-	fmt.Println(errors.Is(err, session.ErrNotFound))
-	// Output:
-	// superadmin <nil>
-	// true
-}
-
 func ExampleNew() {
 	ctx := context.Background()
 	node, err := cluster.Start(ctx, cluster.Config{}) // alone; Join names the other replicas

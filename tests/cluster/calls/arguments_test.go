@@ -105,7 +105,6 @@ func publicCalls(ctx context.Context, n *cluster.Node) map[string]reflect.Value 
 		"Fiber's users":  must(fiberstore.New(n, fiberstore.Options{Name: "users", User: func(map[any]any) string { return "ann" }})),
 		"gorillastore":   must(gorillastore.New(n, "gorilla", make([]byte, 32))),
 		"session":        must(session.New(n, session.Options{Logger: quiet})),
-		"InMemory":       must(session.NewInMemory(1000)),
 	} {
 		v := reflect.ValueOf(receiver)
 		for i := range v.NumMethod() {
