@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // sqlError is like the errors of pgx and lib/pq.
@@ -96,26 +93,4 @@ func changeWaitsAfterAPause(x *story) {
 	time.Sleep(6 * time.Second)
 	x.nodes[0].Thaw()
 	x.during(x.rows[0], func() {}, "k")
-}
-
-func TestSimUnseenCommitIsLogged(t *testing.T) {
-	slow.Test(t)
-	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
-		var log harness.NodeLog
-		s.Change = harness.EachSideServes(harness.LogTo(&log))
-		nodes := s.Cluster(3)
-		rows := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "rows", cluster.Options[int]{ChangeTimeout: changeTimeout})
-		expectWarnings := func(node, want int) {
-			err := rows[node].Change(context.Background(), emptyCommit, "k")
-			if got := log.Count("may be cut off"); got != want || err != nil {
-				s.Errorf("after a Change on node %d there are %d warnings, want %d, and the error is %v", node, got, want, err)
-			}
-		}
-		expectWarnings(0, 0)
-		s.Isolate(nodes[0])
-		s.Apart(nodes[:1], nodes[1:])
-		expectWarnings(1, 0)
-		expectWarnings(0, 1)
-		expectWarnings(0, 1)
-	})
 }

@@ -24,15 +24,11 @@ type alarms struct {
 }
 
 func withAlarms(t *testing.T, seed uint64, nodes int, story func(*alarms)) {
-	withAlarmsAnd(t, seed, nodes, 0, story)
-}
-
-func withAlarmsAnd(t *testing.T, seed uint64, nodes int, patience time.Duration, story func(*alarms)) {
 	slow.Test(t)
 	harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 		x := &alarms{Simulation: s, rows: make(map[*harness.SimNode]*localCache)}
 		s.Quiet = true
-		s.Change = func(c *cluster.Config) { c.Logger, c.Patience = x.log.Logger(), patience }
+		s.Change = func(c *cluster.Config) { c.Logger = x.log.Logger() }
 		for i := range nodes {
 			x.nodes = append(x.nodes, x.start(fmt.Sprint("old", i)))
 		}
@@ -47,51 +43,6 @@ func (x *alarms) start(name string) *harness.SimNode {
 	n := x.Join(name)
 	x.rows[n] = openLocal(x.T, n.Node, "rows", localOptions{Load: x.db.load, ChangeTimeout: changeTimeout})
 	return n
-}
-
-// warningsAfterCommits commits on each node, and counts the warnings of a partition.
-func (x *alarms) warningsAfterCommits(nodes []*harness.SimNode) int {
-	for _, n := range nodes {
-		if err := n.Change(context.Background(), emptyCommit, x.rows[n].ForKeys("a")); err != nil {
-			x.Errorf("Change on %s: %v", n.Name(), err)
-		}
-	}
-	return x.log.Count("may be cut off")
-}
-
-func TestSimReplacedReplicasAreNoPartition(t *testing.T) {
-	for _, withHost := range []bool{false, true} {
-		withAlarmsAnd(t, 1, 3, -1, func(x *alarms) {
-			for i := range 6 {
-				x.Crash(withHost, x.nodes[i%3])
-				x.Agreed()
-				x.nodes[i%3] = x.start(fmt.Sprint("new", i))
-				x.BackedUp(1)
-				time.Sleep(5 * time.Second)
-				if got := x.warningsAfterCommits(x.nodes); got > 0 {
-					x.T.Fatalf("after %d crashes, with the host: %v, there are %d warnings", i+1, withHost, got)
-				}
-			}
-			x.Isolate(x.nodes[0])
-			x.Apart(x.nodes[:1], x.nodes[1:])
-			if got := x.warningsAfterCommits(x.nodes); got != 1 {
-				x.Errorf("after a partition there are %d warnings, want 1", got)
-			}
-		})
-	}
-}
-
-func TestSimEachReplicaWithoutAMajorityWarns(t *testing.T) {
-	for _, c := range []struct{ nodes, apart, warnings int }{{5, 2, 2}, {4, 2, 4}, {12, 6, 12}} {
-		withAlarmsAnd(t, 1, c.nodes, -1, func(x *alarms) {
-			one, other := x.nodes[:c.apart], x.nodes[c.apart:]
-			x.Net.Split(harness.HostsOf(one), harness.HostsOf(other), simnet.BlackHole)
-			x.Apart(one, other)
-			if got := x.warningsAfterCommits(x.nodes); got != c.warnings {
-				x.Errorf("with %d of %d nodes apart there are %d warnings, want %d", c.apart, c.nodes, got, c.warnings)
-			}
-		})
-	}
 }
 
 // leaveWhileBusy lets nodes leave, each a pause after the one before. All nodes read and change rows until they leave.

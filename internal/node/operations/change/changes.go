@@ -45,9 +45,8 @@ type Config struct {
 
 // Changes runs the changes of one node.
 type Changes struct {
-	cfg              Config
-	viewOfLastCommit atomic.Pointer[members.View]
-	late             atomic.Int64 // the commits that have missed their deadline, and whose removals may not be done or queued
+	cfg  Config
+	late atomic.Int64 // the commits that have missed their deadline, and whose removals may not be done or queued
 }
 
 // New returns the Changes of a node.

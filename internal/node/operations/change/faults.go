@@ -53,18 +53,6 @@ func (x *change) whileInTouch(ctx context.Context) (_ context.Context, stop func
 	}
 }
 
-// warnIfCutOff logs a commit on a side of a partition that is no majority. It looks once for each table.
-func (all *Changes) warnIfCutOff() {
-	v := all.cfg.Members.View()
-	if all.viewOfLastCommit.Swap(v) == v {
-		return
-	}
-	if silent := all.cfg.Members.CountLostTogether(); silent >= max(len(v.Holders), 1) {
-		all.cfg.Log.Warn("cluster: Change commits while this replica may be cut off: the silent members keep their old values, "+
-			"also after it is replaced. Use Patience, Fence or the outbox", "silent", silent, "members", len(v.Holders))
-	}
-}
-
 // provesRollback reports whether the database says that a commit will never take effect: after a serialization failure,
 // a deadlock or a violated constraint. Of several joined errors, each must say so.
 func provesRollback(err error) bool {
