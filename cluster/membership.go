@@ -55,8 +55,6 @@ const (
 	MemberLeft
 	// MemberFailed: a member no longer answers.
 	MemberFailed
-	// HandedOver: this node's handoff of slots to new owners and their backups is complete.
-	HandedOver
 )
 
 func (k EventKind) String() string {
@@ -67,20 +65,17 @@ func (k EventKind) String() string {
 		return "left"
 	case MemberFailed:
 		return "failed"
-	case HandedOver:
-		return "handed over"
 	}
 	return "unknown"
 }
 
-// Event is something that happened to another member, or to this node's slots.
+// Event is something that happened to another member.
 type Event struct {
-	Kind  EventKind
-	Name  string // of the member; empty with HandedOver
-	Peer  string // its address for other nodes
-	Slots int    // with HandedOver: how many
-	Time  time.Time
-	Why   string // with MemberFailed: how this was noticed
+	Kind EventKind
+	Name string // of the member
+	Peer string // its address for other nodes
+	Time time.Time
+	Why  string // with MemberFailed: how this was noticed
 
 	_ struct{} // literals must name their fields, so that fields can be added
 }
@@ -92,5 +87,5 @@ func (n *Node) Events() (<-chan Event, func()) {
 }
 
 func eventOf(e node.Event) Event {
-	return Event{Kind: EventKind(e.Kind), Name: e.Name, Peer: e.Peer, Slots: e.Slots, Time: e.Time, Why: e.Why}
+	return Event{Kind: EventKind(e.Kind), Name: e.Name, Peer: e.Peer, Time: e.Time, Why: e.Why}
 }

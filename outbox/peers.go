@@ -31,9 +31,6 @@ type peers struct {
 // watch returns when the channel is closed.
 func (p *peers) watch(events <-chan cluster.Event) {
 	for event := range events {
-		if event.Kind == cluster.HandedOver {
-			continue
-		}
 		p.mu.Lock()
 		p.epoch++
 		p.hasMet = p.hasMet || event.Name != p.node.Name()

@@ -15,17 +15,15 @@ const (
 	MemberJoined EventKind = iota + 1
 	MemberLeft
 	MemberFailed
-	HandedOver
 )
 
-// Event is something that happened to another member, or to this node's slots.
+// Event is something that happened to another member.
 type Event struct {
-	Kind  EventKind
-	Name  string // of the member; empty with HandedOver
-	Peer  string // its address for other nodes
-	Slots int    // with HandedOver: how many
-	Time  time.Time
-	Why   string // with MemberFailed: how this was noticed
+	Kind EventKind
+	Name string // of the member
+	Peer string // its address for other nodes
+	Time time.Time
+	Why  string // with MemberFailed: how this was noticed
 
 	missing string // the members that were lost together, if there were too many of them
 }
@@ -52,12 +50,6 @@ func (e *events) departed(d roster.Departure, tooMany []string) {
 		ev.Kind, ev.Why, ev.missing = MemberFailed, d.Why, and(tooMany)
 	}
 	e.tell(ev)
-}
-
-func (e *events) handedOver(slots int) {
-	if slots > 0 {
-		e.tell(Event{Kind: HandedOver, Slots: slots})
-	}
 }
 
 // tell does not block, so it may be called with any lock held.

@@ -108,7 +108,6 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 		n.Journal.Save(handing)
 	}
 	err := handOver(handing)
-	n.events.handedOver(n.Slots.HandedOver())
 	if !isLast {
 		n.runOnLeave(handing)
 	}

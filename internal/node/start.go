@@ -106,7 +106,6 @@ func (n *Node) open(ctx context.Context) error {
 			n.Slots.Tick(n.Clock.Uptime())
 			n.Members.Tick()
 			n.waves.Tick(n.Clock.Uptime())
-			n.events.handedOver(n.Slots.HandedOver())
 		})
 	})
 	return nil

@@ -54,9 +54,7 @@ func (r *replica) call(start time.Time) (o Outcome, _ error) {
 	o.Recoveries = int(r.node.Stats().Pauses - pauses)
 	stop()
 	for e := range events {
-		if e.Kind != cluster.HandedOver {
-			o.MemberChanges++
-		}
+		o.MemberChanges++
 		if e.Kind == cluster.MemberFailed {
 			o.Drops++
 		}

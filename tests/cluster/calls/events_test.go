@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -29,24 +28,13 @@ func testEvents(t *harness.Bubble) {
 	if e := next(); e.Kind != cluster.MemberJoined || e.Name != "n2" {
 		t.Errorf("%+v", e)
 	}
-	if e := next(); e.Kind != cluster.HandedOver || e.Slots != nodes[1].Stats().SlotsActive {
-		t.Errorf("%+v; the ring is %v", e, node.Of(nodes[1]).Ring())
-	}
 	harness.WaitAgreed(t, nodes...)
 	n := harness.StartNode(t, "late", nodes, nil)
 	if e := next(); e.Kind != cluster.MemberJoined || e.Name != "late" || e.Peer != n.PeerAddr() {
 		t.Errorf("%+v", e)
 	}
-	owned := node.Of(n).Ring()["late"]
-	if e := next(); e.Kind != cluster.HandedOver || e.Slots == 0 || e.Slots >= owned {
-		t.Errorf("%+v; the ring is %v", e, node.Of(n).Ring())
-	}
-	leaving, _ := n.Events()
 	if err := n.Leave(context.Background()); err != nil {
 		t.Fatal(err)
-	}
-	if e := <-leaving; e.Kind != cluster.HandedOver || e.Slots != owned {
-		t.Errorf("the leaving node got %+v, want %d slots", e, owned)
 	}
 	if e := next(); e.Kind != cluster.MemberLeft || e.Name != "late" {
 		t.Errorf("%+v", e)

@@ -61,12 +61,3 @@ func (s *Slots) Safe() iter.Seq[int] {
 		}
 	}
 }
-
-// HandedOver returns how many slots went to other owners, and resets that count. It returns 0
-// until the new owners have all of them.
-func (s *Slots) HandedOver() int {
-	if s.moved.Load() == 0 || s.Lost() > 0 {
-		return 0
-	}
-	return int(s.moved.Swap(0))
-}

@@ -84,7 +84,6 @@ type Slots struct {
 	backed  atomic.Int64  // see Backed
 	changes atomic.Uint64 // see Changes
 	ever    atomic.Bool   // a slot was ever served here
-	moved   atomic.Int64  // slots that went to other owners, see HandedOver
 	emptied atomic.Uint64 // see LostAllCopies
 	lacked  atomic.Uint64 // see Lacked
 	doubted atomic.Uint64 // see DroppedInDoubt

@@ -22,7 +22,6 @@ func (s *Slots) Switch(t *protocol.Table, stranger bool, resume protocol.Resume,
 		}
 		c.Switch(t, now, out)
 	})}
-	self, moved := s.cfg.Protocol.Self, int64(0)
 	o := s.outcomes.Get().(*Outcome)
 	for i := range s.parts {
 		p := &s.parts[i]
@@ -33,13 +32,9 @@ func (s *Slots) Switch(t *protocol.Table, stranger bool, resume protocol.Resume,
 				slot.Gone(m, now, &o.Out)
 			}
 			slot.Resume(resume, &o.Out)
-			mine := slot.Owner() == self
 			slot.Switch(t, stranger, now, &o.Out)
 			for _, m := range gone { // the first call may have begun a key's next write, which waits for all members of the old table
 				slot.Gone(m, now, &o.Out)
-			}
-			if mine && slot.Owner() != self && slot.Owner() != 0 {
-				moved++
 			}
 			s.update(p, i+j*partCount)
 		}
@@ -56,7 +51,6 @@ func (s *Slots) Switch(t *protocol.Table, stranger bool, resume protocol.Resume,
 			o = s.outcomes.Get().(*Outcome)
 		}
 	}
-	s.moved.Add(moved)
 	return func() {
 		for _, o := range append(outcomes, o) {
 			s.finish(o, s.cfg.Act)
