@@ -1,7 +1,6 @@
 package local
 
 import (
-	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -123,30 +122,9 @@ func (c *core) weigh(r *record) (weight int64) {
 		return max(int64(c.o.Size)>>14, 1) // missing rows and empty values must not fill the memory
 	}
 	key, value := c.o.contentOf(r)
-	isFull := c.counts.Local.Evictions.Load() > 0
-	if isFull && weight > 0 && weight < leastBytes(value)/2 && !c.warnedOfWeigher.Swap(true) {
-		c.parts.Log.Warn("cluster: the Weigher of a full local cache seems to count rows. A Size of 1 MiB or more counts bytes, "+
-			"with about 370 for each entry, so far fewer values fit. Return bytes, or remove the Weigher to count entries",
-			"cache", c.name, "Size", c.o.Size, "entries", c.records.held.entries.Load())
-	}
 	own := int64(recordBytes + c.keys.bytes(key) + 8*len(r.names))
 	weight = max(weight, int64(value.Type().Size()))
 	return max(weight, weight+own) // the sum may overflow
-}
-
-// leastBytes returns what a value takes, without following its pointers.
-func leastBytes(v reflect.Value) int64 {
-	switch v.Kind() {
-	case reflect.Invalid:
-		return 0
-	case reflect.Interface:
-		return leastBytes(v.Elem())
-	case reflect.String:
-		return int64(v.Len())
-	case reflect.Slice, reflect.Map:
-		return int64(v.Len()) * int64(v.Type().Elem().Size())
-	}
-	return int64(v.Type().Size())
 }
 
 // makeRoom evicts until a weight fits. Only a record that was still alive counts as evicted.

@@ -6,11 +6,9 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
@@ -99,36 +97,6 @@ func TestWeigherMayCountRows(t *testing.T) {
 			}
 		}
 	})
-}
-
-// warningsOfWeigher loads one value for so many keys, and counts the warnings.
-func warningsOfWeigher[V any](t *testing.T, size, keys int, value V, weight int64) (count int) {
-	synctest.Test(t, func(t *testing.T) {
-		var log harness.NodeLog
-		c := open(t, clustertest.Start(t, 1, harness.LogTo(&log))[0], local.Options[int, V]{Size: size, Weigher: func(V) int64 { return weight }})
-		for key := range keys {
-			_, _ = c.GetOrLoad(t.Context(), key, func(context.Context) (V, error) { return value, nil })
-		}
-		count = log.Count("Weigher")
-	})
-	return count
-}
-
-func TestWeigherThatCountsRowsOfALargeSizeIsLogged(t *testing.T) {
-	const size, many = 2_000_000, 6000
-	for name, c := range map[string]struct{ got, want int }{
-		"single rows":      {warningsOfWeigher(t, size, many, 7, 1), 1},
-		"lists of rows":    {warningsOfWeigher(t, size, many, make([]int, 50), 50), 1},
-		"bytes":            {warningsOfWeigher(t, size, many, []byte("tea"), 3), 0},
-		"small rows":       {warningsOfWeigher(t, size, many, 7, 8), 0},
-		"empty values":     {warningsOfWeigher(t, size, many, new([]byte), 0), 0},
-		"all fit":          {warningsOfWeigher(t, size, 100, 7, 1), 0},
-		"Size counts rows": {warningsOfWeigher(t, 10, 100, 7, 1), 0},
-	} {
-		if c.got != c.want {
-			t.Errorf("%s: %d warnings, want %d", name, c.got, c.want)
-		}
-	}
 }
 
 func TestExpirationsAreCounted(t *testing.T) {
