@@ -109,20 +109,3 @@ func (n *Node) Where(cacheName, key string) Where {
 func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
 	return c.cache.Core().LocalToken(draw)
 }
-
-// HotKey is a key that the application reads often.
-type HotKey struct {
-	Cache string
-	Key   string
-	Reads float64 // a second, at least
-}
-
-// HotKeys returns the keys that this node's application reads most, the hottest first. Counting starts with the first
-// call, which returns nothing, and stops a minute after the last.
-func (n *Node) HotKeys() []HotKey {
-	var list []HotKey
-	for _, k := range node.Of(n).HotKeys.List() {
-		list = append(list, HotKey(k))
-	}
-	return list
-}

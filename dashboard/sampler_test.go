@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -34,7 +35,7 @@ func testSampler(t *harness.Bubble) {
 	if s.Freshness.Level != "off" || !strings.Contains(s.Freshness.Text, "counts of n3 are missing") || !strings.HasPrefix(s.Freshness.Title, "0 stale reads") {
 		t.Errorf("it says %+v", s.Freshness)
 	}
-	if list := nodes[0].HotKeys(); len(s.Hot) > 0 {
+	if list := node.Of(nodes[0]).HotKeys.List(); len(s.Hot) > 0 {
 		t.Errorf("its own keys are hot: %v", list)
 	}
 	if s.Nodes[0].Calls > 0 {

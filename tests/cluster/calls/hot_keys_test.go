@@ -25,7 +25,7 @@ func testHotKeys(t *harness.Bubble) {
 			t.Fatal(err)
 		}
 	}
-	if list := n.HotKeys(); len(list) != 0 {
+	if list := node.Of(n).HotKeys.List(); len(list) != 0 {
 		t.Errorf("before any read: %v", list)
 	}
 	const seconds, each = 30, 1000
@@ -37,7 +37,7 @@ func testHotKeys(t *harness.Bubble) {
 		}
 		time.Sleep(time.Second)
 	}
-	list := n.HotKeys()
+	list := node.Of(n).HotKeys.List()
 	if len(list) < 2 || len(list) > 256 {
 		t.Fatalf("%d keys", len(list))
 	}

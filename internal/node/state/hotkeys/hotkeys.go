@@ -18,17 +18,17 @@ import (
 type Counter struct {
 	clock *hlc.Clock
 
-	hot atomic.Pointer[tally] // nil while nobody asks for HotKeys
+	hot atomic.Pointer[tally] // nil while nobody calls List
 }
 
 // New returns a counter that is idle.
 func New(clock *hlc.Clock) *Counter { return &Counter{clock: clock} }
 
-// HotKey is documented at cluster.HotKey.
+// HotKey is a key that the application reads often.
 type HotKey struct {
 	Cache string
 	Key   string
-	Reads float64
+	Reads float64 // a second, at least
 }
 
 const (
@@ -39,7 +39,7 @@ const (
 	// tallyOver is the longest time over which reads are counted. Then the older ones lose half
 	// their weight.
 	tallyOver = 20 * time.Second
-	// tallyFor is how long reads are counted after the last call of HotKeys.
+	// tallyFor is how long reads are counted after the last call of List.
 	tallyFor = time.Minute
 )
 
@@ -49,7 +49,7 @@ func (c *Counter) Counts() bool { return c.hot.Load() != nil }
 // Free forgets all counts.
 func (c *Counter) Free() { c.hot.Store(nil) }
 
-// List is documented at cluster.Node.HotKeys.
+// List returns the keys that are read most, the hottest first. Counting starts with the first call, which returns nothing.
 func (c *Counter) List() []HotKey {
 	now := c.clock.Uptime()
 	t := c.hot.Load()
@@ -62,7 +62,7 @@ func (c *Counter) List() []HotKey {
 	return t.list(now)
 }
 
-// NoteRead counts a read of the application while somebody asks for HotKeys.
+// NoteRead counts a read of the application while somebody calls List.
 func (c *Counter) NoteRead(cacheName, key string) {
 	if t := c.hot.Load(); t != nil {
 		c.tallyRead(t, cacheName, key)
