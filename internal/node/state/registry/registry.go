@@ -60,17 +60,8 @@ func New(self protocol.Member, clock *hlc.Clock, store *cache.Store) *Registry {
 	return r
 }
 
-// fewCaches is how many caches most programs have. Comparing their names is faster than the map.
-const fewCaches = 8
-
 // Get returns the cache of that name, or nil.
 func (r *Registry) Get(name string) *Namespace {
-	list := r.All()
-	for _, ns := range list[:min(len(list), fewCaches)] {
-		if ns.Name == name {
-			return ns
-		}
-	}
 	s, _ := r.names.Load(name)
 	ns, _ := s.(*Namespace)
 	return ns
