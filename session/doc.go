@@ -32,8 +32,8 @@
 // still returns nil, because the shop reads its database meanwhile. The same happens if the session of
 // an API key is deleted and made again under the same token.
 //
-// A request must not fail because the cache does, so Get and Set only log and count a failure. Get then
-// misses, and Set may leave the older session. Lookup and Store return the failure instead.
+// A request must not fail because the cache does, so Get only logs and counts a failure, and then misses.
+// Lookup returns the failure instead. So do Set and Store, after which the older session may stay.
 //
 // Delete, DeleteUser, Clear and [Cluster.EndSessions] always return a failure, because somebody may still
 // be signed in. They continue if their context is canceled, as when the client has left, but end at
