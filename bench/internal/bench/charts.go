@@ -5,7 +5,6 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/peercache/peercache/bench/internal/chart"
 	"github.com/peercache/peercache/bench/internal/report"
@@ -25,8 +24,6 @@ func Charts(dir string, rows []report.Row) error {
 		{"local", "local", "A hit in the own process, by goroutines", "million gets a second", goroutines, func(r report.Row) float64 { return r.Ops / 1e6 }},
 		{"sessions", "sessions", "Three processes of a shop", "operations a second", nowhere, figure("per_second")},
 		{"sessions", "sessions-cpu", "Three processes of a shop", "CPU seconds per million operations", nowhere, figure(cpuFigure)},
-		{"overload", "overload-links", "Writes by offered load, on links of 20 Mbit/s", "done in time, a second", caseWith("links"), figure("per_second")},
-		{"overload", "overload-processors", "Writes by offered load, on one processor", "done in time, a second", caseWith("processors"), figure("per_second")},
 	} {
 		places, list := group(rows, c.bench, c.place, c.value)
 		if err := chart.Bars(filepath.Join(dir, c.file+".svg"), c.title, c.unit, places, list); err != nil {
@@ -41,19 +38,6 @@ func nowhere(report.Row) string { return "" }
 
 func goroutines(r report.Row) string { return fmt.Sprintf("%d at a time", r.Callers) }
 
-// caseWith is the case, for rows whose case begins like that.
-func caseWith(prefix string) func(report.Row) string {
-	return func(r report.Row) string {
-		if !strings.HasPrefix(r.Case, prefix) {
-			return skip
-		}
-		return r.Case
-	}
-}
-
-// skip is the place of a row that is not drawn.
-const skip = "\x00"
-
 // group sorts rows into places and series.
 func group(rows []report.Row, bench string, place func(report.Row) string, value func(report.Row) float64) ([]string, []chart.Series) {
 	var places []string
@@ -61,7 +45,7 @@ func group(rows []report.Row, bench string, place func(report.Row) string, value
 	in := make(map[string]map[string]float64) // by series and place
 	for _, r := range rows {
 		at := place(r)
-		if r.Bench != bench || at == skip {
+		if r.Bench != bench {
 			continue
 		}
 		name := r.Product

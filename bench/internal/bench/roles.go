@@ -2,10 +2,8 @@ package bench
 
 import (
 	"github.com/peercache/peercache/bench/internal/application"
-	reader "github.com/peercache/peercache/bench/internal/catalogue"
 	"github.com/peercache/peercache/bench/internal/hang"
 	"github.com/peercache/peercache/bench/internal/idle"
-	"github.com/peercache/peercache/bench/internal/links"
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/bench/internal/waves"
 )
@@ -14,8 +12,8 @@ import (
 func Roles() map[string]proc.Role {
 	return map[string]proc.Role{
 		memberRole: newMember, localRole: newLocal,
-		hangRole: hang.New, idleRole: newIdle, links.LabRole: links.NewLab, links.HostRole: links.NewHost,
-		waves.FleetRole: waves.NewFleet, waves.ReplicaRole: waves.NewReplica, catalogueRole: reader.New,
+		hangRole: hang.New, idleRole: newIdle,
+		waves.FleetRole: waves.NewFleet, waves.ReplicaRole: waves.NewReplica,
 		application.Role: application.New, idle.Role: idle.New,
 	}
 }

@@ -63,7 +63,6 @@ var summaries = []summary{
 		{"lost", "entries_lost"},
 	}),
 	{"redis", []string{"redis"}, redisSummary},
-	{"failures", []string{"catalogue-full", "pubsub"}, onlyFailures},
 }
 
 // Summarize returns the README with the tables of these rows, and with the description of their run.
@@ -254,9 +253,4 @@ func redisSummary(all results) *report.Table {
 func (all results) servers(command, size string) (ours, theirs report.Row) {
 	kase := redisLoad{command, 1}.kase(size)
 	return all.row(product.Peercache, kase), all.row(product.Redis, kase)
-}
-
-// onlyFailures is the table for benchmarks whose figures appear only in the full results.
-func onlyFailures(results) *report.Table {
-	return &report.Table{Head: []string{"case", "result"}}
 }

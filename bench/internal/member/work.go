@@ -13,7 +13,6 @@ import (
 
 // Kinds of work.
 const (
-	Publish   = "publish"   // a message to the one subscriber
 	Sessions  = "sessions"  // 95 of 100 get, 4 set, 1 delete
 	Catalogue = "catalogue" // 999 of 1,000 get
 	Pages     = "pages"     // a request through scs
@@ -72,8 +71,6 @@ type work struct {
 
 func newWork(ctx context.Context, p *product.Part, w Work) (*work, error) {
 	switch w.Kind {
-	case Publish:
-		return newPublish(p)
 	case Pages:
 		return newPages(p, w)
 	case Sessions, Catalogue:

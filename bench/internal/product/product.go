@@ -88,8 +88,6 @@ type Part struct {
 	Leave func(ctx context.Context) error
 	// Store is the product as a store of scs.
 	Store scs.Store
-	// Bus opens publish and subscribe.
-	Bus func() *Bus
 	// Node and Rueidis are for a benchmark that makes its own calls.
 	Node    *cluster.Node
 	Rueidis rueidis.Client
@@ -123,7 +121,6 @@ const (
 	Olric        = "Olric"
 	RedisRueidis = "Redis + rueidis"
 	RedisCaching = "Redis + rueidis, client-side caching"
-	RedisGoRedis = "Redis + go-redis"
 	RedisStore   = "Redis + scs/redisstore"
 	redisProgram = "redis-server"
 )
@@ -138,7 +135,6 @@ func All() []*Product {
 		{Name: Olric, Embedded: true, Open: openOlric},
 		{Name: RedisRueidis, Program: redisProgram, Package: "redis-server", Open: openRueidis},
 		{Name: RedisCaching, Program: redisProgram, Package: "redis-server", Open: openCachingRueidis},
-		{Name: RedisGoRedis, Program: redisProgram, Package: "redis-server", Open: openGoRedis},
 		{Name: RedisStore, Program: redisProgram, Package: "redis-server", Open: openRedisStore},
 	}
 }
