@@ -23,6 +23,7 @@ type Step struct {
 func Published() []Step {
 	const short, medium = 200 * time.Millisecond, 250 * time.Millisecond
 	return []Step{
+		{Name: "features", Takes: 130 * time.Second, turn: 50 * time.Millisecond},
 		{Name: "local", Takes: 20 * time.Second, only: "otter|peercache, local"},
 		{Name: "misses", Takes: 10 * time.Second},
 		{Name: "database", Takes: 215 * time.Second, turn: 1500 * time.Millisecond},

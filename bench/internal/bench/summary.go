@@ -23,6 +23,7 @@ type summary struct {
 type shown struct{ head, figure string }
 
 var summaries = []summary{
+	{"features", []string{"features"}, featuresSummary},
 	{"database", storefrontBenches, databaseSummary},
 	{"changes", changesBenches, changesSummary},
 	listing("idle", caseOf, []shown{{"CPU ms per second", idleCPUFigure}, {"wakes per second", wakesFigure}, {"packets per second", packetsFigure}}),

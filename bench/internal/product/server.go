@@ -22,6 +22,8 @@ type Server struct {
 	// Addr is that of the first process. Client is connected to it.
 	Addr   string
 	Client *redis.Client
+	// HTTP and Peers are further addresses of each process of cmd/peercache.
+	HTTP, Peers []string
 
 	clients []*redis.Client // one for each process
 	parts   []*Part
@@ -97,14 +99,15 @@ func BuildNode(ctx context.Context, dir string) (string, error) {
 
 // StartNodes starts a cluster of cmd/peercache. All nodes get these flags.
 func StartNodes(path string, nodes int, flags ...string) (*Server, error) {
-	ports, err := freePorts(2 * nodes)
+	ports, err := freePorts(4 * nodes)
 	if err != nil {
 		return nil, err
 	}
 	at := func(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 	s, gossip := &Server{Name: Peercache}, ports[nodes:]
 	for i := range nodes {
-		args := []string{"-name", fmt.Sprint("n", i), "-redis", at(ports[i]), "-bind", at(gossip[i]), "-peer", at(0), "-http", "off"}
+		s.Peers, s.HTTP = append(s.Peers, at(ports[2*nodes+i])), append(s.HTTP, at(ports[3*nodes+i]))
+		args := []string{"-name", fmt.Sprint("n", i), "-redis", at(ports[i]), "-bind", at(gossip[i]), "-peer", s.Peers[i], "-http", s.HTTP[i]}
 		if i > 0 {
 			args = append(args, "-join", at(gossip[0]))
 		}
