@@ -37,7 +37,7 @@ func (s *Store) AppendTagged(dst []Ref, slot int, cacheNumber uint32, tag uint64
 	}
 	slot = int(uint64(slot) % Slots)
 	x := c.indexOfTags()
-	if x[slot] != nil && !x.mayHave(slot, tag) && (!orNone || !x.mayHave(slot, untagged)) {
+	if x.rulesOut(slot, tag, orNone) {
 		return dst, 0
 	}
 	// Each record is a miss in the processor's cache. In a short loop of their own, these misses overlap.

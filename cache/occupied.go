@@ -4,7 +4,19 @@ import "slices"
 
 // OccupiedSlots returns the slots in which a cache may have an owned entry or a near copy, in ascending order.
 // Tombstones do not count. It locks each shard once.
-func (s *Store) OccupiedSlots(cacheNumber uint32) (slots []int) {
+func (s *Store) OccupiedSlots(cacheNumber uint32) []int {
+	return s.slotsWhere(cacheNumber, func(sl *slot, _ int) bool { return sl.digests[Owned].Count > 0 || sl.digests[Near].Count > 0 })
+}
+
+// TaggedSlots is like OccupiedSlots, for the slots in which AppendTagged may find a key.
+func (s *Store) TaggedSlots(cacheNumber uint32, tag uint64, orNone bool) []int {
+	return s.slotsWhere(cacheNumber, func(_ *slot, number int) bool {
+		return !s.caches.of(cacheNumber).indexOfTags().rulesOut(number, tag, orNone)
+	})
+}
+
+// slotsWhere calls keep under the lock of each slot's shard, unless the cache is empty.
+func (s *Store) slotsWhere(cacheNumber uint32, keep func(sl *slot, number int) bool) (slots []int) {
 	if cacheNumber >= MaxCaches {
 		return nil
 	}
@@ -12,8 +24,8 @@ func (s *Store) OccupiedSlots(cacheNumber uint32) (slots []int) {
 		sh := s.lock(uint64(number))
 		if s.caches.of(cacheNumber).entries.Load() != 0 { // this shard's part of the sum is exact under its lock
 			for i := range sh.slots {
-				if digests := &sh.slots[i].digests; digests[Owned].Count > 0 || digests[Near].Count > 0 {
-					slots = append(slots, i<<s.shift|number)
+				if slot := i<<s.shift | number; keep(&sh.slots[i], slot) {
+					slots = append(slots, slot)
 				}
 			}
 		}

@@ -63,6 +63,11 @@ func (x *tagIndex) count(r *record, n int) {
 	}
 }
 
+// rulesOut reports whether a slot certainly has no value with a tag, nor one without any if orNone is set.
+func (x *tagIndex) rulesOut(slot int, tag uint64, orNone bool) bool {
+	return x[slot] != nil && !x.mayHave(slot, tag) && (!orNone || !x.mayHave(slot, untagged))
+}
+
 // mayHave reports whether a slot with a part may have a value with a tag.
 func (x *tagIndex) mayHave(slot int, tag uint64) bool {
 	_, found := slices.BinarySearch(x[slot], uint32(tag))

@@ -43,7 +43,11 @@ func TestTagIndexFollowsEntries(t *testing.T) {
 		}
 		tag, orNone := uint64(1+rng.IntN(tags))<<(32*rng.IntN(2)), rng.IntN(2) == 0
 		var got, want []string
+		named := slices.Contains(s.TaggedSlots(ref.Cache, tag, orNone), slot)
 		refs, _ := s.AppendTagged(nil, slot, ref.Cache, tag, orNone)
+		if len(refs) > 0 && !named {
+			t.Fatalf("at version %d, TaggedSlots lacks a slot with %d keys", version, len(refs))
+		}
 		for _, r := range refs {
 			got = append(got, r.Key)
 		}
@@ -79,6 +83,9 @@ func TestListingReadsOnlySlotsWithItsTag(t *testing.T) {
 		t.Helper()
 		if _, examined := s.AppendTagged(nil, 5, 0, tag, true); examined != want {
 			t.Errorf("%s: examined %d entries, want %d", when, examined, want)
+		}
+		if named := slices.Contains(s.TaggedSlots(0, tag, true), 5); named && want == 0 {
+			t.Errorf("%s: TaggedSlots names a slot without the tag", when)
 		}
 	}
 	examines("the first listing", 8, 1)

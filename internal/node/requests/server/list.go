@@ -33,7 +33,7 @@ func (s *Server) onTaggedKeys(_ protocol.Member, body []byte) ([]byte, error) {
 // cannot answer for, or after maxExamined entries. It locks one slot at a time. The keys share
 // the memory of their entries.
 func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
-	x.Slots = s.slotsToList(x)
+	x.Slots = s.slotsToList(x, x.Table, s.cfg.Store.OccupiedSlots)
 	return s.list(x, x.Table, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		// As in Memory.Find, the keys count only if this node has served the slot all the while, and
 		// still has its authority afterwards. The cache's name may have come with the slot.
@@ -74,8 +74,12 @@ func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
 	if x.End != nil && !s.cfg.Members.NoteEnd(&x) {
 		return s.stall(x.ListKeys)
 	}
+	ask := x.ListKeys
+	ask.Slots = s.slotsToList(ask, x.Digest, func(cacheNumber uint32) []int {
+		return s.cfg.Store.TaggedSlots(cacheNumber, x.Tag, x.OrNone)
+	})
 	var found []uint64
-	p := s.list(x.ListKeys, x.Digest, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
+	p := s.list(ask, x.Digest, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		before := s.cfg.Slots.Serving(slot)
 		if x.End == nil && s.AwaitsHolders(slot) { // an end also reaches the sessions that come back
 			return refs, 0, false

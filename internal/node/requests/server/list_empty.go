@@ -19,16 +19,16 @@ type slotState struct {
 
 func (s *Server) slotState() slotState { return slotState{s.cfg.Members.View(), s.cfg.Slots.Changes()} }
 
-// slotsToList returns the slots of a request without the empty ones, because a small cache is asked for all slots
-// at once. That needs the checks of copiesCount to hold for all slots, before and after the look at the store.
-func (s *Server) slotsToList(x codec.ListKeys) []int {
+// slotsToList returns the slots of a request in which look finds something, because a small cache or a tag is asked for all
+// slots at once. That needs the checks of copiesCount to hold for all slots, before and after the look at the store.
+func (s *Server) slotsToList(x codec.ListKeys, table uint64, look func(cacheNumber uint32) []int) []int {
 	before := s.slotState()
-	if len(x.Slots) < manySlots || x.Table != before.view.Table.MembersDigest || s.cfg.Members.AwaitsSince() != 0 || !s.servesAllItOwns(before) {
+	if len(x.Slots) < manySlots || table != before.view.Table.MembersDigest || s.cfg.Members.AwaitsSince() != 0 || !s.servesAllItOwns(before) {
 		return x.Slots
 	}
 	var occupied []int
 	if ns := s.cfg.Caches.Get(x.Cache); ns != nil {
-		occupied = s.cfg.Store.OccupiedSlots(ns.Number)
+		occupied = look(ns.Number)
 	}
 	if s.slotState() != before || !s.cfg.Authority.MayAnswer() {
 		return x.Slots
