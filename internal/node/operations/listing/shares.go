@@ -3,6 +3,7 @@ package listing
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/formats/codec"
@@ -53,6 +54,11 @@ func (ls *Lister) holderOf(v *members.View, id protocol.Member) *members.Holder 
 
 // distinct sorts keys, and keeps one of those that several members have listed.
 func distinct(keys []codec.ListedKey) []codec.ListedKey {
-	slices.SortFunc(keys, func(a, b codec.ListedKey) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(keys, func(a, b codec.ListedKey) int {
+		if a.At != b.At {
+			return cmp.Compare(a.At, b.At)
+		}
+		return strings.Compare(a.Key, b.Key)
+	})
 	return slices.Compact(keys)
 }
