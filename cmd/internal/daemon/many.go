@@ -80,9 +80,9 @@ func (o *object) add(key string, value []byte) {
 	_ = o.to.WriteByte(o.before)
 	o.before = ','
 	_, _ = o.to.Write(append(name, ':', '"'))
-	text := base64.NewEncoder(base64.StdEncoding, o.to)
-	_, _ = text.Write(value)
-	_ = text.Close()
+	for part := range slices.Chunk(value, 3<<8) { // a multiple of three bytes needs no padding
+		_, _ = o.to.Write(base64.StdEncoding.AppendEncode(o.to.AvailableBuffer(), part))
+	}
 	_ = o.to.WriteByte('"')
 }
 
