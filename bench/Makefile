@@ -1,31 +1,16 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-database bench-reads bench-redis bench-full bench-replay bench-hang bench-quick tables one beside turns recovery base build node micro vet
+.PHONY: bench bench-all update bench-quick tables one beside turns recovery base build node micro vet
 
 bench: build node ## all published tables and charts, in 38 minutes at most, or 55 with TRACES; rewrites results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most $(if $(TRACES),54m05s -traces "$(TRACES)",37m35s) -node $(BIN)/peercache $(ARGS)
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -at-most $(if $(TRACES),54m05s -traces "$(TRACES)",37m35s) -node $(BIN)/peercache $(ARGS)
 
 bench-all: build ## everything, 5 rounds; writes results/all/
 	$(BIN)/bench -at-most 4h -out results/all $(ARGS)
 
-bench-database: build ## caches in front of PostgreSQL, and local hits and misses, in 14 minutes at most; replaces their tables in results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -bench local,misses,database,database12,changes,changes12 -at-most 13m40s -update $(ARGS)
-
-bench-reads: build ## sessions, delay and redis, 5 rounds; replaces their tables in results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,delay,redis -time 400ms -update $(ARGS)
-
-bench-redis: build ## the comparisons with Redis, 5 rounds; replaces their tables in results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,delay,redis,pubsub -time 400ms -update $(ARGS)
-
-bench-full: build ## a catalogue that does not fit, 5 rounds; replaces its table in results/ and README.md
-	$(BIN)/bench -bench catalogue-full -update $(ARGS)
-
-bench-replay: build ## the trace files TRACES on full caches, 5 rounds; replaces its table in results/ and README.md
-	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench replay -traces "$(or $(TRACES),$(error set TRACES to files, with commas between))" -update $(ARGS)
-
-bench-hang: build ## what a paused replica costs the others, 5 rounds; replaces the table of hang in results/
-	$(BIN)/bench -bench hang -only 'for good' -update $(ARGS)
+update: build node ## replaces the tables of some benchmarks in results/ and both READMEs: make update BENCH=features,delay
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -update -bench $(or $(BENCH),$(error set BENCH to names, with commas between)) $(if $(TRACES),-traces "$(TRACES)") -node $(BIN)/peercache $(ARGS)
 
 bench-quick: build ## one short round of everything (5 minutes); writes results/quick/
 	$(BIN)/bench -quick -out results/quick $(ARGS)

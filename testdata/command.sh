@@ -54,12 +54,12 @@ case $command in
 	;;
 "make dist"* | "make deb" | "make test-dist") long; need goreleaser ;;
 "make micro") long; need benchstat ;;
-"make bench-replay "*) long; skip "the traces are only examples" ;;
-"go run ./burst" | "go run ./dial" | "go run ./change" | "go run ./change/sick" | "go test -short ./..." | *"go test ./tests/cluster/loads") long ;;
+"make update "*TRACES=*) long; skip "the traces are only examples" ;;
+"go run ./burst" | "go run ./change" | "go test -short ./..." | *"go test ./tests/cluster/loads") long ;;
 "make beside "* | "make turns "*) long; skip "it needs a tag, which a clone may lack" ;;
 *" -traces "*) long; command=${command% -traces *} ;;
 *" -bench . ./outbox") long; cd "$top/tests/frameworks" ;;
-"make bench"*) long; export ARGS="-quick -out results/quick" ;;
+"make bench"* | "make update "*) long; export ARGS="-quick -out results/quick" ;;
 "make one "* | "make -C bench one "*) long; export ARGS="-quick" ;;
 "make "* | *" -bench "* | *./tests/chaos* | *./tests/demo | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
 

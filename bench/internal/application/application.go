@@ -1,7 +1,7 @@
 // Package application is a process that has a heap of its own and a cache. It tells what the cache adds to its
 // resident memory, to its garbage collections and to its requests.
 //
-// application.go has the requests, caches.go the products, values.go what they store, and prices.go times single calls.
+// application.go has the requests, caches.go the products, and values.go what they store.
 package application
 
 import (
@@ -27,7 +27,6 @@ const (
 	DoStart = "start" // Start: nothing
 	DoFill  = "fill"  // the size of the values: nothing
 	DoServe = "serve" // a time.Duration: Served
-	DoPrice = "price" // nothing: Prices
 )
 
 const (
@@ -49,8 +48,6 @@ type Start struct {
 	Values Values `json:"values"`
 	// Limit is the process's GOMEMLIMIT. 0: it has none.
 	Limit int64 `json:"limit"`
-	// HasRoom lets the application use so few keys that its cache stays mostly empty.
-	HasRoom bool `json:"has_room"`
 }
 
 // Served is what a process takes while it serves requests.
@@ -100,7 +97,7 @@ func New() (map[string]proc.Handler, func()) {
 		}
 	}
 	return map[string]proc.Handler{
-		DoStart: proc.Handle(p.start), DoFill: proc.Handle(p.fill), DoServe: proc.Handle(p.serve), DoPrice: proc.Handle(p.price),
+		DoStart: proc.Handle(p.start), DoFill: proc.Handle(p.fill), DoServe: proc.Handle(p.serve),
 	}, end
 }
 
@@ -120,11 +117,7 @@ func (p *process) start(s Start) (_ any, err error) {
 }
 
 func (p *process) keysOf(v Values) int {
-	keys := v.Keys(p.Memory, p.store.overhead)
-	if p.HasRoom {
-		return keys / sampleStep
-	}
-	return keys
+	return v.Keys(p.Memory, p.store.overhead)
 }
 
 // request allocates objects, of which one replaces an older one in the application's heap, and reads one key.

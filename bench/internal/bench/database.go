@@ -40,9 +40,7 @@ type visit struct {
 var (
 	smallCatalogue = visit{"A small catalogue", storefront.Traffic{Rate: 500, ChangeEvery: 100}, 1}
 	longTail       = visit{"A long tail", storefront.Traffic{Rate: 500, ChangeEvery: 100}, 1}
-	busyLongTail   = visit{"Three times the rate", storefront.Traffic{Rate: 1500, ChangeEvery: 100}, 1}
 	expensiveQuery = visit{"An expensive query", storefront.Traffic{Rate: 100, ChangeEvery: 100, Expensive: true}, 2}
-	emptyRequests  = visit{"Empty requests", storefront.Traffic{Rate: 500, ChangeEvery: 100, Empty: true}, 0.3}
 )
 
 // risingChanges has ever more changes among the same number of requests.
@@ -72,12 +70,11 @@ type catalogueVisits struct {
 	visits     []visit
 }
 
-// pagesOfAShop runs further cases after the long tail, on its caches.
-func pagesOfAShop(replicas int, further ...visit) storefronts {
+func pagesOfAShop(replicas int) storefronts {
 	return storefronts{
 		replicas,
 		[][]string{{storefront.Shared}, {storefront.NoCache, storefront.Redis, storefront.RedisCaching}, {storefront.Local}},
-		[]catalogueVisits{{fewCategories, []visit{smallCatalogue, expensiveQuery, emptyRequests}}, {allCategories, append([]visit{longTail}, further...)}},
+		[]catalogueVisits{{fewCategories, []visit{smallCatalogue, expensiveQuery}}, {allCategories, []visit{longTail}}},
 	}
 }
 

@@ -13,12 +13,8 @@ var storefrontKinds = []string{storefront.NoCache, storefront.Redis, storefront.
 
 var storefrontWorkloads = []workload{
 	{"database", smallCatalogue.name, "A small catalogue, 3 replicas"},
-	{"database12", smallCatalogue.name, "The same, 12 replicas"},
-	{"database", longTail.name, "A long tail, 3 replicas"},
-	{"database12", longTail.name, "The same, 12 replicas"},
-	{"database12", busyLongTail.name, "The same at three times the rate"},
+	{"database12", longTail.name, "A long tail, 12 replicas"},
 	{"database", expensiveQuery.name, "An expensive query, 3 replicas"},
-	{"database12", expensiveQuery.name, "The same, 12 replicas"},
 }
 
 var (
@@ -59,14 +55,12 @@ func databaseSummary(all results) *report.Table {
 	}
 
 	addWorkloads(requestCPU, storefrontWorkloads)
-	addLine(workload{"database", emptyRequests.name, "Empty requests, 3 replicas"}, cpuFigure)
-	addLine(workload{"database12", emptyRequests.name, "The same, 12 replicas"}, cpuFigure)
 	// The expensive query reads the small catalogue, so it makes about as many queries.
 	cheap := slices.DeleteFunc(slices.Clone(storefrontWorkloads), func(w workload) bool { return w.kase == expensiveQuery.name })
 	addWorkloads(queriesPerRequest, cheap)
-	addTitle(t, "The long tail on 3 replicas")
+	addTitle(t, "The long tail on 12 replicas")
 	for _, f := range []shown{{"A list, p50 µs", listFigure}, {"A list, p95 µs", slowListFigure}, {"A write, p50 µs", writeFigure}} {
-		addLine(workload{"database", longTail.name, f.head}, f.figure)
+		addLine(workload{"database12", longTail.name, f.head}, f.figure)
 	}
 	return t
 }

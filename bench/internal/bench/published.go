@@ -23,11 +23,11 @@ type Step struct {
 func Published() []Step {
 	const short, medium = 200 * time.Millisecond, 250 * time.Millisecond
 	return []Step{
-		{Name: "features", Takes: 130 * time.Second, turn: 50 * time.Millisecond},
+		{Name: "features", Takes: 120 * time.Second, turn: 40 * time.Millisecond},
 		{Name: "local", Takes: 20 * time.Second, only: "otter|peercache, local"},
 		{Name: "misses", Takes: 10 * time.Second},
-		{Name: "database", Takes: 215 * time.Second, turn: 1500 * time.Millisecond},
-		{Name: "database12", Takes: 315 * time.Second, turn: 1500 * time.Millisecond},
+		{Name: "database", Takes: 90 * time.Second, turn: 600 * time.Millisecond, kase: smallCatalogue.name + "|" + expensiveQuery.name},
+		{Name: "database12", Takes: 100 * time.Second, turn: time.Second, kase: longTail.name},
 		{Name: "changes", Takes: 65 * time.Second, turn: time.Second},
 		{Name: "changes12", Takes: 75 * time.Second, turn: time.Second},
 		{Name: "idle", Takes: 110 * time.Second, turn: time.Second},
@@ -37,7 +37,7 @@ func Published() []Step {
 		{Name: "sticky12", Takes: 100 * time.Second, turn: medium},
 		{Name: "catalogue", Takes: 40 * time.Second, turn: short},
 		{Name: "catalogue12", Takes: 85 * time.Second, turn: short},
-		{Name: "resident", Takes: 320 * time.Second},
+		{Name: "resident", Takes: 280 * time.Second},
 		{Name: "pages", Takes: 30 * time.Second},
 		{Name: "views", Takes: 30 * time.Second, turn: medium},
 		{Name: "views12", Takes: 35 * time.Second, turn: medium},

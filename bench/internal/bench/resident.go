@@ -23,11 +23,7 @@ const (
 	entryFigure      = "resident_bytes_per_entry"
 	collectionFigure = "collection_over_no_cache"
 	requestFigure    = "request_over_no_cache"
-	coldGetFigure    = "cold_get_ns"
-	setFigure        = "set_ns"
 
-	// withRoom is the product whose node is mostly empty.
-	withRoom = "peercache with room"
 	// redisOverhead is about what Redis takes for a key with a time to live, beside the key and its value.
 	redisOverhead = 80
 )
@@ -42,7 +38,7 @@ type residentCase struct {
 	limit float64
 }
 
-// The cases of plainValues also have rivals and prices.
+// The cases of plainValues also have rivals.
 var (
 	plainValues = []residentCase{
 		{name: "100 bytes", values: application.Values{Size: 100}},
@@ -56,8 +52,6 @@ var (
 	})
 	residentRivals = []string{product.Redis, application.Otter, application.Fastcache}
 )
-
-func (c residentCase) isPlain() bool { return c.limit == 0 && c.laterSizes == nil }
 
 // residentRound measures each case once, in new processes.
 type residentRound struct {
@@ -110,19 +104,14 @@ func (r *residentRound) measure(ctx context.Context) (rows []report.Row, err err
 	}
 	rows = append(rows, alone)
 	for _, c := range residentCases {
-		if !r.wantedCase(c.name) {
+		if !r.wantedCase(c.name) || !r.wanted(product.Peercache) {
 			continue
 		}
-		for _, name := range []string{product.Peercache, withRoom} {
-			if !r.wanted(name) || name == withRoom && !c.isPlain() {
-				continue
-			}
-			row, err := r.inApplication(ctx, name, c)
-			if err != nil {
-				return nil, fmt.Errorf("%s, %s: %w", name, c.name, err)
-			}
-			rows = append(rows, row)
+		row, err := r.inApplication(ctx, product.Peercache, c)
+		if err != nil {
+			return nil, fmt.Errorf("%s, %s: %w", product.Peercache, c.name, err)
 		}
+		rows = append(rows, row)
 	}
 	rivals, err := r.measureRivals(ctx)
 	return append(rows, rivals...), err
@@ -163,9 +152,6 @@ func (r *residentRound) inApplication(ctx context.Context, name string, c reside
 	const patience = 3 * time.Minute
 	row := report.Row{Product: name, Case: c.name}
 	start := application.Start{Cache: name, Memory: r.memory, Values: c.values}
-	if name == withRoom {
-		start.Cache, start.HasRoom = product.Peercache, true
-	}
 	if c.limit > 0 {
 		start.Limit = r.alone.Managed + int64(c.limit*float64(r.memory))
 	}
@@ -189,24 +175,12 @@ func (r *residentRound) inApplication(ctx context.Context, name string, c reside
 			return row, err
 		}
 	}
-	if name != withRoom {
-		var served application.Served
-		if err := ask(ctx, child, application.DoServe, r.Time, &served, patience); err != nil {
-			return row, err
-		}
-		if err := r.describe(&row, served); err != nil {
-			return row, err
-		}
+	var served application.Served
+	if err := ask(ctx, child, application.DoServe, r.Time, &served, patience); err != nil {
+		return row, err
 	}
-	if start.Cache == product.Peercache && c.isPlain() {
-		var prices application.Prices
-		if err := ask(ctx, child, application.DoPrice, nil, &prices, patience); err != nil {
-			return row, err
-		}
-		row.Set(coldGetFigure, float64(prices.Read))
-		row.Set(setFigure, float64(prices.Write))
-	}
-	return row, nil
+	err = r.describe(&row, served)
+	return row, err
 }
 
 // describe compares an application with the one that has no cache.
@@ -291,4 +265,9 @@ func sendToFullRedis(ctx context.Context, p redis.Pipeliner) error {
 		sent, err = p.Exec(ctx)
 	}
 	return err
+}
+
+func residentSummary(all results) *report.Table {
+	ours := all.where(func(r report.Row) bool { return r.Product == product.Peercache })
+	return listRows(ours, caseOf, []shown{{"resident ÷ `Memory`", residentFigure}, {"peak ÷ `Memory`", peakFigure}})
 }

@@ -24,6 +24,7 @@ type shown struct{ head, figure string }
 
 var summaries = []summary{
 	{"features", []string{"features"}, featuresSummary},
+	{"limiter", []string{"features"}, limiterSummary},
 	{"database", storefrontBenches, databaseSummary},
 	{"changes", changesBenches, changesSummary},
 	listing("idle", caseOf, []shown{{"CPU ms per second", idleCPUFigure}, {"wakes per second", wakesFigure}, {"packets per second", packetsFigure}}),
@@ -35,8 +36,7 @@ var summaries = []summary{
 		{"CPU µs per call", cpuFigure}, {"stale reads per million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
 	}),
 	{"replay", []string{"replay"}, replaySummary},
-	{"resident", residentBenches, residentSummary},
-	{"prices", residentBenches, pricesSummary},
+	{"resident", []string{"resident"}, residentSummary},
 	listing("delay", label, []shown{
 		{"read, p50 µs", "read_p50_us"},
 		{"p99", "read_p99_us"},
@@ -84,6 +84,7 @@ func (s summary) rewrite(page string, all results) (string, error) {
 		return page, nil
 	}
 	t := s.table(all.measured())
+	t.Rows = slices.DeleteFunc(t.Rows, isUnmeasured)
 	for _, r := range all {
 		if r.Failed {
 			line := make([]string, len(t.Head))
@@ -99,6 +100,11 @@ func (s summary) rewrite(page string, all results) (string, error) {
 		return "", err
 	}
 	return replaceBlock(page, s.name, text.String())
+}
+
+// isUnmeasured reports whether a line has only its label, and is no title.
+func isUnmeasured(line []string) bool {
+	return strings.Join(line[1:], "") == "" && !strings.HasPrefix(line[0], "**")
 }
 
 func replaceBlock(page, name, text string) (string, error) {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/peercache/peercache/bench/internal/features"
 	"github.com/peercache/peercache/bench/internal/local"
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
@@ -128,17 +129,32 @@ func TestBenchmarksShowTheReplay(t *testing.T) {
 
 func TestBenchmarksShowWhatAFullCacheCosts(t *testing.T) {
 	kase := plainValues[0].name
-	round := func(resident, set float64) []report.Row {
+	round := func(resident float64) []report.Row {
 		return []report.Row{
-			{Product: product.Peercache, Case: kase, Figures: map[string]float64{residentFigure: resident, setFigure: set}},
-			{Product: withRoom, Case: kase, Figures: map[string]float64{setFigure: 100}},
+			{Product: product.Peercache, Case: kase, Figures: map[string]float64{residentFigure: resident}},
 		}
 	}
 	r := Run{Name: "resident"}
-	r.Add(addRound(addRound(nil, round(1, 200)), round(3, 400))...)
+	r.Add(addRound(addRound(nil, round(1)), round(3))...)
 	benchmarks, _ := pagesWith(t, r.Rows...)
 	wantIn(t, benchmarks, kase+" | 2 (1–3), n=2 |")
-	wantIn(t, benchmarks, kase+" | 100, n=2 | 300 (200–400), n=2 | 3.00 |")
+}
+
+func TestFeaturesAreOrderedByTheirWidestGap(t *testing.T) {
+	var rows []report.Row
+	add := func(f features.Feature, way features.Way, usual, tenfold float64) {
+		rows = append(rows,
+			recorded("features", string(way), featureCase(f, f.Size), cpuFigure, usual),
+			recorded("features", string(way), featureCase(f, 10*f.Size), cpuFigure, tenfold))
+	}
+	get, set := features.All[0], features.All[1]
+	add(get, features.Redis, 10, 20)
+	add(get, features.Go, 30, 40)
+	add(set, features.Redis, 10, 20)
+	add(set, features.Dial, 20, 160)
+	add(set, features.TCP, 50, 60)
+	benchmarks, _ := pagesWith(t, rows...)
+	wantIn(t, benchmarks, "| Set | 400 bytes | 10→20 | | 20→160 | 50→60 | | 8.0, n=1 | | |\n| Get | 400 bytes | 10→20 | 30→40 | | | | 3.0, n=1 |")
 }
 
 func TestEachPublishedFailureIsInATable(t *testing.T) {

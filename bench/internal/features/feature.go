@@ -28,7 +28,7 @@ const (
 var Ways = []Way{Redis, Go, Dial, TCP, HTTP}
 
 // All is the table of features.
-var All = slices.Concat(singleKeys, manyKeys, collections, services)
+var All = slices.Concat(singleKeys, manyKeys, collections, services, Limits)
 
 // Feature is a row of the table.
 type Feature struct {

@@ -17,6 +17,7 @@ import (
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/pubsub"
+	"github.com/peercache/peercache/ratelimit"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/session"
 )
@@ -31,6 +32,7 @@ type libraries struct {
 	local          *local.Cache[string, []byte]
 	locks          *lock.Locker
 	bus            *pubsub.Bus
+	tight, wide    *ratelimit.Limiter
 	scs            *scsstore.Store
 	gorilla        *gorillastore.Store
 	fiber          *fiberstore.Storage
@@ -40,7 +42,7 @@ type libraries struct {
 func (l *libraries) open(n *cluster.Node) error {
 	const reserve = 0.1 // the defaults of several stores would exceed the node's memory
 	user := scsstore.UserFunc(func(values map[string]any) string { name, _ := values["user"].(string); return name })
-	var errs [10]error
+	var errs [12]error
 	l.values, errs[0] = cluster.NewCache(n, "values", cluster.Options[[]byte]{TTL: ttl})
 	l.loaded, errs[1] = cluster.NewLoadingCache(n, "loaded", cluster.Options[[]byte]{})
 	l.structs, errs[2] = cluster.NewCache(n, "structs", cluster.Options[profile]{TTL: ttl})
@@ -51,6 +53,8 @@ func (l *libraries) open(n *cluster.Node) error {
 	l.fiber, errs[7] = fiberstore.New(n, fiberstore.Options{Reserve: reserve})
 	l.vendure, errs[8] = session.New(n, session.Options{Reserve: reserve})
 	l.gorilla, errs[9] = gorillastore.New(n, "gorilla", make([]byte, 32))
+	l.tight, errs[10] = ratelimit.New(n, "tight", ratelimit.Options{Limit: tightLimit, Per: time.Hour})
+	l.wide, errs[11] = ratelimit.New(n, "wide", ratelimit.Options{Limit: wideLimit, Per: time.Hour})
 	l.bus = pubsub.Open(n)
 	return errors.Join(errs[:]...)
 }

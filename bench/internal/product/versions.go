@@ -11,6 +11,7 @@ import (
 var rivalModules = []struct{ name, path string }{
 	{"rueidis", "github.com/redis/rueidis"},
 	{"go-redis", "github.com/redis/go-redis/v9"},
+	{"redis_rate", "github.com/go-redis/redis_rate/v10"},
 	{"scs/redisstore", "github.com/alexedwards/scs/redisstore"},
 	{"redigo", "github.com/gomodule/redigo"},
 	{"groupcache-go", "github.com/groupcache/groupcache-go/v3"},

@@ -117,8 +117,6 @@ type Traffic struct {
 	ChangeEvery int `json:"change_every"`
 	// Expensive makes the query of a page scan the whole table.
 	Expensive bool `json:"expensive"`
-	// Empty requests only wake their replica. They show what a process costs without the cache's calls.
-	Empty bool `json:"empty"`
 }
 
 // Served is what a replica has done. Latencies count from when a request was due.
@@ -173,9 +171,6 @@ func (r *Replica) call(ctx context.Context, t Traffic, numbers <-chan int, times
 		}
 		if err := alarm.SleepUntil(due); err != nil {
 			return err
-		}
-		if t.Empty {
-			continue
 		}
 		rnd := rand.New(rand.NewPCG(load.Mix(uint64(number)), 0))
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
