@@ -46,7 +46,7 @@ var (
 // risingChanges has ever more changes among the same number of requests.
 func risingChanges() (list []visit) {
 	const rate = 2000
-	for _, changes := range []int{2, 10, 20, 50, 100} {
+	for _, changes := range []int{2, 20, 100} {
 		list = append(list, visit{fmt.Sprint(changes, " changes a second"), storefront.Traffic{Rate: rate, ChangeEvery: rate / changes}, 1})
 	}
 	return list

@@ -30,7 +30,6 @@ var (
 var storefrontBases = []string{storefront.NoCache, storefront.Redis}
 
 // databaseSummary has a column for each kind of cache, and ratios for the local one.
-// Its latencies are those of the long tail, where a cache gains least.
 func databaseSummary(all results) *report.Table {
 	t := &report.Table{Head: append([]string{""}, storefrontKinds...)}
 	for _, base := range storefrontBases {
@@ -58,10 +57,6 @@ func databaseSummary(all results) *report.Table {
 	// The expensive query reads the small catalogue, so it makes about as many queries.
 	cheap := slices.DeleteFunc(slices.Clone(storefrontWorkloads), func(w workload) bool { return w.kase == expensiveQuery.name })
 	addWorkloads(queriesPerRequest, cheap)
-	addTitle(t, "The long tail on 12 replicas")
-	for _, f := range []shown{{"A list, p50 µs", listFigure}, {"A list, p95 µs", slowListFigure}, {"A write, p50 µs", writeFigure}} {
-		addLine(workload{"database12", longTail.name, f.head}, f.figure)
-	}
 	return t
 }
 
@@ -91,12 +86,12 @@ func missesSummary(all results) *report.Table {
 }
 
 func hitsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"ns per hit", "local", "otter", "otter with a TTL", "local ÷ otter", "local's allocations", "otter's"}}
+	t := &report.Table{Head: []string{"ns per hit", "local", "otter", "otter with a TTL", "local ÷ otter"}}
 	for _, callers := range hitCallers {
 		rows := all.where(func(r report.Row) bool { return r.Callers == callers })
 		ours, otter := rows.row(local.LocalCache, ""), rows.row(local.Otter, "")
 		t.Add(fmt.Sprint(callers, " at a time"), cell(ours, hitFigure), cell(otter, hitFigure), cell(rows.row(local.OtterWithTTL, ""), hitFigure),
-			quotient(ours, otter, hitFigure), allocations(ours), allocations(otter))
+			quotient(ours, otter, hitFigure))
 	}
 	return t
 }

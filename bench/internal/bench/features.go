@@ -177,7 +177,10 @@ func (s *featureSite) countTurn(ctx context.Context, row *report.Row, t features
 		_, err := s.timeTurn(ctx, row, t)
 		return err
 	}
-	var readings [3]struct{ bytes, allocs float64 } // the first two show what a reading itself allocates
+	var readings [3]struct { // the first two show what a reading itself allocates
+		traffic product.Traffic
+		allocs  float64
+	}
 	var calls float64
 	for i := range readings {
 		var err error
@@ -190,7 +193,7 @@ func (s *featureSite) countTurn(ctx context.Context, row *report.Row, t features
 			readings[i].allocs, err = s.programs.Allocations(ctx)
 		}
 		if err == nil && i > 0 {
-			readings[i].bytes, err = product.BytesAt(ctx, peers)
+			readings[i].traffic, err = product.TrafficAt(ctx, peers)
 		}
 		if err != nil {
 			return err
@@ -198,7 +201,7 @@ func (s *featureSite) countTurn(ctx context.Context, row *report.Row, t features
 	}
 	allocs := (readings[2].allocs - readings[1].allocs) - (readings[1].allocs - readings[0].allocs)
 	row.Set(allocsFigure, row.Figures[allocsFigure]+max(allocs, 0)/calls)
-	row.Set(betweenFigure, (readings[2].bytes-readings[1].bytes)/calls)
+	row.Set(betweenFigure, readings[2].traffic.Since(readings[1].traffic)/calls)
 	return nil
 }
 

@@ -11,7 +11,7 @@ import (
 
 // featuresSummary has a line for each feature, with the widest gap first. A cell has the figures of both sizes.
 func featuresSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"CPU µs per call", "size"}}
+	t := &report.Table{Head: []string{"CPU µs per call"}}
 	for _, way := range features.Ways {
 		t.Head = append(t.Head, string(way))
 	}
@@ -21,7 +21,8 @@ func featuresSummary(all results) *report.Table {
 		rowsOf := func(way features.Way) [2]report.Row {
 			return [2]report.Row{all.row(string(way), featureCase(f, f.Size)), all.row(string(way), featureCase(f, 10*f.Size))}
 		}
-		line := []any{f.Name, fmt.Sprint(f.Size, " ", f.Unit)}
+		label := featureCase(f, f.Size)
+		line := []any{label}
 		var worst [2]report.Row
 		for _, way := range features.Ways {
 			rows := rowsOf(way)
@@ -34,15 +35,15 @@ func featuresSummary(all results) *report.Table {
 				if base := rowsOf(features.Redis)[size].Figures[cpuFigure]; base > 0 {
 					gap = row.Figures[cpuFigure] / base
 				}
-				if gap >= gaps[f.Name] {
-					gaps[f.Name], worst = gap, rows
+				if gap >= gaps[label] {
+					gaps[label], worst = gap, rows
 				}
 			}
 		}
 		if worst[0].Product+worst[1].Product != "" {
 			gap := ""
-			if gaps[f.Name] > 0 {
-				gap = rough(gaps[f.Name]) + unusualRounds(worst[0].Samples[cpuFigure])
+			if gaps[label] > 0 {
+				gap = rough(gaps[label]) + unusualRounds(worst[0].Samples[cpuFigure])
 			}
 			t.Add(append(line, gap, bothSizes(worst, allocsFigure), bothSizes(worst, betweenFigure))...)
 		}
@@ -73,10 +74,10 @@ func rough(v float64) string {
 		return fmt.Sprintf("%.2f", v)
 	case v < 10:
 		return fmt.Sprintf("%.1f", v)
-	case v < 1000:
+	case v < 999.5:
 		return fmt.Sprintf("%.0f", v)
 	}
-	return number(v)
+	return number(max(v, 1000))
 }
 
 func limiterSummary(all results) *report.Table {

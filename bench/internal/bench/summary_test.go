@@ -154,7 +154,7 @@ func TestFeaturesAreOrderedByTheirWidestGap(t *testing.T) {
 	add(set, features.Dial, 20, 160)
 	add(set, features.TCP, 50, 60)
 	benchmarks, _ := pagesWith(t, rows...)
-	wantIn(t, benchmarks, "| Set | 400 bytes | 10→20 | | 20→160 | 50→60 | | 8.0, n=1 | | |\n| Get | 400 bytes | 10→20 | 30→40 | | | | 3.0, n=1 |")
+	wantIn(t, benchmarks, "| Set: 400 bytes | 10→20 | | 20→160 | 50→60 | | 8.0, n=1 | | |\n| Get: 400 bytes | 10→20 | 30→40 | | | | 3.0, n=1 |")
 }
 
 func TestEachPublishedFailureIsInATable(t *testing.T) {

@@ -14,8 +14,8 @@ var collections = []Feature{
 	{Name: "HSET", Size: 100, Unit: Members, commands: steps{fillHash, func(c *call) error {
 		return c.redis.HSet(c.ctx, c.key, c.member(), c.number).Err()
 	}}},
-	{Name: "EXPIRE, a hash", Size: 100, Unit: Members, commands: steps{fillHash, redisExpire}},
-	{Name: "SADD, then SREM", Size: 100, Unit: Members, commands: steps{
+	{Name: "EXPIRE hash", Size: 100, Unit: Members, commands: steps{fillHash, redisExpire}},
+	{Name: "SADD+SREM", Size: 100, Unit: Members, commands: steps{
 		func(c *call) error { return c.redis.SAdd(c.ctx, c.key, c.members).Err() },
 		then(
 			func(c *call) error { return c.redis.SAdd(c.ctx, c.key, c.number).Err() },
@@ -24,7 +24,7 @@ var collections = []Feature{
 	{Name: "ZINCRBY", Size: 100, Unit: Members, commands: steps{fillSortedSet, func(c *call) error {
 		return c.redis.ZIncrBy(c.ctx, c.key, 7, c.member()).Err()
 	}}},
-	{Name: "ZRANGE, ten", Size: 100, Unit: Members, onlyReads: true, commands: steps{fillSortedSet, func(c *call) error {
+	{Name: "ZRANGE", Size: 100, Unit: Members, onlyReads: true, commands: steps{fillSortedSet, func(c *call) error {
 		first, err := c.redis.ZRange(c.ctx, c.key, 0, 9).Result()
 		return expect(len(first), 10, err)
 	}}},

@@ -11,7 +11,7 @@ const tightLimit, wideLimit = 1, 1_000_000
 
 // Limits compare package ratelimit with redis_rate. They also have a table of their own.
 var Limits = []Feature{
-	{Name: "Rate limit, 9 in 10 refused", Size: 240, Unit: Stored, Turns: 5, onlyReads: true, native: flood(allow), recipe: flood(redisAllow)},
+	{Name: "Rate limit, 90% refused", Size: 240, Unit: Stored, Turns: 5, onlyReads: true, native: flood(allow), recipe: flood(redisAllow)},
 	{Name: "Rate limit, all pass", Size: 240, Unit: Stored, Turns: 5, native: steps{call: allow(wideLimit, true)}, recipe: steps{call: redisAllow(wideLimit, true)}},
 }
 

@@ -1,7 +1,9 @@
 package features
 
 import (
+	"bytes"
 	"context"
+	"encoding/gob"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -65,12 +67,12 @@ func (l *libraries) clear(ctx context.Context) error {
 }
 
 var services = []Feature{
-	{Name: "Local cache, a hit", Size: 240, Unit: Stored, onlyReads: true, native: steps{call: localGet}},
-	{Name: "Local cache, Change and reload", Size: 1, Unit: Keys, native: steps{call: then(
+	{Name: "Local hit", Size: 240, Unit: Stored, onlyReads: true, native: steps{call: localGet}},
+	{Name: "Local Change+reload", Size: 2, Unit: Keys, native: steps{call: then(
 		func(c *call) error { return c.node.Change(c.ctx, commit, c.local.ForKeys(c.batch()...)) },
 		eachKey(localGet))}},
 	{
-		Name: "TryLock, then Unlock", Size: 240, Unit: Stored,
+		Name: "TryLock+Unlock", Size: 240, Unit: Stored,
 		native: steps{call: func(c *call) error {
 			held, err := c.locks.TryLock(c.ctx, c.key)
 			if errors.Is(err, lock.ErrHeld) {
@@ -101,7 +103,7 @@ var services = []Feature{
 		}},
 	},
 	{
-		Name: "Subscribe, then close", Size: 10, Unit: Keys,
+		Name: "Subscribe+close", Size: 10, Unit: Keys,
 		native: steps{call: func(c *call) error {
 			sub, err := c.bus.Subscribe(c.ctx, c.batch()...)
 			if err == nil {
@@ -116,8 +118,8 @@ var services = []Feature{
 		}},
 	},
 	{
-		Name: "scs, load and save", Size: 400, Unit: Bytes,
-		native: sessionSteps(
+		Name: "scs load+save", Size: 400, Unit: Bytes,
+		native: sessionSteps(scsEncode,
 			func(c *call) ([]byte, error) {
 				stored, _, err := c.scs.FindCtx(c.ctx, c.key)
 				return stored, err
@@ -125,17 +127,17 @@ var services = []Feature{
 			func(c *call, encoded []byte) error {
 				return c.scs.CommitCtx(c.ctx, c.key, encoded, time.Now().Add(ttl))
 			}),
-		recipe: redisSessions,
+		recipe: redisSessions(scsEncode),
 	},
 	{
-		Name: "Fiber, load and save", Size: 400, Unit: Bytes,
-		native: sessionSteps(
+		Name: "Fiber load+save", Size: 400, Unit: Bytes,
+		native: sessionSteps(fiberEncode,
 			func(c *call) ([]byte, error) { return c.fiber.GetWithContext(c.ctx, c.key) },
 			func(c *call, encoded []byte) error { return c.fiber.SetWithContext(c.ctx, c.key, encoded, ttl) }),
-		recipe: redisSessions,
+		recipe: redisSessions(fiberEncode),
 	},
 	{
-		Name: "gorilla, a login", Size: 400, Unit: Bytes,
+		Name: "gorilla login", Size: 400, Unit: Bytes,
 		native: steps{call: func(c *call) error {
 			request := &http.Request{Header: http.Header{}}
 			s, err := c.gorilla.New(request, "id")
@@ -147,7 +149,7 @@ var services = []Feature{
 		}},
 	},
 	{
-		Name: "Logins, then EndSessions", Size: 3, Unit: Keys,
+		Name: "Logins+EndSessions", Size: 3, Unit: Keys,
 		native: steps{call: func(c *call) error {
 			user := c.tag() + strconv.FormatInt(time.Now().UnixNano(), 36) // an ended session cannot be stored again
 			encoded, err := scs.GobCodec{}.Encode(time.Now().Add(ttl), map[string]any{"user": user})
@@ -156,7 +158,7 @@ var services = []Feature{
 		}},
 	},
 	{
-		Name: "Vendure, save and load", Size: 10, Unit: Members,
+		Name: "Vendure save+load", Size: 10, Unit: Members,
 		native: steps{call: then(
 			func(c *call) error { return c.vendure.Store(c.ctx, c.shopSession()) },
 			func(c *call) error { return errOf(c.vendure.Get(c.ctx, c.key)) })},
@@ -207,9 +209,9 @@ func subscribe(c *call) error {
 }
 
 // sessionSteps load a session, and save a changed one, which no store can skip.
-func sessionSteps(load func(*call) ([]byte, error), save func(*call, []byte) error) steps {
+func sessionSteps(encode, load func(*call) ([]byte, error), save func(*call, []byte) error) steps {
 	change := func(c *call) error {
-		encoded, err := scs.GobCodec{}.Encode(time.Now().Add(ttl), map[string]any{"user": c.key, "cart": c.value, "view": c.number})
+		encoded, err := encode(c)
 		return errors.Join(err, save(c, encoded))
 	}
 	return steps{change, then(func(c *call) error {
@@ -218,9 +220,21 @@ func sessionSteps(load func(*call) ([]byte, error), save func(*call, []byte) err
 	}, change)}
 }
 
-var redisSessions = sessionSteps(
-	func(c *call) ([]byte, error) { return c.redis.Get(c.ctx, c.key).Bytes() },
-	func(c *call, encoded []byte) error { return c.redis.Set(c.ctx, c.key, encoded, ttl).Err() })
+func redisSessions(encode func(*call) ([]byte, error)) steps {
+	return sessionSteps(encode,
+		func(c *call) ([]byte, error) { return c.redis.Get(c.ctx, c.key).Bytes() },
+		func(c *call, encoded []byte) error { return c.redis.Set(c.ctx, c.key, encoded, ttl).Err() })
+}
+
+func scsEncode(c *call) ([]byte, error) {
+	return scs.GobCodec{}.Encode(time.Now().Add(ttl), map[string]any{"user": c.key, "cart": c.value, "view": c.number})
+}
+
+func fiberEncode(c *call) ([]byte, error) {
+	var encoded bytes.Buffer
+	err := gob.NewEncoder(&encoded).Encode(map[any]any{"user": c.key, "cart": c.value, "view": c.number})
+	return encoded.Bytes(), err
+}
 
 func (c *call) shopSession() session.CachedSession {
 	id, end := session.NumberID(int64(c.first)), time.Now().Add(ttl)

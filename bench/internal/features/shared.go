@@ -22,19 +22,19 @@ var singleKeys = []Feature{
 	{Name: "Get", Size: 400, Unit: Bytes, onlyReads: true, native: steps{set, get}, commands: steps{redisSet, redisGet}, web: steps{httpSet, httpGet}},
 	{Name: "Set", Size: 400, Unit: Bytes, native: steps{call: set}, commands: steps{call: redisSet}, web: steps{call: httpSet}},
 	{
-		Name: "Set, then Delete", Size: 400, Unit: Bytes,
+		Name: "Set+Delete", Size: 400, Unit: Bytes,
 		native:   steps{call: then(set, func(c *call) error { return c.values.Delete(c.ctx, c.key) })},
 		commands: steps{call: then(redisSet, redisDelete)},
 		web:      steps{call: then(httpSet, func(c *call) error { return errOf(c.request(http.MethodDelete, cachePath+"/"+c.key, nil)) })},
 	},
 	{
-		Name: "Get, a miss", Size: 240, Unit: Stored,
+		Name: "Get miss", Size: 240, Unit: Stored,
 		native:   steps{call: func(c *call) error { return expect(cluster.IsMiss(get(c)), true, nil) }},
 		commands: steps{call: func(c *call) error { return expect(redisGet(c), error(redis.Nil), nil) }},
 		web:      steps{call: func(c *call) error { return expect(httpGet(c), error(statusError(http.StatusNotFound)), nil) }},
 	},
 	{
-		Name: "Get, a struct", Size: 10, Unit: Members, onlyReads: true,
+		Name: "Get struct", Size: 10, Unit: Members, onlyReads: true,
 		native: steps{
 			func(c *call) error { return c.structs.Set(c.ctx, c.key, profile{c.key, c.members}) },
 			func(c *call) error {
@@ -73,7 +73,7 @@ var singleKeys = []Feature{
 		commands: steps{redisSet, redisUpdate},
 	},
 	{
-		Name: "Delete, then GetOrLoad", Size: 400, Unit: Bytes,
+		Name: "Delete+GetOrLoad", Size: 400, Unit: Bytes,
 		native: steps{call: then(func(c *call) error { return c.loaded.Delete(c.ctx, c.key) }, func(c *call) error {
 			value, err := c.loaded.GetOrLoad(c.ctx, c.key, func(context.Context) ([]byte, error) { return c.value, nil })
 			return expect(len(value), len(c.value), err)
@@ -121,12 +121,12 @@ var manyKeys = []Feature{
 	},
 	{Name: "SetMany, MSET", Size: 100, Unit: Keys, native: steps{call: setMany}, commands: steps{call: redisSetMany}},
 	{
-		Name: "SetMany, then Delete", Size: 100, Unit: Keys,
+		Name: "SetMany+Delete", Size: 100, Unit: Keys,
 		native:   steps{call: then(setMany, func(c *call) error { return c.values.Delete(c.ctx, c.batch()...) })},
 		commands: steps{call: then(redisSetMany, redisDeleteMany)},
 	},
 	{
-		Name: "INCR in a pipeline", Size: 100, Unit: Keys,
+		Name: "Pipelined INCR", Size: 100, Unit: Keys,
 		commands: steps{call: func(c *call) error {
 			p := c.redis.Pipeline()
 			for _, key := range c.batch() {
@@ -136,12 +136,12 @@ var manyKeys = []Feature{
 		}},
 	},
 	{
-		Name: "Change", Size: 1, Unit: Keys,
+		Name: "Change", Size: 2, Unit: Keys,
 		native: steps{call: func(c *call) error { return c.loaded.Change(c.ctx, commit, c.batch()...) }},
 		recipe: steps{call: redisDeleteMany},
 	},
 	{
-		Name: "Set, then InvalidateTags", Size: 10, Unit: Keys,
+		Name: "Set+InvalidateTags", Size: 10, Unit: Keys,
 		native: steps{call: then(
 			eachKey(func(c *call) error { return c.values.Set(c.ctx, c.key, c.value, cluster.Tags(c.tag())) }),
 			func(c *call) error { return c.values.InvalidateTags(c.ctx, c.tag()) })},
@@ -158,7 +158,7 @@ var manyKeys = []Feature{
 			})},
 	},
 	{
-		Name: "Set, then Clear", Size: 10, Unit: Keys,
+		Name: "Set+Clear", Size: 10, Unit: Keys,
 		native:   steps{call: then(eachKey(set), func(c *call) error { return c.values.Clear(c.ctx) })},
 		commands: steps{call: then(eachKey(redisSet), func(c *call) error { return c.redis.FlushDB(c.ctx).Err() })},
 		web:      steps{call: then(eachKey(httpSet), httpClear)},
@@ -186,7 +186,7 @@ var manyKeys = []Feature{
 		commands: steps{redisSet, func(c *call) error { return c.expectAll(c.redis.Keys(c.ctx, "*").Result()) }},
 	},
 	{
-		Name: "SCAN, all pages", Size: 500, Unit: Listed,
+		Name: "Whole SCAN", Size: 500, Unit: Listed,
 		commands: steps{redisSet, func(c *call) error {
 			n, scan := 0, c.redis.Scan(c.ctx, 0, "", 100).Iterator()
 			for scan.Next(c.ctx) {

@@ -1,7 +1,9 @@
 package product
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,13 +18,35 @@ var (
 	mallocs     = regexp.MustCompile(`(?m)^go_memstats_mallocs_total (\S+)`)
 )
 
-// BytesAt returns the payload so far, in both directions, of the open TCP connections that these addresses have accepted.
-func BytesAt(ctx context.Context, addrs []string) (float64, error) {
-	out, err := exec.CommandContext(ctx, "ss", "-Htin", "state", "established", "src "+strings.Join(addrs, " or src ")).Output()
+// Traffic has the payload of TCP connections so far, in both directions, by their addresses.
+type Traffic map[string]float64
+
+// TrafficAt returns the traffic of the open connections that these addresses have accepted.
+func TrafficAt(ctx context.Context, addrs []string) (Traffic, error) {
+	out, err := exec.CommandContext(ctx, "ss", "-HOtin", "state", "established", "src "+strings.Join(addrs, " or src ")).Output()
 	if err != nil {
-		return 0, fmt.Errorf("ss, from the package iproute2: %w", err)
+		return nil, fmt.Errorf("ss, from the package iproute2: %w", err)
 	}
-	return sumOf(socketBytes, out)
+	all := make(Traffic)
+	for line := range bytes.Lines(out) {
+		if columns := bytes.Fields(line); len(columns) > 3 && socketBytes.Match(line) {
+			if all[string(columns[2])+" "+string(columns[3])], err = sumOf(socketBytes, line); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if len(all) == 0 {
+		return nil, errors.New("ss shows no connection between the nodes")
+	}
+	return all, nil
+}
+
+// Since returns the bytes since an earlier reading. A connection that has closed meanwhile does not count.
+func (t Traffic) Since(before Traffic) (sum float64) {
+	for connection, total := range t {
+		sum += total - before[connection]
+	}
+	return sum
 }
 
 // Allocations returns how many objects the processes of cmd/peercache have allocated.
