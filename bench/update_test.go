@@ -53,7 +53,7 @@ func TestReadmeShowsTheSavedResults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	generated, err := bench.Summarize(string(committed), saved.head, saved.rows)
+	generated, err := bench.Summarize(string(committed), runsInBrief(saved.head), saved.rows)
 	if err != nil {
 		t.Fatal(err)
 	}

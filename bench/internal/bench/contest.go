@@ -123,15 +123,7 @@ func (e *entrant) row(callers int, base *entrant) report.Row {
 	return row
 }
 
-// deployed deploys a product, or tells why it does not.
-func (r *Run) deployed(ctx context.Context, p *product.Product, l layout) *deployment {
-	if !r.wanted(p.Name) {
-		return nil
-	}
-	return r.start(ctx, p, l)
-}
-
-// start is deployed for a product that is known to be wanted.
+// start deploys a product, or tells why it does not.
 func (r *Run) start(ctx context.Context, p *product.Product, l layout) *deployment {
 	if m := p.Missing(); m != "" {
 		r.Note("%s is left out: %s", p.Name, m)

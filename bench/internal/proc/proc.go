@@ -111,9 +111,6 @@ func Start(role string, o Options) (*Child, error) {
 // Name returns the child's name.
 func (c *Child) Name() string { return c.name }
 
-// PID returns the number of the child's process.
-func (c *Child) PID() int { return c.cmd.Process.Pid }
-
 // Ask asks the child a question and decodes its answer into result, which may
 // be nil. When ctx ends first the child is killed: there is nothing else that
 // could be known about it.
