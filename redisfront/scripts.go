@@ -17,6 +17,9 @@ func (c *conn) addScript(args [][]byte) {
 		c.reply(problem)
 		return
 	}
+	if c.p.inBlock {
+		call.Block = &c.block.scripts
+	}
 	run := func(r *keyop.Record, now int64) resp.Reply {
 		return call.Run(ctx, r, now)
 	}
@@ -33,10 +36,17 @@ func (c *conn) addScript(args [][]byte) {
 	if strings.HasSuffix(word(args[0]), "_ro") {
 		op.Access = keyop.ReadsExpiry
 	}
-	c.addStep(op, keyspace.Decides|keyspace.Alone)
+	c.addStep(op, keyspace.Decides|kindBySize(args))
+}
+
+// stoppedScript is a script that has failed where Redis would have run it.
+type stoppedScript struct {
+	sha, reason string
+	at          time.Time
 }
 
 func (s *Server) scriptStopped(sha, reason string) {
+	s.stopped.Store(&stoppedScript{sha, reason, time.Now()})
 	s.count(causeScript)
 	s.log.Warn("redisfront: a script was stopped", "script", sha, "reason", reason)
 }

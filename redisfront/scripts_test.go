@@ -3,8 +3,13 @@ package redisfront
 import (
 	"crypto/sha1"
 	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -50,6 +55,20 @@ func TestScriptIsAtomicForItsKey(t *testing.T) {
 	a.talk("GET k => 100")
 }
 
+// In one write with the deletion, the new lock would be an edit of the old one, and keep its tags.
+func TestScriptThatDeletesSharesNoWriteWithTheNextValue(t *testing.T) {
+	f := startOne(t, Options{})
+	if err := f.cache("redis-0").Set(t.Context(), "lock", []byte("old"), cluster.Tags("old")); err != nil {
+		t.Fatal(err)
+	}
+	c := f.dialInMemory()
+	c.pipe("EVAL return(redis.call('del',KEYS[1])) 1 lock => :1 \n SET lock new NX EX 9999 => +OK")
+	if err := f.cache("redis-0").InvalidateTags(t.Context(), "old"); err != nil {
+		t.Fatal(err)
+	}
+	c.talk("GET lock => new")
+}
+
 func TestStoppedScriptIsCounted(t *testing.T) {
 	f := startOne(t, Options{})
 	f.dial().talk(`
@@ -57,4 +76,55 @@ func TestStoppedScriptIsCounted(t *testing.T) {
 		EVAL redis.call('get','other') 1 k   => -STOPPED a script may touch only one key…
 		EVAL error('its_own') 1 k            => -ERR …`)
 	f.expectErrors("script", 2)
+}
+
+func TestLimiterThatNamesItsCallsByTheTime(t *testing.T) {
+	const limiter = `local t = redis.call("time")
+		if redis.call("zcard", KEYS[1]) >= 10 then return 0 end
+		redis.call("zadd", KEYS[1], t[1], t[1] .. "." .. t[2])
+		return 1`
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		var passed atomic.Int32
+		var callers sync.WaitGroup
+		for _, n := range s.Cluster(2) {
+			f := simulated(s, n)
+			defer f.Close()
+			for range 50 {
+				callers.Go(func() {
+					if f.dialOwn().do("EVAL", limiter, "1", "k") == ":1" {
+						passed.Add(1)
+					}
+				})
+			}
+		}
+		if callers.Wait(); passed.Load() != 10 {
+			s.T.Errorf("%d calls have passed a limit of 10", passed.Load())
+		}
+	})
+}
+
+// The clock stands still, so only the steps count.
+func TestScriptsOfABlockShareABudget(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		c := withoutListener(t, Options{}).dialOwn()
+		run := func(source string, args func(i int) []string) string {
+			c.talk("MULTI => +OK")
+			for i := range 400 {
+				c.expect("EVAL", c.do(append([]string{"EVAL", source}, args(i)...)...), "+QUEUED")
+			}
+			return c.do("EXEC")
+		}
+		noKey := func(int) []string { return []string{"0"} }
+		ownKey := func(i int) []string { return []string{"1", fmt.Sprint(i)} }
+		if got := run("for i = 1, 400000 do end return 7", noKey); !strings.HasPrefix(got, "[:7 :7 -STOPPED") || strings.Count(got, "-STOPPED") != 398 {
+			t.Errorf("long scripts without a key get %.200s", got)
+		}
+		if got := run("while true do end", ownKey); strings.Count(got, "another script of the block") != 399 {
+			t.Errorf("endless scripts on many keys get %.200s", got)
+		}
+		if got := run("for i = 1, 6000 do end return 7", ownKey); strings.Contains(got, "STOPPED") {
+			t.Errorf("scripts on many keys, each far below its budget, get %.200s", got)
+		}
+		c.expect("short scripts in the next block", run("return 7", noKey), "["+strings.Repeat(":7 ", 399)+":7]")
+	})
 }

@@ -34,7 +34,7 @@ func TestOperationsManifest(t *testing.T) {
 	}
 	read, set := names(`Getenv\("(\w+)"\)`, program), names(`name: ([A-Z_]+)\b`, manifest)
 	if strings.Contains(program, "cluster.ConfigFromEnv()") { // between machines it needs these
-		read = append(read, "PEERCACHE_BIND", "PEERCACHE_JOIN", "PEERCACHE_PEER", "PEERCACHE_SECRET")
+		read = append(read, "PEERCACHE_BIND", "PEERCACHE_JOIN", "PEERCACHE_PEER", "PEERCACHE_SECRET", "PEERCACHE_ZONE")
 	}
 	if len(read) == 0 || !slices.Equal(read, set) {
 		t.Errorf("the program reads %q, and the manifest sets %q", read, set)
@@ -66,8 +66,8 @@ func httpCall(t *testing.T, method, url string) string {
 	return ""
 }
 
-// Every Go code block of the README and of the documents compiles. The blocks of a document that
-// are no programs are one package together, so later ones may use what earlier ones declare.
+// Every Go code block of the documents compiles. The blocks of a document that are no programs are one package
+// together, so later ones may use what earlier ones declare. TestReadmeService runs those of the README.
 func TestDocumentCode(t *testing.T) {
 	slow.Long(t)
 	slow.Programs(t)
@@ -75,7 +75,7 @@ func TestDocumentCode(t *testing.T) {
 	if err != nil || len(documents) == 0 {
 		t.Fatalf("%d documents, %v", len(documents), err)
 	}
-	for _, document := range append(documents, "../../README.md") {
+	for _, document := range documents {
 		if page := filepath.ToSlash(document); page == frameworksPage || page == databasePage {
 			continue
 		}
@@ -125,7 +125,7 @@ func withImports(source string) string {
 		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront", "github.com/peercache/peercache/lock",
 		"github.com/peercache/peercache/scsstore", "github.com/peercache/peercache/gorillastore", "github.com/alexedwards/scs/v2",
 		"github.com/peercache/peercache/pubsub", "github.com/peercache/peercache/outbox", "github.com/peercache/peercache/local",
-		"google.golang.org/protobuf/proto",
+		"github.com/peercache/peercache/ratelimit", "database/sql/driver", "google.golang.org/protobuf/proto",
 	} {
 		if regexp.MustCompile(`\b` + filepath.Base(strings.TrimSuffix(path, "/v2")) + `\.`).MatchString(source) {
 			imports += fmt.Sprintf("import %q\n", path)

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"time"
 
@@ -18,9 +19,15 @@ const (
 	// maxWork bounds the time of a unit, because each of its steps may read and write the whole value.
 	// A step counts as maxStep at most, so a pause of the process cannot end a unit.
 	maxWork, maxStep = 3 * time.Second, time.Second
+	// The steps of a pipeline go on one by one after maxShared, because they share a timeout. After maxRetried
+	// they share no second try, because they would lose to the key's other writers again and again.
+	maxShared, maxRetried = 900 * time.Millisecond, 10 * time.Millisecond
 )
 
 var errTooSlow = fmt.Errorf("%w: the commands of a block may work on one key for %v, and these changed nothing", cluster.ErrTooLarge, maxWork)
+
+// errOneByOne makes settle run each step of a pipeline in a call of its own.
+var errOneByOne = errors.New("the commands cannot share a write")
 
 // unit is the steps of one key from first to before end. They share one call of the cache.
 type unit struct {
@@ -48,6 +55,10 @@ func (u unit) has(kind Kind) bool {
 // must not be stored. The record escapes to the heap, so it is a part of the step.
 func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 	u.dropReplies() // of an earlier try
+	divisible := !u.batch.atomic && u.first.next != u.end
+	if divisible && u.first.slow {
+		return nil, errOneByOne
+	}
 	record := &u.first.record
 	*record = r
 	record.Limit, record.MaxValue = maxValue, u.batch.Runner.node.MaxValue()
@@ -63,16 +74,25 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 			detach(&s.Reply)
 		}
 		if s.overflows() {
-			u.grown(record, maxValue+1)
+			u.grown(record, record.MaxValue+1)
 		}
 		if s.next == u.end {
+			record.Flush()
 			if len(record.Stored) > max(len(r.Stored), smallWrite) {
 				u.grown(record, len(record.Stored))
 			}
-			return record, u.takeRoom()
+			err := u.takeRoom()
+			u.first.slow = err == nil && worked > maxRetried
+			return record, err
 		}
 		after := time.Since(u.batch.Runner.start)
-		if worked, before = worked+min(after-before, maxStep), after; worked > maxWork {
+		worked, before = worked+min(after-before, maxStep), after
+		// A script's deletion may release a lock. The next holder's key must be new, with its own tags and TTL.
+		releases := s.kind&Decides != 0 && r.Exists && !record.Exists
+		if divisible && (releases || worked > maxShared) {
+			return nil, errOneByOne
+		}
+		if worked > maxWork {
 			return nil, errTooSlow
 		}
 	}
@@ -81,7 +101,7 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 // step runs a command, and reports whether there is room for its reply. A decoded hash or set may
 // take 30 times its size, and no budget has that. So only a few large ones are decoded at once.
 func (u unit) step(s *Step, r *keyop.Record, now int64) bool {
-	if len(r.Stored) > largeCollection && keyop.TypeOf(r.Stored) != "string" {
+	if r.Size() > largeCollection && keyop.TypeOf(r.Stored) != "string" {
 		permits := u.batch.Runner.decoding
 		permits <- struct{}{}
 		defer func() { <-permits }()

@@ -51,7 +51,7 @@ func pointerTo[T any](v T) *T { return &v }
 
 func encode(t testing.TB, v any) []byte {
 	t.Helper()
-	b, err := New().Append(nil, pointerToCopy(reflect.ValueOf(v)).Interface())
+	b, err := New().Append(nil, pointerToCopy(reflect.ValueOf(v)).Interface(), math.MaxInt)
 	if err != nil {
 		t.Fatalf("%T: %v", v, err)
 	}
@@ -149,7 +149,7 @@ func TestErrorNamesTheField(t *testing.T) {
 		"field F is a struct":           &field[struct{ *masked }]{struct{ *masked }{&masked{}}},
 		"field Next contains itself":    cycle,
 	} {
-		if _, err := New().Append(nil, v); err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+		if _, err := New().Append(nil, v, math.MaxInt); err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -230,11 +230,11 @@ func TestSizeIsNearTheHeap(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want := (heap() - before) / int64(len(rows))
-	if got, measured := coder.Size(reflect.ValueOf(rows[0])); !measured || got < want*4/5 || got > want*5/4 {
+	want := (heap()-before)/int64(len(rows)) + int64(reflect.TypeFor[row]().Size())
+	if got, measured := coder.Size(&rows[0], len(b)); !measured || got < want*4/5 || got > want*5/4 {
 		t.Errorf("got %d, %v, want about %d", got, measured, want)
 	}
-	if _, measured := coder.Size(reflect.ValueOf(big.NewInt(1))); measured {
+	if _, measured := coder.Size(big.NewInt(1), 1); measured {
 		t.Error("the result of an unmarshaler counts as measured")
 	}
 }
