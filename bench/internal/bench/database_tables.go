@@ -13,12 +13,8 @@ var storefrontKinds = []string{storefront.NoCache, storefront.Redis, storefront.
 
 var storefrontWorkloads = []workload{
 	{"database", smallCatalogue.name, "A small catalogue, 3 replicas"},
-	{"database12", smallCatalogue.name, "The same, 12 replicas"},
-	{"database", longTail.name, "A long tail, 3 replicas"},
-	{"database12", longTail.name, "The same, 12 replicas"},
-	{"database12", busyLongTail.name, "The same at three times the rate"},
+	{"database12", longTail.name, "A long tail, 12 replicas"},
 	{"database", expensiveQuery.name, "An expensive query, 3 replicas"},
-	{"database12", expensiveQuery.name, "The same, 12 replicas"},
 }
 
 var (
@@ -34,7 +30,6 @@ var (
 var storefrontBases = []string{storefront.NoCache, storefront.Redis}
 
 // databaseSummary has a column for each kind of cache, and ratios for the local one.
-// Its latencies are those of the long tail, where a cache gains least.
 func databaseSummary(all results) *report.Table {
 	t := &report.Table{Head: append([]string{""}, storefrontKinds...)}
 	for _, base := range storefrontBases {
@@ -59,15 +54,9 @@ func databaseSummary(all results) *report.Table {
 	}
 
 	addWorkloads(requestCPU, storefrontWorkloads)
-	addLine(workload{"database", emptyRequests.name, "Empty requests, 3 replicas"}, cpuFigure)
-	addLine(workload{"database12", emptyRequests.name, "The same, 12 replicas"}, cpuFigure)
 	// The expensive query reads the small catalogue, so it makes about as many queries.
 	cheap := slices.DeleteFunc(slices.Clone(storefrontWorkloads), func(w workload) bool { return w.kase == expensiveQuery.name })
 	addWorkloads(queriesPerRequest, cheap)
-	addTitle(t, "The long tail on 3 replicas")
-	for _, f := range []shown{{"A list, p50 µs", listFigure}, {"A list, p95 µs", slowListFigure}, {"A write, p50 µs", writeFigure}} {
-		addLine(workload{"database", longTail.name, f.head}, f.figure)
-	}
 	return t
 }
 
@@ -97,12 +86,12 @@ func missesSummary(all results) *report.Table {
 }
 
 func hitsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"ns per hit", "local", "otter", "otter with a TTL", "local ÷ otter", "local's allocations", "otter's"}}
+	t := &report.Table{Head: []string{"ns per hit", "local", "otter", "otter with a TTL", "local ÷ otter"}}
 	for _, callers := range hitCallers {
 		rows := all.where(func(r report.Row) bool { return r.Callers == callers })
 		ours, otter := rows.row(local.LocalCache, ""), rows.row(local.Otter, "")
 		t.Add(fmt.Sprint(callers, " at a time"), cell(ours, hitFigure), cell(otter, hitFigure), cell(rows.row(local.OtterWithTTL, ""), hitFigure),
-			quotient(ours, otter, hitFigure), allocations(ours), allocations(otter))
+			quotient(ours, otter, hitFigure))
 	}
 	return t
 }
