@@ -71,7 +71,7 @@ func headlineTable(all results) *report.Table {
 	addCalls("Sessions at full load, 12 replicas (CPU µs per call)", "sessions12", cpuFigure)
 	addRequests("Local cache, few keys, 3 replicas (CPU µs per request)", "database", smallCatalogue.name, storefront.Local)
 	addRequests("Local cache, many keys, 12 replicas (CPU µs per request)", "database12", longTail.name, storefront.Local)
-	addRequests("The same with a shared cache, our worst case", "database12", longTail.name, storefront.Shared)
+	addRequests("The same with a shared cache", "database12", longTail.name, storefront.Shared)
 	return t
 }
 
