@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/peercache/peercache/internal/base/requestctx"
 )
@@ -20,6 +21,7 @@ type missKey struct {
 type fiberRequest interface {
 	requestctx.WithLocals
 	Get(header string, defaultValue ...string) string
+	GetReqHeaders() map[string][]string
 }
 
 // noteMiss ignores a key that is in no cookie of the request, because a handler may look up the sessions of other users.
@@ -34,4 +36,16 @@ func hasCookie(request fiberRequest, key string) bool {
 	return slices.ContainsFunc(parsed.Cookies(), func(cookie *http.Cookie) bool {
 		return slices.Contains(keysWith(cookie.Value, prefixOf(key)), key)
 	})
+}
+
+// carries reports whether a request has a session's ID in a cookie or a header. Destroy takes it out, unlike other deletions.
+func carries(request fiberRequest, key string) bool {
+	for _, values := range request.GetReqHeaders() {
+		for _, value := range values {
+			if id := value[strings.LastIndexByte(value, ' ')+1:]; slices.Contains(keysWith(id, prefixOf(key)), key) { // also after Bearer
+				return true
+			}
+		}
+	}
+	return hasCookie(request, key)
 }

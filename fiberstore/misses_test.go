@@ -16,6 +16,8 @@ type withCookies struct {
 
 func (r *withCookies) Get(string, ...string) string { return r.cookies }
 
+func (r *withCookies) GetReqHeaders() map[string][]string { return nil }
+
 // After a miss, Fiber deletes a new ID. Only the session of the visitor's own cookie must go with it.
 func TestDestroyAfterMiss(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {

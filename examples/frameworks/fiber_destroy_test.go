@@ -3,16 +3,19 @@
 package frameworks
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	fiber2 "github.com/gofiber/fiber/v2"
 	session2 "github.com/gofiber/fiber/v2/middleware/session"
 	"github.com/gofiber/fiber/v3"
+	"github.com/gofiber/fiber/v3/extractors"
 	"github.com/gofiber/fiber/v3/middleware/session"
 
 	"github.com/peercache/peercache/cluster"
@@ -113,6 +116,67 @@ func TestSaveAfterDestroyInFiber(t *testing.T) {
 		must(t, err)
 		if err := <-saved; !errors.Is(err, want) {
 			t.Errorf("with Fiber v2, %s returns %v, want %v", path, err, want)
+		}
+	}
+}
+
+// A save after a deletion undoes no logout, and loses no login without an error.
+func TestSaveAfterDeletionInFiber(t *testing.T) {
+	storage, err := fiberstore.New(clustertest.Start(t, 1)[0], fiberstore.Options{})
+	must(t, err)
+	for _, source := range []struct {
+		extractor      extractors.Extractor
+		header, prefix string
+	}{
+		{extractors.FromCookie("id"), "Cookie", "id="},
+		{extractors.FromHeader("X-Id"), "X-Id", ""},
+	} {
+		for _, c := range []struct {
+			name     string
+			end      func(fiber.Ctx, *session.Session) error
+			derives  bool // the save has another context than the request
+			isStored bool
+			want     error
+		}{
+			{name: "Destroy", end: func(_ fiber.Ctx, s *session.Session) error { return s.Destroy() }, isStored: true},
+			{name: "Destroy and a derived context", end: func(_ fiber.Ctx, s *session.Session) error { return s.Destroy() }, derives: true, want: cluster.ErrDeleted},
+			{name: "DestroyWithContext", end: func(_ fiber.Ctx, s *session.Session) error { return s.DestroyWithContext(t.Context()) }, want: cluster.ErrDeleted},
+			{name: "its own logout", end: func(c fiber.Ctx, s *session.Session) error { return storage.DeleteWithContext(c, "session:"+s.ID()) }},
+			{name: "another logout", end: func(_ fiber.Ctx, s *session.Session) error { return storage.Delete("session:" + s.ID()) }},
+		} {
+			app, store := fiber.New(), session.NewStore(session.Config{Storage: storage, Extractor: source.extractor})
+			ids, saved := make(chan string, 2), make(chan error, 2)
+			app.Get("/", func(request fiber.Ctx) error {
+				s, err := store.Get(request)
+				if err != nil {
+					return err
+				}
+				defer s.Release()
+				var ctx context.Context = request
+				if !s.Fresh() {
+					err = c.end(request, s)
+				}
+				if c.derives {
+					ctx = context.WithoutCancel(ctx)
+				}
+				s.Set("user", "ada")
+				ids <- strings.Clone(s.ID())
+				saved <- errors.Join(err, s.SaveWithContext(ctx))
+				return nil
+			})
+			visit := func(id string) (string, error) {
+				r := httptest.NewRequest("GET", "/", nil)
+				r.Header.Set(source.header, source.prefix+id)
+				_, err := app.Test(r, fiber.TestConfig{Timeout: harness.Slowest})
+				must(t, err)
+				return <-ids, <-saved
+			}
+			id, err := visit("")
+			must(t, err)
+			_, err = visit(id)
+			if stored, _ := storage.Get("session:" + id); !errors.Is(err, c.want) || (stored != nil) != c.isStored {
+				t.Errorf("with %s, a save after %s returns %v, and is stored: %t", source.header, c.name, err, stored != nil)
+			}
 		}
 	}
 }

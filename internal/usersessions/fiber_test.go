@@ -10,8 +10,17 @@ import (
 	"github.com/peercache/peercache/fiberstore"
 )
 
-// fiberContext has locals, as the context of Fiber v3 has.
-type fiberContext struct{ context.Context }
+// fiberContext has locals and headers, as the context of Fiber v3 has.
+type fiberContext struct {
+	context.Context
+	token string
+}
+
+func (c *fiberContext) Get(string, ...string) string { return "" }
+
+func (c *fiberContext) GetReqHeaders() map[string][]string {
+	return map[string][]string{"X-Session": {c.token}}
+}
 
 func (c *fiberContext) Locals(key any, value ...any) any {
 	c.Context = context.WithValue(c.Context, key, value[0])
@@ -19,20 +28,20 @@ func (c *fiberContext) Locals(key any, value ...any) any {
 }
 
 func openFiber3(node *cluster.Node) (store, error) {
-	return openFiber(node, any("user"), any("cart"), func(ctx context.Context) context.Context { return &fiberContext{ctx} })
+	return openFiber(node, any("user"), any("cart"), func(ctx context.Context, token string) context.Context { return &fiberContext{ctx, token} })
 }
 
 func openFiber2(node *cluster.Node) (store, error) {
-	return openFiber(node, "user", "cart", func(ctx context.Context) context.Context { return ctx })
+	return openFiber(node, "user", "cart", func(ctx context.Context, _ string) context.Context { return ctx })
 }
 
 // openFiber makes the calls of Fiber's sessions, whose keys have the type K.
-func openFiber[K comparable](node *cluster.Node, userKey, cartKey K, wrap func(context.Context) context.Context) (store, error) {
+func openFiber[K comparable](node *cluster.Node, userKey, cartKey K, wrap func(context.Context, string) context.Context) (store, error) {
 	s, err := fiberstore.New(node, fiberstore.Options{Name: cacheName, User: func(values map[any]any) string { return text(values["user"]) }})
 	return store{
 		ender: s, logout: s.DeleteWithContext, waitEnd: s.WaitEnd,
 		begin: func(ctx context.Context, token string) (*request, error) {
-			ctx = wrap(ctx)
+			ctx = wrap(ctx, token)
 			var values map[K]any
 			data, err := s.GetWithContext(ctx, token)
 			if data == nil {
