@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // timelineSQL changes when a standby is promoted. Aurora lacks these functions.
@@ -174,6 +176,10 @@ func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, erro
 			note["clear"] = rule.Cache
 		}
 		notes = append(notes, note)
+	}
+	period := strconv.FormatInt(time.Now().Truncate(inspectEvery).Unix(), 10) // as a version, it lets all followers share one clear
+	for _, cache := range found.unrecorded {
+		notes = append(notes, map[string]string{"rule": "unrecorded/" + cache, "version": period, "clear": cache})
 	}
 	if len(notes) == 0 {
 		return found, nil

@@ -36,7 +36,7 @@
 //     the catalog. One statement notes the catalog's new version and adds a record for the whole cache, up to 10 s late.
 //     A promoted standby or a crashed server may lack changes that the caches have seen. So each read of the registrations
 //     checks the server's timeline (on Aurora its start), and a random ID in an unlogged table.
-//     While a table may change without a record, each inspection adds one for the whole cache, and Wait fails or the status warns.
+//     While a table may change without a record, the inspections add one for the whole cache every 10 s, and Wait fails or the status warns.
 //   - Nesting. A cache may load from another. The records of a commit become visible together. So the follower removes from
 //     the shared caches in the order of Follow's arguments, and then from all local ones at once. A record is applied
 //     only if no earlier cache has failed, and a witness saves a Clear only if no earlier cache needs one.

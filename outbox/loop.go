@@ -156,10 +156,7 @@ func (f *Follower) inspect(ctx context.Context) error {
 	f.loop.found = found
 	f.loop.wasAwaited = false
 	f.loop.inspected = time.Now()
-	for _, name := range found.unrecorded {
-		err = errors.Join(err, f.store.requestClear(ctx, name))
-	}
-	return errors.Join(err, f.countUnfollowed(ctx), f.loop.found.missing)
+	return errors.Join(f.countUnfollowed(ctx), f.loop.found.missing)
 }
 
 // countUnfollowed also compacts these records. Beside an old snapshot, it must skip the dead records of all caches.

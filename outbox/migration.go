@@ -134,28 +134,36 @@ const functionSQL = `CREATE OR REPLACE FUNCTION {function}` + functionStartSQL +
       names := ARRAY(SELECT DISTINCT n FROM (SELECT {name} FROM old_rows r WHERE {named}
         UNION ALL SELECT {name} FROM new_rows r WHERE {named}) u (n) LIMIT {most} + 1);
     END IF;
+  EXCEPTION WHEN OTHERS THEN
+    names := NULL;
+  END;
 ` + functionEndSQL
 
 // rowFunctionSQL is for partitioned tables, because a new partition inherits only the triggers of rows. Also, a
 // trigger that collects a statement's rows would make writes to a foreign partition fail.
-// A setting counts the rows. It ends with the transaction, and a rollback undoes it together with the records.
+// One setting counts the rows, and another has the last names, so that a run of rows with the same ones counts once.
+// They end with the transaction, and a rollback undoes them together with the records.
 const rowFunctionSQL = `CREATE OR REPLACE FUNCTION {row function}` + functionStartSQL + `  earlier int := coalesce(nullif(current_setting('peercache.{row trigger}', true), ''), '0');
 BEGIN
   IF earlier > {most} THEN
     RETURN NULL;
   END IF;
-  PERFORM set_config('peercache.{row trigger}', (earlier + 1)::text, true);
   BEGIN
-    IF earlier < {most} THEN
-      names := array_remove(ARRAY[{old name}, nullif({new name}, {old name})], NULL);
-    END IF;
+    names := array_remove(ARRAY[{old name}, nullif({new name}, {old name})], NULL);
+  EXCEPTION WHEN OTHERS THEN
+    earlier := {most};
+  END;
+  IF names::text = current_setting('peercache.{row trigger}_last', true) THEN
+    RETURN NULL;
+  END IF;
+  PERFORM set_config('peercache.{row trigger}', (earlier + 1)::text, true), set_config('peercache.{row trigger}_last', names::text, true);
+  IF earlier = {most} THEN
+    names := NULL;
+  END IF;
 ` + functionEndSQL
 
 // functionEndSQL records the names, or the whole cache if the function has failed to list them.
-const functionEndSQL = `  EXCEPTION WHEN OTHERS THEN
-    names := NULL;
-  END;
-  base := ` + randomID + `;
+const functionEndSQL = `  base := ` + randomID + `;
   IF names IS NULL OR cardinality(names) > {most} THEN
     INSERT INTO {schema}.records (cache, id) OVERRIDING SYSTEM VALUE VALUES ({cache}, base);
   ELSE

@@ -55,8 +55,6 @@ type store interface {
 	records(ctx context.Context) (list []record, overhead time.Duration, err error)
 	// deleteRecords does nothing if the cache has a registration beside the reached ones.
 	deleteRecords(ctx context.Context, cache string, records, reached []int64) error
-	// requestClear adds a record for a whole cache.
-	requestClear(ctx context.Context, cache string) error
 	// compact replaces many records of a cache with one for the whole cache.
 	compact(ctx context.Context, cache string) error
 	// unfollowed counts the records of the caches that have no registration, among the first maxCompaction.
@@ -190,10 +188,6 @@ func (p *postgres) deleteRecords(ctx context.Context, cache string, records, rea
 		AND NOT EXISTS (
 			SELECT FROM {schema}.followers f WHERE caches @> to_jsonb($1::text) AND NOT $3::jsonb @> to_jsonb(f.id))`,
 		cache, jsonText(records), jsonText(reached))
-}
-
-func (p *postgres) requestClear(ctx context.Context, cache string) error {
-	return p.write(ctx, "requesting a clear", `INSERT INTO {schema}.records (cache) VALUES ($1)`, cache)
 }
 
 func (p *postgres) compact(ctx context.Context, cache string) error {

@@ -104,18 +104,14 @@ func (c *connection) inspect(ctx context.Context, _ bool) (found inspection, err
 		found.uptime = fmt.Sprint(c.crashes)
 		if c.noTrigger {
 			found.missing = errors.New("no trigger")
-			found.unrecorded = []string{"rows", "lists"}
-		} else if c.hadGap {
-			c.hadGap = false
+		}
+		if c.noTrigger || c.hadGap {
+			c.hadGap = c.hadGap && c.noTrigger
 			c.add("rows", kindAll, "")
 			c.add("lists", kindAll, "")
 		}
 	})
 	return found, err
-}
-
-func (c *connection) requestClear(ctx context.Context, cache string) error {
-	return c.statement(ctx, "requestClear", func() { c.add(cache, kindAll, "") })
 }
 
 func (c *connection) register(ctx context.Context, lifetime time.Duration) error {

@@ -37,6 +37,7 @@ func (w watched) expectClear(want bool, what string, change func()) {
 	w.t.Helper()
 	must(w.t, w.cache.Set(w.t.Context(), "unnamed", 1))
 	change()
+	w.run(`DELETE FROM peercache_outbox.rules WHERE rule LIKE 'unrecorded/%'`) // as if the next period had begun
 	other, _ := w.followAsItIs(w.config)
 	must(w.t, other.Close(w.t.Context()))
 	must(w.t, w.follower.Wait(w.t.Context()))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/outbox"
@@ -42,7 +43,7 @@ func testRowsOfPartitions(db *database) {
 	_, drop := scripts(db.t, config)
 	db.expectRecords(drop+`DELETE FROM deep WHERE id = 12`, "")
 	db.migrate(outbox.Config{Rules: []outbox.Rule{{Table: "orders", All: true, Cache: "menus"}}})
-	db.expectRecords(`DELETE FROM deep WHERE id = 13`, "menus/all/")
+	db.expectRecords(`DELETE FROM deep WHERE id BETWEEN 13 AND 15`, "menus/all/")
 
 	db.t.Log("a detached partition keeps only its idle triggers")
 	db.migrate(ordersConfig)
@@ -50,6 +51,19 @@ func testRowsOfPartitions(db *database) {
 	db.expectRefusal(ordersConfig, "orders lacks")
 	db.migrate(ordersConfig)
 	db.expectRecords(`INSERT INTO orders VALUES (1)`, "rows/key/1")
+}
+
+func testRowsWithOneTag(db *database) {
+	db.SetMaxOpenConns(1) // so the settings of earlier transactions are there
+	defer db.SetMaxOpenConns(0)
+	db.run(partitionedOrders)
+	db.migrate(outbox.Config{Rules: []outbox.Rule{{Table: "orders", Tag: "shop", Cache: "lists"}}})
+	const insert = `INSERT INTO orders VALUES (1, 'a');`
+	db.expectRecords(`INSERT INTO orders SELECT 1, 'a' FROM generate_series(1, 6000)`, "lists/tag/a")
+	db.expectRecords(insert, "lists/tag/a")
+	db.expectRecords(`BEGIN; SAVEPOINT s;`+insert+`ROLLBACK TO s;`+insert+`COMMIT`, "lists/tag/a")
+	db.expectRecords(insert+`UPDATE orders SET shop = 'b'`, "lists/tag/a lists/tag/a lists/tag/b")
+	db.expectRecords(`ALTER TABLE orders RENAME shop TO renamed; DELETE FROM orders`, "lists/all/")
 }
 
 // A new partition has no trigger for TRUNCATE.
@@ -104,5 +118,21 @@ func TestSwappedTableClears(t *testing.T) {
 			_, err := cache.Get(t.Context(), "1")
 			return errors.Is(err, cluster.ErrNotFound)
 		})
+	}
+}
+
+func TestFollowersShareTheirClears(t *testing.T) {
+	db := startDatabase(t)
+	db.migrate(rowsOnly)
+	db.run(`CREATE TABLE child () INHERITS (products)`)
+	begun := time.Now()
+	for range 3 {
+		db.followAsItIs(rowsOnly)
+	}
+	const lastRecord = `(SELECT last_value FROM peercache_outbox.records_id_seq)`
+	before := db.text(`SELECT ` + lastRecord)
+	await(t, "three clears are requested", func() bool { return db.text(`SELECT `+lastRecord+` >= 3 + `+before) == "true" })
+	if took := time.Since(begun); took < 20*time.Second {
+		t.Errorf("the followers have requested three more clears within %v", took)
 	}
 }

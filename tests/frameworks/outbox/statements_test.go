@@ -43,7 +43,7 @@ func testStatements(t *testing.T, db *database) {
 		"local caches": testLocalCaches, "kinds of keys": testKindsOfKeys, "odd texts": testOddTexts, "wide removal": testWideRemoval,
 		"slow reads": testSlowReads, "goose": testGoose, "unchanged migration": testUnchangedMigration, "temporary files": testTemporaryFiles,
 		"no truncation": testNoTruncation, "rows of partitions": testRowsOfPartitions, "truncated partition": testTruncatedPartition,
-		"foreign partition": testForeignPartition, "partition of another role": testPartitionOfAnotherRole,
+		"foreign partition": testForeignPartition, "partition of another role": testPartitionOfAnotherRole, "rows with one tag": testRowsWithOneTag,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.t = t
