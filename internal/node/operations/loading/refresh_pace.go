@@ -250,5 +250,9 @@ func causeWithoutKey(err error) string {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
 	}
+	const finishedTransaction = "sql: transaction has already been committed or rolled back"
+	if fmt.Sprint(err) == finishedTransaction {
+		return finishedTransaction + " (see Options.LoadContext)"
+	}
 	return fmt.Sprintf("an error of type %T", err)
 }
