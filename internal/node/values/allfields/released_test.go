@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -110,7 +111,7 @@ func releasedOverlay(t *testing.T, dir string) string {
 	check(t, err)
 	replace := make(map[string]string)
 	for _, name := range present {
-		if name != "released_test.go" && name != "allfields_test.go" {
+		if name != "released_test.go" && name != "samples_test.go" {
 			replace[name] = ""
 		}
 	}
@@ -119,6 +120,7 @@ func releasedOverlay(t *testing.T, dir string) string {
 		if err != nil {
 			t.Skip("this clone lacks v0.7.0:", err)
 		}
+		source = regexp.MustCompile(`(\) Append\([^)]*)`).ReplaceAll(source, []byte("$1, _ int")) // it had no limit
 		replace[name] = filepath.Join(dir, name)
 		check(t, os.WriteFile(replace[name], source, 0o600))
 	}
