@@ -180,3 +180,37 @@ func TestSaveAfterDeletionInFiber(t *testing.T) {
 		}
 	}
 }
+
+// Destroy leaves an ID in the query alone, so it cannot be told from a logout.
+func TestFiberKeepsALogoutWithTheIDInTheQuery(t *testing.T) {
+	storage, err := fiberstore.New(clustertest.Start(t, 1)[0], fiberstore.Options{})
+	must(t, err)
+	app, store := fiber.New(), session.NewStore(session.Config{Storage: storage, Extractor: extractors.FromQuery("id")})
+	ids, saved := make(chan string, 2), make(chan error, 2)
+	app.Get("/", func(request fiber.Ctx) error {
+		s, err := store.Get(request)
+		if err != nil {
+			return err
+		}
+		defer s.Release()
+		if !s.Fresh() {
+			err = storage.DeleteWithContext(request, "session:"+s.ID())
+		}
+		s.Set("user", "ada")
+		ids <- strings.Clone(s.ID())
+		saved <- errors.Join(err, s.SaveWithContext(request))
+		return nil
+	})
+	var id string
+	for _, want := range []error{nil, cluster.ErrDeleted} {
+		_, err := app.Test(httptest.NewRequest("GET", "/?id="+id, nil), fiber.TestConfig{Timeout: harness.Slowest})
+		must(t, err)
+		id = <-ids
+		if err := <-saved; !errors.Is(err, want) {
+			t.Errorf("the save returns %v, want %v", err, want)
+		}
+	}
+	if stored, _ := storage.Get("session:" + id); stored != nil {
+		t.Error("the session is back after its logout")
+	}
+}
