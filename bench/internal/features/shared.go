@@ -189,7 +189,7 @@ var manyKeys = []Feature{
 		Name: "Whole SCAN", Size: 500, Unit: Listed,
 		commands: steps{redisSet, func(c *call) error {
 			n, scan := 0, c.redis.Scan(c.ctx, 0, "", 100).Iterator()
-			for scan.Next(c.ctx) {
+			for range scan.Vals(c.ctx) {
 				n++
 			}
 			return expect(n >= c.size, true, scan.Err()) // Redis may repeat a key

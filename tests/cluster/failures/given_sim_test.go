@@ -16,8 +16,10 @@ import (
 // The model checker takes these rules of the node as given (TestGivenRulesAreNeeded in package protocol).
 
 func TestSimSetLosesItsAnswer(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), setLosesItsAnswer) }
+
 func TestSimAddLosesItsAnswer(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), addLosesItsAnswer) }
-func TestSimJoinerKnowsTags(t *testing.T)   { harness.Simulate(t, 1, simnet.LAN(), joinerKnowsTags) }
+
+func TestSimJoinerKnowsTags(t *testing.T) { harness.Simulate(t, 1, simnet.LAN(), joinerKnowsTags) }
 
 // A Set is read and overwritten before its caller has the answer. Its value must not come back.
 func setLosesItsAnswer(s *harness.Simulation) {
