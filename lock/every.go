@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/base/backoff"
+	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/callback"
@@ -43,11 +45,12 @@ func (l *Locker) Every(ctx context.Context, name string, period time.Duration, r
 	if running.Err() != nil {
 		return fmt.Errorf("lock: %w", cluster.ErrClosed)
 	}
+	name = strings.Clone(name)
 	if _, isTaken := l.jobs.LoadOrStore(name, nil); isTaken {
 		return errors.New("lock: a job with this name is scheduled already")
 	}
 	j := &job{Locker: l, name: name, lockName: "job:" + name, recordKey: "job-done:" + name, period: period, run: run}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(requestctx.KeepEnd(ctx))
 	stopped := make(chan struct{})
 	forgetClose := context.AfterFunc(running, cancel)
 	forgetLeave := l.node.OnLeave(func(context.Context) {

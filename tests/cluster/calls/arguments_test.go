@@ -235,7 +235,9 @@ func (r *lentRequest) fill(v reflect.Value) {
 		}
 	case reflect.Func:
 		v.Set(reflect.MakeFunc(t, func([]reflect.Value) []reflect.Value {
-			r.noteUse("function")
+			if !strings.HasPrefix(r.call, "Locker.Every") { // its function is the job
+				r.noteUse("function")
+			}
 			result := reflect.Zero(t.Out(0))
 			if result.Kind() == reflect.Bool { // an Edit writes
 				result = reflect.ValueOf(true)
