@@ -27,8 +27,8 @@ import (
 // replica takes over. After a crash that takes up to Options.TTL, so shorter periods may be missed.
 // An error or a panic is logged, and each replica tries again after pauses that double from 1 s.
 //
-// So a job can run twice in a period: after an attempt that did not finish, if its success is not recorded in time, if
-// the cluster loses that record, as in a restart of all replicas, or if two hold the lock (see the package's comment).
+// So a job can run twice in a period. That happens after an attempt that did not finish, or whose success is not recorded
+// in time. It also happens if the record is lost, as in a restart of all, or if two hold the lock (see the package's comment).
 // A job such as a payment must therefore store its period's start under a unique key, in its own database transaction.
 func (l *Locker) Every(ctx context.Context, name string, period time.Duration, run func(ctx context.Context, start time.Time) error) error {
 	switch {
