@@ -30,13 +30,7 @@ func (h *hotKey) play(s *harness.Simulation, length, deleteEvery time.Duration) 
 	caches := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "rows", cluster.Options[int]{})
 	end := after(length)
 	var callers sync.WaitGroup
-	for _, c := range caches {
-		callers.Go(func() {
-			for ; time.Now().Before(end); time.Sleep(between(0, 20*time.Millisecond)) {
-				callers.Go(func() { h.read(c) })
-			}
-		})
-	}
+	h.keepReading(&callers, caches, end)
 	for ; time.Now().Before(end); time.Sleep(deleteEvery) {
 		if err := caches[rand.N(len(caches))].Delete(context.Background(), "hot"); err != nil {
 			s.Errorf("Delete: %v", err)
@@ -46,6 +40,16 @@ func (h *hotKey) play(s *harness.Simulation, length, deleteEvery time.Duration) 
 	callers.Wait()
 	time.Sleep(5 * time.Second) // for functions that begin late
 	s.T.Logf("%d calls, %d failures, %d deletes, %d queries", h.calls.Load(), h.failures.Load(), h.deletes.Load(), h.queries.Load())
+}
+
+func (h *hotKey) keepReading(callers *sync.WaitGroup, caches []*cluster.Cache[int], end time.Time) {
+	for _, c := range caches {
+		callers.Go(func() {
+			for ; time.Now().Before(end); time.Sleep(between(0, 20*time.Millisecond)) {
+				callers.Go(func() { h.read(c) })
+			}
+		})
+	}
 }
 
 func (h *hotKey) read(c *cluster.Cache[int]) {
@@ -99,6 +103,38 @@ func TestSimHurriedReadersShareOneQueryForADelete(t *testing.T) {
 		h.play(s, 30*time.Second, 150*time.Millisecond)
 		if 100*h.queries.Load() > 105*h.deletes.Load() {
 			s.Errorf("%d deletes have caused %d queries", h.deletes.Load(), h.queries.Load())
+		}
+	})
+}
+
+// The function of a hurried reader ends with its call. Such readers must not take turns for ever, while one that has time waits.
+func TestSimPatientReaderGetsItsTurnAmongHurriedOnes(t *testing.T) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		s.Settled()
+		caches := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "rows", cluster.Options[int]{})
+		for i, patient := range caches { // one is the key's owner
+			if err := patient.Delete(context.Background(), "hot"); err != nil {
+				s.Errorf("Delete: %v", err)
+			}
+			h := hotKey{
+				deadline: func() time.Duration { return 100 * time.Millisecond },
+				query:    func() time.Duration { return 150 * time.Millisecond },
+			}
+			var callers sync.WaitGroup
+			h.keepReading(&callers, caches, after(2*time.Second))
+			time.Sleep(250 * time.Millisecond)
+			ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
+			_, err := patient.GetOrLoad(ctx, "hot", func(context.Context) (int, error) {
+				time.Sleep(h.query())
+				return 1, nil
+			})
+			cancel()
+			if err != nil {
+				s.Errorf("the patient reader on node %d: %v", i, err)
+			}
+			callers.Wait()
+			time.Sleep(time.Second) // for the functions that were left behind
 		}
 	})
 }
