@@ -125,7 +125,7 @@ func TestCopiesAndFormsOfOtherShardsGoFirst(t *testing.T) {
 		put(t, s, inShard(1, 0, i), costing(Near, size))
 		put(t, s, inShard(2, 0, i), costing(Staged, size))
 		put(t, s, inShard(3, 0, i), costing(Owned, size))
-		s.KeepDecoded(inShard(3, 0, i), 1, i, size-formOverhead)
+		s.KeepDecoded(inShard(3, 0, i), 1, i, size-formOverhead, false)
 	}
 	written := 0
 	for _, want := range []struct{ more, near, staged int }{
@@ -318,7 +318,7 @@ func TestBudgetAndReserveHoldUnderConcurrentWrites(t *testing.T) {
 				}
 				switch rnd.IntN(8) {
 				case 0:
-					s.KeepDecoded(ref, e.Version, "decoded", rnd.Int64N(wideValue))
+					s.KeepDecoded(ref, e.Version, "decoded", rnd.Int64N(wideValue), false)
 				case 1:
 					s.Promote(int(ref.Hash % Slots))
 				case 2:

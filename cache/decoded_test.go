@@ -79,19 +79,19 @@ func TestDecodedFormsGiveWay(t *testing.T) {
 	}
 	fill(t, s, 0, 0, 10)
 	for i := range 10 {
-		s.KeepDecoded(sizedRef(i), 1, i, size)
+		s.KeepDecoded(sizedRef(i), 1, i, size, false)
 	}
 	if got := charged(s); kept() != 10 || got != 35_000 {
 		t.Errorf("%d forms in free memory, %d bytes", kept(), got)
 	}
 	fill(t, s, 0, 10, 25)
 	for i := range 35 {
-		s.KeepDecoded(sizedRef(i), 1, i, size)
+		s.KeepDecoded(sizedRef(i), 1, i, size, false)
 	}
 	if st := s.Stats(); kept() != 2 || st.Owned.Evictions != 0 {
 		t.Errorf("%d forms in a full store, want an eighth of it: %+v", kept(), st)
 	}
-	s.KeepDecoded(sizedRef(0), 1, "too large", 1<<62)
+	s.KeepDecoded(sizedRef(0), 1, "too large", 1<<62, false)
 	if st := s.Stats(); kept() != 2 || st.Owned.Evictions != 0 {
 		t.Errorf("%d forms after one that cannot fit: %+v", kept(), st)
 	}
@@ -101,7 +101,7 @@ func TestDecodedFormsGiveWay(t *testing.T) {
 func TestHugeFormGivesWay(t *testing.T) {
 	s, _ := openRoomy(t)
 	fill(t, s, 0, 0, 1)
-	s.KeepDecoded(sizedRef(0), 1, "huge", s.budget*9/10)
+	s.KeepDecoded(sizedRef(0), 1, "huge", s.budget*9/10, false)
 	if h, _ := get(s, Owned, sizedRef(0)); h.Decoded == nil {
 		t.Fatal("the form is not kept in free memory")
 	}

@@ -103,7 +103,7 @@ type Item struct {
 // Hit is a live value that Get found.
 type Hit struct {
 	Value   []byte
-	Decoded any // what KeepMeasured or KeepDecoded put beside the value, or nil
+	Decoded any // what KeepDecoded put beside the value, or nil
 	Version uint64
 	Kind    Kind
 	Expires time.Duration

@@ -5,7 +5,7 @@ import "testing"
 // decode does what a node does after it has decoded a value of a known size.
 func decode(s *Store, ref Ref, size int64) {
 	if s.HasRoomForDecoded(ref, 1) || s.WantsDecoded(ref, 1) {
-		s.KeepMeasured(ref, 1, "decoded", size-formOverhead)
+		s.KeepDecoded(ref, 1, "decoded", size-formOverhead, true)
 	}
 }
 

@@ -14,7 +14,7 @@ func withColdForms(t *testing.T) *Store {
 		t.Error("a store without forms wants one for each value that it has, and no other")
 	}
 	for i := range 16 {
-		s.KeepDecoded(numbered(1, i), 1, i, coldForms/8-formOverhead)
+		s.KeepDecoded(numbered(1, i), 1, i, coldForms/8-formOverhead, false)
 	}
 	return s
 }
@@ -59,7 +59,7 @@ func TestMeasuredFormsStayBesideColdOnes(t *testing.T) {
 	s := withColdForms(t)
 	for i := range 100 {
 		put(t, s, numbered(2, i), Entry{Version: 1})
-		s.KeepMeasured(numbered(2, i), 1, i, 0)
+		s.KeepDecoded(numbered(2, i), 1, i, 0, true)
 	}
 	tickOften(s)
 	if got, want := s.allFormBytes(), int64(coldForms+100*formOverhead); got != want {

@@ -164,7 +164,7 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 			m.dropColdForms(s)
 			if ok && rnd.IntN(3) == 0 {
 				size := int64(len(hit.Value))
-				s.KeepDecoded(ref, hit.Version, step, size-formOverhead)
+				s.KeepDecoded(ref, hit.Version, step, size-formOverhead, false)
 				m.setDecoded(ref, hit.Version, step, size)
 			}
 		case n < 75:

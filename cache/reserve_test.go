@@ -97,7 +97,7 @@ func TestReserveHoldsUnderRandomCalls(t *testing.T) {
 			s.Drop(ref, AllKinds)
 		case 1, 2:
 			if hit, ok := get(s, Owned, ref); ok {
-				s.KeepDecoded(ref, hit.Version, "decoded", rnd.Int64N(20_000))
+				s.KeepDecoded(ref, hit.Version, "decoded", rnd.Int64N(20_000), false)
 			}
 		default:
 			_, _ = s.Put(ref, sized(Kind(rnd.IntN(6)%4%kindCount), version, size)) // a near copy may find no room
