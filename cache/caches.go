@@ -37,11 +37,7 @@ type cacheState struct {
 
 // of returns the state of a cache. Its number is below MaxCaches.
 func (c *caches) of(number uint32) *cacheState {
-	page := &c[number/pageLen%uint32(len(c))]
-	if page.Load() == nil {
-		page.CompareAndSwap(nil, new([pageLen]cacheState))
-	}
-	return &page.Load()[number%pageLen]
+	return &allocated(&c[number/pageLen%uint32(len(c))])[number%pageLen]
 }
 
 // all yields the states of the allocated pages.
@@ -54,6 +50,14 @@ func (c *caches) all(yield func(*cacheState) bool) {
 			}
 		}
 	}
+}
+
+// allocated returns what p points to, and allocates that at its first use.
+func allocated[T any](p *atomic.Pointer[T]) *T {
+	if p.Load() == nil {
+		p.CompareAndSwap(nil, new(T)) // another shard may be faster
+	}
+	return p.Load()
 }
 
 // raise raises a count, and reports whether it was lower.

@@ -80,20 +80,15 @@ func (r *record) memory(bytes int) []byte { return unsafe.Slice((*byte)(unsafe.P
 
 // stub returns the stub of a key in the log, or nil.
 func (s *shard) stub(key segments.Key) *record {
-	c := &s.cold
-	if r := c.stubs[key]; r != nil {
+	var look glance
+	r := look.at(s, key)
+	if look.r == nil { // it has copied nothing
 		return r
 	}
-	headLen := c.log.HeadLen(key)
-	if headLen == 0 {
-		return nil
+	if s.cold.stubs == nil {
+		s.cold.stubs = make(map[segments.Key]*record)
 	}
-	r, head := allocateRecord(headLen)
-	c.log.Read(key, head, nil)
-	if c.stubs == nil {
-		c.stubs = make(map[segments.Key]*record)
-	}
-	c.stubs[key] = r
+	s.cold.stubs[key] = r
 	return r
 }
 

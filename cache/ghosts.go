@@ -1,5 +1,7 @@
 package cache
 
+import "slices"
+
 // ghosts remembers records that were evicted, by half of their hash. It takes 8 to 15 bytes
 // for each record in the shard, which the budget does not count. It is a table of sets of
 // 8. A new ghost in a full set replaces the one that is closest to its limit, or furthest
@@ -67,22 +69,27 @@ func (g *ghosts) add(hash uint64, q queue, lens [queueCount]int, end ghostEnd) {
 	set.ends[place] = end
 }
 
+// find returns the set and the place of a hash's ghost, even if that is past its limit. The place is -1 if there is none.
+func (g *ghosts) find(hash uint64) (set *ghostSet, place int) {
+	if len(g.sets) == 0 {
+		return nil, -1
+	}
+	hash = mix(hash)
+	set = g.set(hash)
+	return set, slices.IndexFunc(set.ghosts[:], func(x ghost) bool { return x>>32 == ghostOf(hash, 0, 0)>>32 })
+}
+
 // take forgets the ghost of a hash and returns its queue. It returns noGhost if there is none,
 // or if the ghost is past its limit.
 func (g *ghosts) take(hash uint64, lens [queueCount]int) queue {
-	if len(g.sets) == 0 {
+	set, place := g.find(hash)
+	if place < 0 {
 		return noGhost
 	}
-	hash = mix(hash)
-	set := g.set(hash)
-	for i, x := range set.ghosts {
-		if x != 0 && x>>32 == ghostOf(hash, 0, 0)>>32 {
-			set.ghosts[i] = 0
-			if g.past(x, lens) < 0 {
-				return x.queue()
-			}
-			return noGhost
-		}
+	x := set.ghosts[place]
+	set.ghosts[place] = 0
+	if g.past(x, lens) >= 0 {
+		return noGhost
 	}
-	return noGhost
+	return x.queue()
 }

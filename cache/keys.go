@@ -42,7 +42,7 @@ func (s *Store) AppendTagged(dst []Ref, slot int, cacheNumber uint32, tag uint64
 		return dst, 0
 	}
 	slot = int(uint64(slot) % Slots)
-	x := c.indexOfTags()
+	x := allocated(&c.byTag)
 	if x.rulesOut(slot, tag, orNone) {
 		return dst, 0
 	}

@@ -1,31 +1,14 @@
 package cache
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // LostToEviction reports whether the store has evicted an owned entry that would still live, and has not got it back. The
 // store remembers about as many evictions as it has entries, so twice the budget would probably have kept such an entry.
 func (s *Store) LostToEviction(ref Ref) bool {
 	sh := s.lock(ref.Hash)
 	defer sh.unlock()
-	end, found := sh.kinds[Owned].ghosts.find(ref.Hash)
-	return found && ref.Cache < MaxCaches && end.isAhead(sh.now(), s.caches.of(ref.Cache).generation.Load())
-}
-
-// find looks for the ghost of a hash. Unlike take, it leaves the ghost, and accepts one that is past its limit.
-func (g *ghosts) find(hash uint64) (end ghostEnd, found bool) {
-	if len(g.sets) == 0 {
-		return 0, false
-	}
-	hash = mix(hash)
-	set := g.set(hash)
-	place := slices.IndexFunc(set.ghosts[:], func(x ghost) bool { return x>>32 == ghostOf(hash, 0, 0)>>32 })
-	if place < 0 {
-		return 0, false
-	}
-	return set.ends[place], true
+	set, place := sh.kinds[Owned].ghosts.find(ref.Hash)
+	return place >= 0 && ref.Cache < MaxCaches && set.ends[place].isAhead(sh.now(), s.caches.of(ref.Cache).generation.Load())
 }
 
 // ghostEnd says when an evicted record would have ended. Its upper 24 bits are the expiry in ticks, and wrap around

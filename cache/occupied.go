@@ -11,7 +11,7 @@ func (s *Store) OccupiedSlots(cacheNumber uint32) []int {
 // TaggedSlots is like OccupiedSlots, for the slots in which AppendTagged may find a key.
 func (s *Store) TaggedSlots(cacheNumber uint32, tag uint64, orNone bool) []int {
 	return s.slotsWhere(cacheNumber, func(_ *slot, number int) bool {
-		return !s.caches.of(cacheNumber).indexOfTags().rulesOut(number, tag, orNone)
+		return !allocated(&s.caches.of(cacheNumber).byTag).rulesOut(number, tag, orNone)
 	})
 }
 

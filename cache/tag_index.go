@@ -13,14 +13,6 @@ type tagIndex [Slots][]uint32
 // untagged stands in the index for the tag of a value that has none.
 const untagged = 0
 
-// indexOfTags returns the index of a cache, and makes it if there is none.
-func (c *cacheState) indexOfTags() *tagIndex {
-	if c.byTag.Load() == nil {
-		c.byTag.CompareAndSwap(nil, new(tagIndex)) // another shard may be faster
-	}
-	return c.byTag.Load()
-}
-
 // eachTagBits calls f with what the index has of a record.
 func eachTagBits(r *record, f func(bits uint32)) {
 	if r.negative() {

@@ -71,10 +71,7 @@ func (s *Store) Tally(sums []Tally, slot int, cacheNumbers []uint32, sweep bool)
 
 // tally also returns how many entries it has read.
 func (s *shard) tally(c *cacheState, number uint32, slot int) (t *slotTally, examined int) {
-	if c.bySlot.Load() == nil {
-		c.bySlot.CompareAndSwap(nil, new(tallies))
-	}
-	t = c.bySlot.Load().of(s, uint64(slot))
+	t = allocated(&c.bySlot).of(s, uint64(slot))
 	if !t.kept {
 		t.kept = true
 		s.each(slot, Owned, func(r *record) {
