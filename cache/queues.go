@@ -116,18 +116,13 @@ func (s *queues) replace(old, r *record) {
 	}
 }
 
-// eachIn calls f with every record of a queue. f must not change the queue.
-func (s *queues) eachIn(q queue, f func(*record)) {
-	for n, left := uint32(q), s.lens[q]; left > 0; left-- {
-		n = s.at(n).next
-		f(s.record(n))
-	}
-}
-
-// each calls f with every record.
+// each calls f with every record. f must not change the queues.
 func (s *queues) each(f func(*record)) {
 	for q := range allQueues {
-		s.eachIn(q, f)
+		for n, left := uint32(q), s.lens[q]; left > 0; left-- {
+			n = s.at(n).next
+			f(s.record(n))
+		}
 	}
 }
 

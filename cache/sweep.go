@@ -17,9 +17,6 @@ const (
 // sweep frees entries that have ended, until ctx is done. Each tick visits the next part of the
 // slots, and locks a shard for one slot at a time.
 func (s *Store) sweep(ctx context.Context, newTicker func(time.Duration) (<-chan time.Time, func())) {
-	if newTicker == nil {
-		newTicker = ownTicker
-	}
 	ticks, stop := newTicker(sweepEvery)
 	defer stop()
 	var extra extraPasses
@@ -74,11 +71,6 @@ func (s *Store) FreeEnded(ctx context.Context) {
 		sh.expire(slot, sl)
 		sh.unlock()
 	}
-}
-
-func ownTicker(period time.Duration) (<-chan time.Time, func()) {
-	t := time.NewTicker(period)
-	return t.C, t.Stop
 }
 
 func (s *Store) sweepSlot(slot int) {

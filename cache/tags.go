@@ -124,24 +124,15 @@ func (t *tags) largest() (largest uint32) {
 	return largest
 }
 
-// each yields all places that have a tag. The caller holds mu.
-func (t *tags) each(yield func(*tagPlace) bool) {
-	shards := t.shards.Load()
-	for i := 0; shards != nil && i < len(shards); i++ {
-		for p := range shards[i].each {
-			if !yield(p) {
-				return
-			}
-		}
-	}
-}
-
 // oldestQuarter returns the highest version in the oldest quarter of a cache's tags. The caller holds mu.
 func (t *tags) oldestQuarter(cacheNumber uint32) uint64 {
 	versions := make([]uint64, 0, t.counts[cacheNumber])
-	for p := range t.each {
-		if p.cache() == cacheNumber {
-			versions = append(versions, p.version.Load())
+	shards := t.shards.Load()
+	for i := range shards {
+		for p := range shards[i].each {
+			if p.cache() == cacheNumber {
+				versions = append(versions, p.version.Load())
+			}
 		}
 	}
 	slices.Sort(versions)
