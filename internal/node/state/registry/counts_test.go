@@ -26,7 +26,7 @@ func TestHitsAreExact(t *testing.T) {
 	}
 	close(start)
 	wg.Wait()
-	if owned, near := h.Sum(); owned != goroutines*each*2/3 || near != goroutines*each/3 {
+	if owned, near, _ := h.Sum(); owned != goroutines*each*2/3 || near != goroutines*each/3 {
 		t.Errorf("%d owned and %d near hits", owned, near)
 	}
 }

@@ -36,8 +36,8 @@ func (c Counts) IsReadMostly(members int, now time.Duration) bool {
 func (c Counts) measureMix(members uint64, now time.Duration) {
 	m := &c.mix
 	m.nextLook.Store(int64(now + shortestPeriod))
-	owned, near := c.Hits.Sum()
-	allReads := owned + near + c.Hits.Backup() + c.FromPeers.Load() + c.Misses.Load()
+	owned, near, backup := c.Hits.Sum()
+	allReads := owned + near + backup + c.FromPeers.Load() + c.Misses.Load()
 	allWrites, allServed := c.Writes.Load(), c.WritesServed.Load()
 	reads := allReads - m.reads
 	writes := allWrites - m.writes + (allServed-m.served)*members // each member serves about as many
