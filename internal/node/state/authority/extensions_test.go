@@ -73,9 +73,9 @@ func (w *extensionWorld) next() (list []*extensionWorld) {
 		}
 	}
 	if !w.removed && w.owner.Until(holderID) > w.now {
-		add("the holder gets a copy", func(n *extensionWorld) { n.asked, n.ends = n.holderTime(), forever })
+		add("the holder gets a copy", func(n *extensionWorld) { n.asked, n.ends = n.holderTime(), Forever })
 	}
-	if w.ends == forever {
+	if w.ends == Forever {
 		add("the owner cancels", func(n *extensionWorld) { n.ends = n.owner.Cancel(holderID) })
 	}
 	add("the owner's table changes", (*extensionWorld).switchOwner)

@@ -62,7 +62,7 @@ func (w *nearWorld) next(lengths []time.Duration) (list []*nearWorld) {
 		list = append(list, &n)
 	}
 	add("a moment passes", func(n *nearWorld) { n.now += lengths[0] / 9 })
-	if end := w.owner.Until(holderID); end > w.now && end < forever {
+	if end := w.owner.Until(holderID); end > w.now && end < Forever {
 		add("the lease ends at the owner", func(n *nearWorld) { n.now = end })
 	}
 	if len(w.flying) < 2 && !w.apart {

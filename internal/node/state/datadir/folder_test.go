@@ -261,6 +261,7 @@ func TestSamplesOfAllFormats(t *testing.T) {
 func TestValuesOfAllSizes(t *testing.T) {
 	slow.Test(t)
 	m, cfg := sample(t), config(t.TempDir())
+	const copiedUpTo = 4000 // see cache.Copies
 	for i, size := range []int{1, 500, 2000, copiedUpTo, copiedUpTo + 1, frameBytes, frameBytes + 1, 1 << 20} {
 		for j := range 2 {
 			value := bytes.Repeat([]byte{byte(2*i + j)}, size)

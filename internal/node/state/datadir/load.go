@@ -12,9 +12,6 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// copiedUpTo is the longest value that the store copies. It would keep a longer one, and with it the frame's buffer.
-const copiedUpTo = 4000
-
 // read reads the file of that name, which was made age ago.
 func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time.Duration) *Fault {
 	im.caches, im.savedAt = []uint32{cache.AnyCache}, im.memory.Clock.Uptime()-age
@@ -103,7 +100,7 @@ func (im *Image) entry(d *codec.Decoder) {
 		// The runs since may not have known the file's clears, which would now remove all that they have stored.
 		e.Generation = min(e.Generation, im.memory.Caches.Of(ref.Cache).Count)
 	}
-	if len(e.Value) > copiedUpTo {
+	if !cache.Copies(e.Value) { // the store would keep the frame's buffer
 		e.Value = bytes.Clone(e.Value)
 	}
 	if left != 0 {
