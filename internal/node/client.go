@@ -3,7 +3,6 @@ package node
 import (
 	"math"
 
-	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/membership/peers"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -18,16 +17,11 @@ type ownersDecide struct{ protocol.Generations }
 func (ownersDecide) Of(uint32) protocol.Generation { return protocol.Generation{} }
 
 // follow starts a client. It opens no port.
-func (n *Node) follow() (err error) {
+func (n *Node) follow() error {
 	n.Authority.Awake(math.MaxInt64 / 2) // a pause cannot make it answer with an old value
-	cfg := gossip.Config{
-		Join: n.Config.Join, Discover: n.discoverer(), Label: peers.Label(n.Config.Cluster),
-		History: n.Config.history(), Resolver: n.Config.Env.Resolver,
-	}
-	if n.Config.Secret != "" {
-		if cfg.Keys, err = gossipKeys(n.Config.Secret, n.Config.OldSecrets); err != nil {
-			return err
-		}
+	cfg, err := n.gossipConfig()
+	if err != nil {
+		return err
 	}
 	return n.Follower.Follow(cfg, n.Config.Env.Dial)
 }

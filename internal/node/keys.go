@@ -34,11 +34,6 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 // wantsKeys reports whether the node should own more than its share of new keys. One that gets most logins would
 // otherwise evict sessions while the others have room.
 func (n *Node) wantsKeys() bool {
-	select {
-	case <-n.joined:
-	default:
-		return false
-	}
-	staying := !n.quit.Load() && !n.Gate.IsShut()
+	staying := n.hasServed() && !n.quit.Load() && !n.Gate.IsShut()
 	return staying && n.Members.View().Owned > 0 && n.Store.Used() <= 0.5
 }

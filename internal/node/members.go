@@ -43,16 +43,14 @@ func (n *Node) Ready() error {
 	if err := cmp.Or(n.joiner.NameError(), n.reach.AddressError()); err != nil {
 		return err
 	}
-	select {
-	case <-n.joined:
-		if err := n.shortage(); err != nil || n.Authority.MayAnswer() {
-			return err
-		}
-		if n.Config.Fence == 0 && n.Members.PatienceNow() > 0 { // or a rush would take all replicas out of the load balancer
-			return nil
-		}
-		return errors.New("cluster: the process was paused, and is asking the members what it missed")
-	default:
+	if !n.hasServed() {
 		return errors.New("cluster: joining")
 	}
+	if err := n.shortage(); err != nil || n.Authority.MayAnswer() {
+		return err
+	}
+	if n.Config.Fence == 0 && n.Members.PatienceNow() > 0 { // or a rush would take all replicas out of the load balancer
+		return nil
+	}
+	return errors.New("cluster: the process was paused, and is asking the members what it missed")
 }

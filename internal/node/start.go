@@ -84,17 +84,13 @@ func (n *Node) open(ctx context.Context) error {
 		_ = ln.Close()
 		return err
 	}
-	cfg := gossip.Config{
-		Bind: n.Config.Bind, Advertise: at.gossip.String(), Join: n.Config.Join, Label: peers.Label(n.Config.Cluster),
-		History: n.Config.history(), Transport: n.Config.Env.Transport, Resolver: n.Config.Env.Resolver, Discover: n.discoverer(),
+	cfg, err := n.gossipConfig()
+	if err != nil {
+		return err
 	}
+	cfg.Bind, cfg.Advertise, cfg.Transport = n.Config.Bind, at.gossip.String(), n.Config.Env.Transport
 	if at.guessed {
 		cfg.Readvertise = address.ChooseFor
-	}
-	if n.Config.Secret != "" {
-		if cfg.Keys, err = gossipKeys(n.Config.Secret, n.Config.OldSecrets); err != nil {
-			return err
-		}
 	}
 	if n.Gossip, err = n.Members.StartGossip(cfg); err != nil {
 		return err
@@ -111,12 +107,16 @@ func (n *Node) open(ctx context.Context) error {
 	return nil
 }
 
-// history returns what tells this cluster from others, or nil if its name does that.
-func (c Config) history() *gossip.History {
-	if c.Cluster != "" {
-		return nil
+// gossipConfig returns the settings of gossip that members and clients share.
+func (n *Node) gossipConfig() (cfg gossip.Config, err error) {
+	cfg = gossip.Config{Join: n.Config.Join, Discover: n.discoverer(), Label: peers.Label(n.Config.Cluster), Resolver: n.Config.Env.Resolver}
+	if n.Config.Cluster == "" { // otherwise the name tells this cluster from others
+		cfg.History = new(gossip.History)
 	}
-	return new(gossip.History)
+	if n.Config.Secret != "" {
+		cfg.Keys, err = gossipKeys(n.Config.Secret, n.Config.OldSecrets)
+	}
+	return cfg, err
 }
 
 // join returns when the node serves.
