@@ -34,11 +34,11 @@ const maxEvents = 256
 // events hands events to the listeners.
 type events struct {
 	mu        sync.Mutex // guards what follows
-	listeners map[listener]bool
+	listeners map[*listener]bool
 	closed    bool
 }
 
-func newEvents() *events { return &events{listeners: make(map[listener]bool)} }
+func newEvents() *events { return &events{listeners: make(map[*listener]bool)} }
 
 func (e *events) joined(rec roster.Record) {
 	e.tell(Event{Kind: MemberJoined, Name: rec.Name, Peer: rec.Peer})
@@ -73,40 +73,32 @@ func (e *events) close() {
 }
 
 // listener is a channel of events, whatever the type of its elements.
-type listener interface {
-	tell(Event)
-	close()
+type listener struct {
+	tell  func(Event)
+	close func()
 }
-
-type channel[E any] struct {
-	ch      chan E
-	convert func(Event) E
-}
-
-func (c *channel[E]) tell(ev Event) {
-	if len(c.ch) == cap(c.ch) {
-		select {
-		case <-c.ch: // the oldest
-		default: // the listener was faster
-		}
-	}
-	c.ch <- c.convert(ev) // only tell sends, with events.mu held, so there is room
-}
-
-func (c *channel[E]) close() { close(c.ch) }
 
 // Events is documented at cluster.Node.Events. convert makes the elements of the channel.
 func Events[E any](n *Node, convert func(Event) E) (<-chan E, func()) {
-	e := n.events
-	l := &channel[E]{ch: make(chan E, maxEvents), convert: convert}
+	e, ch := n.events, make(chan E, maxEvents)
+	l := &listener{close: func() { close(ch) }}
+	l.tell = func(ev Event) {
+		if len(ch) == cap(ch) {
+			select {
+			case <-ch: // the oldest
+			default: // the listener was faster
+			}
+		}
+		ch <- convert(ev) // only tell sends, with events.mu held, so there is room
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
 		l.close()
-		return l.ch, func() {}
+		return ch, func() {}
 	}
 	e.listeners[l] = true
-	return l.ch, func() {
+	return ch, func() {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		if e.listeners[l] {
