@@ -8,34 +8,32 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/failure"
 )
 
-// outboxRef lets node.Behind find the forOutbox of a TextCache. Its name keeps it out of the API.
+// outboxRef lets node.Behind find the core of a TextCache, whose exported methods are for package outbox. Its name keeps
+// it out of the API.
 type outboxRef = node.Ref[any]
 
-// forOutbox has the methods that only package outbox needs.
-type forOutbox struct{ core *core }
-
 // CheckKeys returns ErrKeyText if no key can have one of the texts. It accepts any text for a marshaler.
-func (o forOutbox) CheckKeys(keys ...string) error {
+func (c *core) CheckKeys(keys ...string) error {
 	for i, key := range keys {
-		if !o.core.keys.fields.canHave(key) {
-			return fmt.Errorf("%w: text %d of %d for the cache %q, whose keys are (%s)", ErrKeyText, i+1, len(keys), o.core.name, o.core.shape)
+		if !c.keys.fields.canHave(key) {
+			return fmt.Errorf("%w: text %d of %d for the cache %q, whose keys are (%s)", ErrKeyText, i+1, len(keys), c.name, c.shape)
 		}
 	}
 	return nil
 }
 
 // CheckTags returns failure.ErrNoTags if these tags can name no value of this replica.
-func (o forOutbox) CheckTags(tags ...string) error {
-	if len(tags) == 0 || !o.core.lacksTags() {
+func (c *core) CheckTags(tags ...string) error {
+	if len(tags) == 0 || !c.lacksTags() {
 		return nil
 	}
-	return fmt.Errorf("local: cache %q: %w: set Options.KeyTags or Tags, or use Delete or Clear", o.core.name, failure.ErrNoTags)
+	return fmt.Errorf("local: cache %q: %w: set Options.KeyTags or Tags, or use Delete or Clear", c.name, failure.ErrNoTags)
 }
 
 // KeyFields returns a key's field names, in lower case and without underscores, in the order of its text.
 // An integer or a bool counts as one field, and a string or a marshaler as none.
-func (o forOutbox) KeyFields() (names []string) {
-	fields := o.core.keys.fields
+func (c *core) KeyFields() (names []string) {
+	fields := c.keys.fields
 	if len(fields) == 1 && fields[0].takesAnyText() {
 		return nil
 	}
@@ -46,14 +44,14 @@ func (o forOutbox) KeyFields() (names []string) {
 }
 
 // KeyKinds returns "integer", "bool", "string" or "marshaler" for each field in that order, or for a key that is no struct.
-func (o forOutbox) KeyKinds() (kinds []string) {
-	for _, field := range o.core.keys.fields {
+func (c *core) KeyKinds() (kinds []string) {
+	for _, field := range c.keys.fields {
 		kinds = append(kinds, string(field.class))
 	}
 	return kinds
 }
 
-// Removal lets the outbox remove from several caches with one write.
-func (o forOutbox) Removal(keys, tags []string, all bool) journal.Removal {
-	return o.core.removal(keys, tags, all)
+// Removal names what to remove from this cache. With it, the outbox removes from several caches with one write.
+func (c *core) Removal(keys, tags []string, all bool) journal.Removal {
+	return c.parts.Journal.Removal(c.name, c.counts, keys, tags, all)
 }
