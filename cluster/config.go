@@ -252,7 +252,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, err
 	}
 	if c.Advertise != "" {
-		if _, err := node.AdvertisedGossip(c.Advertise); err != nil {
+		if _, _, err := node.ParseAdvertise(c.Advertise); err != nil {
 			return c, err
 		}
 	}
@@ -320,7 +320,7 @@ func (c Config) checkSecret(bindHost string) error {
 			return errors.New("cluster: OldSecrets are given, but no Secret")
 		}
 		peerHost, _, _ := net.SplitHostPort(c.Peer)
-		at, _ := node.AdvertisedGossip(c.Advertise)
+		at, _, _ := node.ParseAdvertise(c.Advertise)
 		for _, f := range []struct{ name, value, host string }{
 			{"Bind", c.Bind, bindHost}, {"Peer", c.Peer, peerHost}, {"Advertise", c.Advertise, at.Addr().String()},
 		} {
@@ -330,7 +330,8 @@ func (c Config) checkSecret(bindHost string) error {
 		}
 		return nil
 	}
-	return node.CheckSecrets(c.Secret, c.OldSecrets)
+	_, err := node.GossipKeys(c.Secret, c.OldSecrets)
+	return err
 }
 
 func checkAddr(field, addr string) error {

@@ -18,29 +18,30 @@ type advertised struct {
 	guessed      bool // no setting names the host
 }
 
-// parseAdvertise reads "ip", "ip:gossip" or "ip:gossip,peer".
-func parseAdvertise(text string) (advertised, error) {
+// ParseAdvertise reads a Config.Advertise: "ip", "ip:gossip" or "ip:gossip,peer".
+func ParseAdvertise(text string) (gossip, peer netip.AddrPort, err error) {
 	first, peerText, hasPeer := strings.Cut(text, ",")
 	first = strings.TrimSpace(first)
-	gossip, err := netip.ParseAddrPort(first)
+	gossip, err = netip.ParseAddrPort(first)
 	if err != nil && !hasPeer {
 		gossip, err = netip.ParseAddrPort(net.JoinHostPort(strings.Trim(first, "[]"), "0"))
 	}
-	var peer uint64
+	var peerPort uint64
 	if err == nil && hasPeer {
-		peer, err = strconv.ParseUint(strings.TrimSpace(peerText), 10, 16)
+		peerPort, err = strconv.ParseUint(strings.TrimSpace(peerText), 10, 16)
 	}
 	host := gossip.Addr().Unmap()
 	if err != nil || host.IsUnspecified() || host.IsMulticast() || host.Zone() != "" {
-		return advertised{}, fmt.Errorf(`cluster: Advertise %q is not the IP address of one host: want "ip", "ip:gossipPort" or "ip:gossipPort,peerPort"`, text)
+		return netip.AddrPort{}, netip.AddrPort{}, fmt.Errorf(`cluster: Advertise %q is not the IP address of one host: want "ip", "ip:gossipPort" or "ip:gossipPort,peerPort"`, text)
 	}
-	return advertised{gossip: netip.AddrPortFrom(host, gossip.Port()), peer: netip.AddrPortFrom(host, uint16(peer))}, nil
+	return netip.AddrPortFrom(host, gossip.Port()), netip.AddrPortFrom(host, uint16(peerPort)), nil
 }
 
 // advertised returns the addresses that Config.Advertise says, or their defaults.
 func (c Config) advertised(ctx context.Context) (advertised, error) {
 	if c.Advertise != "" {
-		return parseAdvertise(c.Advertise)
+		gossip, peer, err := ParseAdvertise(c.Advertise)
+		return advertised{gossip: gossip, peer: peer}, err
 	}
 	peer := boundHost(c.Peer)
 	if peer.IsLoopback() { // only a proxy in front of it makes that reachable
@@ -73,10 +74,4 @@ func (a advertised) peerAddr(ln net.Listener) string {
 	}
 	_, port, _ := net.SplitHostPort(ln.Addr().String())
 	return net.JoinHostPort(a.peer.Addr().String(), port)
-}
-
-// AdvertisedGossip returns the gossip address in a Config.Advertise, or what is wrong with that.
-func AdvertisedGossip(advertise string) (netip.AddrPort, error) {
-	at, err := parseAdvertise(advertise)
-	return at.gossip, err
 }

@@ -31,7 +31,7 @@ func (m misplaced) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 func advertising(addr string, log *harness.NodeLog) func(*cluster.Config) {
 	return func(c *cluster.Config) {
 		c.Advertise, c.Logger = addr, log.Logger()
-		at, _ := node.AdvertisedGossip(addr)
+		at, _, _ := node.ParseAdvertise(addr)
 		open := harness.Env(c).Transport
 		harness.Env(c).Transport = func(bind string) (memberlist.Transport, error) {
 			t, err := open(bind)

@@ -25,10 +25,10 @@ func TestParseAdvertise(t *testing.T) {
 		"224.0.0.1":             "",
 		"fe80::1%eth0":          "",
 	} {
-		at, err := parseAdvertise(text)
+		gossip, peer, err := ParseAdvertise(text)
 		if want == "" && (err == nil || !strings.Contains(err.Error(), "ip:gossipPort,peerPort")) {
-			t.Errorf("%q: got %v, %v, want an error that shows the form", text, at, err)
-		} else if got := at.gossip.String() + " " + at.peer.String(); want != "" && got != want {
+			t.Errorf("%q: got %v, %v, want an error that shows the form", text, gossip, err)
+		} else if got := gossip.String() + " " + peer.String(); want != "" && got != want {
 			t.Errorf("%q: got %s, %v, want %s", text, got, err, want)
 		}
 	}

@@ -10,16 +10,10 @@ import (
 // folderKeys is the label of the keys of the data folder.
 const folderKeys = "peercache data folder"
 
-// gossipKeys derives the keys of gossip from the secrets. It returns an error if one of them can
+// GossipKeys derives the keys of gossip from the secrets. It returns an error if one of them can
 // be guessed.
-func gossipKeys(secret string, old []string) ([][]byte, error) {
+func GossipKeys(secret string, old []string) ([][]byte, error) {
 	return deriveKeys("peercache gossip", secret, old)
-}
-
-// CheckSecrets returns an error if one of the secrets can be guessed.
-func CheckSecrets(secret string, old []string) error {
-	_, err := gossipKeys(secret, old)
-	return err
 }
 
 func deriveKeys(label, secret string, old []string) ([][]byte, error) {
@@ -43,7 +37,7 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 	if n.Peers.Credentials() == nil {
 		return errors.New("cluster: a node that was started without a Secret cannot be given one")
 	}
-	keys, err := gossipKeys(secret, old)
+	keys, err := GossipKeys(secret, old)
 	if err != nil {
 		return err
 	}
@@ -53,7 +47,7 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 		return fmt.Errorf("cluster: %w", err)
 	}
 	if n.folder != nil {
-		derived, _ := deriveKeys(folderKeys, secret, old) // gossipKeys has checked them
+		derived, _ := deriveKeys(folderKeys, secret, old) // GossipKeys has checked them
 		n.folder.SetSecrets(derived)
 	}
 	if n.Config.Client {

@@ -114,7 +114,7 @@ func (n *Node) gossipConfig() (cfg gossip.Config, err error) {
 		cfg.History = new(gossip.History)
 	}
 	if n.Config.Secret != "" {
-		cfg.Keys, err = gossipKeys(n.Config.Secret, n.Config.OldSecrets)
+		cfg.Keys, err = GossipKeys(n.Config.Secret, n.Config.OldSecrets)
 	}
 	return cfg, err
 }

@@ -51,7 +51,7 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 			r.dropImage()
 		case restart.Renumber:
 			r.dropImage()
-			rs.cfg.Steps.AdvanceRestart(func() { rs.present().Renumber(datadir.Renumbered(rs.cfg.Name)) })
+			rs.cfg.Steps.AdvanceRestart(func() { rs.present().Renumber(datadir.NewNote(rs.cfg.Name)) })
 			rs.cfg.Log.Warn("cluster: another node has a copy of this data directory, so this one gets a new ID: leave it out of images and backups")
 		case restart.Load:
 			r.report(restart.Waiting{})

@@ -90,13 +90,6 @@ func (f *Folder) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 	return image, nil
 }
 
-// Renumbered returns the note of a new folder. It replaces that of a folder which is a copy of another node's.
-func Renumbered(name string) Note {
-	n := newNote()
-	n.Name = name
-	return n
-}
-
 // Void durably notes that a run serves: the one after that of last. It takes the file away, and sets it aside if unused
 // says why it is not used. If the disk has no room for a note, Void removes the old one: then the folder speaks for no
 // earlier run either.

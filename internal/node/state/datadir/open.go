@@ -53,7 +53,7 @@ func (f *Folder) open() error {
 	f.inPlace = isUnsupported(f.sync())
 	f.note, f.fault = f.readNote()
 	if f.note.Folder == 0 {
-		f.note = newNote()
+		f.note = NewNote("")
 	}
 	var err error
 	if f.fault == nil && f.note.Stage == Unused {
@@ -69,7 +69,8 @@ func (f *Folder) open() error {
 	return f.findAside()
 }
 
-func newNote() Note { return Note{Folder: random(), History: History{From: 1}} }
+// NewNote returns the note of a new folder. It also replaces that of a folder which is a copy of another node's.
+func NewNote(name string) Note { return Note{Name: name, Folder: random(), History: History{From: 1}} }
 
 // checkFiles returns an error if the node may not read a file of the folder, or if one is somebody else's. Neither is damage.
 func (f *Folder) checkFiles() error {
