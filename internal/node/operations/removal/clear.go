@@ -91,7 +91,7 @@ func (rm *Remover) clearAtMember(ctx context.Context, ns *registry.Namespace, ta
 	request := codec.Append(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: rm.cfg.Clock.Now()})
 	when := rm.cfg.Gate.TimingFromNow(ctx, writeTimeout)
 	var result error // of the last attempt
-	gaveUp := rm.cfg.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
+	gaveUp := rm.cfg.Gate.Repeat(ctx, when, func(when gate.Timing) gate.Outcome {
 		result = cmp.Or(rm.cfg.Gate.Check(ctx), rm.cfg.Gate.Refusal())
 		if result != nil {
 			return gate.Outcome{}

@@ -55,8 +55,7 @@ func (b *Batch) readGroup(ctx context.Context, g readGroup, when gate.Timing) {
 // askUntilThereIsRoom repeats the request of a group while its owner puts it off. The reads stay
 // together, because an owner would send small values at once.
 func (b *Batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when gate.Timing) {
-	var past retry.Past
-	_ = b.engine.cfg.Gate.Repeat(ctx, when, &past, func(when gate.Timing) gate.Outcome { // the reads that go on alone meet the same error
+	_ = b.engine.cfg.Gate.Repeat(ctx, when, func(when gate.Timing) gate.Outcome { // the reads that go on alone meet the same error
 		t := attempt{view: b.engine.cfg.Members.View(), owner: g.owner, askedAt: when.Now}
 		if putOff := b.askHedged(ctx, g); !putOff {
 			return gate.Outcome{}

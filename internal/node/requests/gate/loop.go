@@ -44,7 +44,7 @@ func (g *Gate) TimeoutWith(ctx context.Context, writeTimeout time.Duration) time
 	return t
 }
 
-// Outcome is how an attempt has ended. The zero outcome is final. The loop fills in its Past.
+// Outcome is how an attempt has ended. The zero outcome is final.
 type Outcome struct {
 	retry.Attempt
 	View *members.View // has the table that the attempt went by
@@ -76,13 +76,10 @@ func (g *Gate) Pause(ctx context.Context, p *Pace, v *members.View) error {
 
 // Repeat is the loop of listings, counts, a client's clears, and deletions that go on in the background.
 // It returns nil after a final attempt, even a failed one, and otherwise the error of Pause.
-func (g *Gate) Repeat(ctx context.Context, when Timing, past *retry.Past, attempt func(Timing) Outcome) error {
+func (g *Gate) Repeat(ctx context.Context, when Timing, attempt func(Timing) Outcome) error {
 	for pace := (Pace{Timing: when}); ; {
 		last := attempt(pace.Timing)
-		last.Past = *past
-		again, next := last.Again()
-		*past = next
-		if !again {
+		if again, _ := last.Again(); !again {
 			return nil
 		}
 		if err := g.Pause(ctx, &pace, last.View); err != nil {

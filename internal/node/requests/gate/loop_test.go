@@ -20,7 +20,7 @@ func TestPausesStartOverUnderANewTable(t *testing.T) {
 		old, next := new(members.View), new(members.View)
 		refusedUnder := []*members.View{old, old, old, old, old, next, next}
 		var began []int64
-		err := g.Repeat(t.Context(), Timing{Deadline: time.Minute}, new(retry.Past), func(when Timing) Outcome {
+		err := g.Repeat(t.Context(), Timing{Deadline: time.Minute}, func(when Timing) Outcome {
 			began = append(began, when.Now.Milliseconds())
 			if len(began) > len(refusedUnder) {
 				return Outcome{}
