@@ -44,20 +44,21 @@ type fielded[T any] interface {
 	fields(*coder)
 }
 
-// Append appends a message that lists its fields. One that needs the Caches has its own function, such as AppendTags.
-func Append[T any, P fielded[T]](b []byte, x T) []byte { return write(b, P(&x), nil) }
+// Append appends a message that lists its fields. It allocates, so it is not for calls on keys.
+func Append[T any, P fielded[T]](b []byte, x T) []byte { return AppendWith(b, P(&x), nil) }
 
 // Decode reads what Append has written. A piece has its own function, which compares it with its request.
-func Decode[T any, P fielded[T]](b []byte) (T, error) { return read[T, P](b, nil) }
+func Decode[T any, P fielded[T]](b []byte) (T, error) { return DecodeWith[T, P](b, nil) }
 
-// write appends the fields of x. Like read it allocates, so it is not for calls on keys.
-func write[T any, P fielded[T]](b []byte, x P, caches Caches) []byte {
+// AppendWith is Append for a message that names caches.
+func AppendWith[T any, P fielded[T]](b []byte, x P, caches Caches) []byte {
 	c := writer(b, caches)
 	x.fields(&c)
 	return c.b
 }
 
-func read[T any, P fielded[T]](b []byte, caches Caches) (x T, err error) {
+// DecodeWith reads what AppendWith has written.
+func DecodeWith[T any, P fielded[T]](b []byte, caches Caches) (x T, err error) {
 	c := reader(b, caches)
 	P(&x).fields(&c)
 	return x, c.Err()

@@ -33,12 +33,9 @@ func (p *CopyPiece) fields(c *coder) {
 	c.items(&p.Items)
 }
 
-// AppendCopyPiece appends a CopyPiece.
-func AppendCopyPiece(b []byte, p CopyPiece, caches Caches) []byte { return write(b, &p, caches) }
-
 // DecodeCopyPiece reads the answer to x. A piece that makes no progress is malformed.
 func DecodeCopyPiece(b []byte, x Copy, caches Caches) (CopyPiece, error) {
-	p, err := read[CopyPiece](b, caches)
+	p, err := DecodeWith[CopyPiece](b, caches)
 	if p.Done < 0 || p.Done > len(x.Slots) || p.Done == 0 && p.Next <= x.From {
 		err = ErrMalformed
 	}
@@ -111,12 +108,4 @@ func (p *FetchPiece) fields(c *coder) {
 	c.watermarks(&p.Deletions)
 	c.floors(&p.Floor)
 	c.coverSkipped(&p.Floor)
-}
-
-// AppendFetchPiece appends a FetchPiece.
-func AppendFetchPiece(b []byte, p *FetchPiece, caches Caches) []byte { return write(b, p, caches) }
-
-// DecodeFetchPiece reads a FetchPiece.
-func DecodeFetchPiece(b []byte, caches Caches) (FetchPiece, error) {
-	return read[FetchPiece](b, caches)
 }

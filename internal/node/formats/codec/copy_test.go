@@ -21,7 +21,7 @@ func TestCopiesThereAndBack(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	piece := CopyPiece{Done: 1, Next: 9, Items: items}
-	b := AppendCopyPiece(nil, piece, caches)
+	b := AppendWith(nil, &piece, caches)
 	if got, err := DecodeCopyPiece(b, ask, caches); err != nil || !reflect.DeepEqual(got, piece) {
 		t.Errorf("%+v, %v", got, err)
 	}
@@ -34,7 +34,7 @@ func TestCopiesThereAndBack(t *testing.T) {
 		Last: true, Next: 1, Floor: cache.Floors{Rest: 2}, Deletions: []cache.Watermark{{Cache: 1, Version: 3}}, Gone: fetch.Have, Items: items,
 		Generations: []protocol.ScopeGeneration{{Scope: protocol.Scope{Cache: 1}, Generation: protocol.Generation{Count: 3, Raiser: 9}}, {Scope: protocol.Scope{Cache: cache.AnyCache, Tag: 77}, Generation: protocol.Generation{Count: 4}}},
 	}
-	if got, err := DecodeFetchPiece(AppendFetchPiece(nil, &more, caches), caches); err != nil || !reflect.DeepEqual(got, more) {
+	if got, err := DecodeWith[FetchPiece](AppendWith(nil, &more, caches), caches); err != nil || !reflect.DeepEqual(got, more) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -44,7 +44,7 @@ func TestCopiesGoOn(t *testing.T) {
 	caches := testCaches()
 	ask := Copy{From: 7, Slots: []int{1, 2}}
 	for _, p := range []CopyPiece{{Done: 3}, {Done: 0, Next: 7}} {
-		if _, err := DecodeCopyPiece(AppendCopyPiece(nil, p, caches), ask, caches); !errors.Is(err, ErrMalformed) {
+		if _, err := DecodeCopyPiece(AppendWith(nil, &p, caches), ask, caches); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%+v: %v", p, err)
 		}
 	}
@@ -54,7 +54,7 @@ func TestCopiesGoOn(t *testing.T) {
 func TestFetchPieceWithImplausibleVersion(t *testing.T) {
 	caches := testCaches()
 	for _, p := range []FetchPiece{{Floor: cache.Floors{Rest: math.MaxUint64}}, {Deletions: []cache.Watermark{{Version: math.MaxUint64}}}} {
-		if _, err := DecodeFetchPiece(AppendFetchPiece(nil, &p, caches), caches); !errors.Is(err, ErrMalformed) {
+		if _, err := DecodeWith[FetchPiece](AppendWith(nil, &p, caches), caches); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%+v: %v", p, err)
 		}
 	}

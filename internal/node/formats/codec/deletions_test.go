@@ -13,13 +13,13 @@ func FuzzDecodeTags(f *testing.F) {
 		{Cache: cache.AnyCache, Tag: cache.Tag{Hash: 9, Version: 1}},
 		{Cache: 1, Tag: cache.Tag{Hash: cache.AllTags, Version: 2}},
 	}}
-	b := AppendTags(nil, want, testCaches())
-	if got, err := DecodeTags(b, testCaches()); err != nil || !reflect.DeepEqual(got, want) {
+	b := AppendWith(nil, &want, testCaches())
+	if got, err := DecodeWith[Tags](b, testCaches()); err != nil || !reflect.DeepEqual(got, want) {
 		f.Errorf("%+v, %v", got, err)
 	}
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if got, _ := DecodeTags(b, testCaches()); len(got.List) > len(b)/10 {
+		if got, _ := DecodeWith[Tags](b, testCaches()); len(got.List) > len(b)/10 {
 			t.Errorf("%d tags from %d bytes", len(got.List), len(b))
 		}
 	})

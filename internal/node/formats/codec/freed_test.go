@@ -33,15 +33,15 @@ func TestFloorsOfCaches(t *testing.T) {
 			return got.Floor, err
 		})
 	}
-	check("piece", AppendFetchPiece(nil, &FetchPiece{Floor: floors}, testCaches()), func(b []byte) (cache.Floors, error) {
-		got, err := DecodeFetchPiece(b, testCaches())
+	check("piece", AppendWith(nil, &FetchPiece{Floor: floors}, testCaches()), func(b []byte) (cache.Floors, error) {
+		got, err := DecodeWith[FetchPiece](b, testCaches())
 		return got.Floor, err
 	})
 }
 
 func TestSkippedEntriesRaiseTheFloor(t *testing.T) {
 	items := []protocol.Item{{Ref: cache.Ref{Key: "k"}, Version: 7}}
-	piece, err := DecodeFetchPiece(AppendFetchPiece(nil, &FetchPiece{Items: items}, testCaches()), &names{})
+	piece, err := DecodeWith[FetchPiece](AppendWith(nil, &FetchPiece{Items: items}, testCaches()), &names{})
 	if err != nil || len(piece.Items) != 0 || piece.Floor.Rest != 7 {
 		t.Errorf("the piece is %+v, %v", piece, err)
 	}

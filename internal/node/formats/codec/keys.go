@@ -143,13 +143,10 @@ func (p *KeysPiece) fields(c *coder) {
 	}
 }
 
-// AppendKeysPiece appends a KeysPiece, without the positions of its keys.
-func AppendKeysPiece(b []byte, p KeysPiece) []byte { return write(b, &p, nil) }
-
 // DecodeKeysPiece reads the answer to x. The keys share the bytes of b. A piece is malformed if it
 // has a key that x did not ask for, or makes no progress without saying so.
 func DecodeKeysPiece(b []byte, x ListKeys) (KeysPiece, error) {
-	p, err := read[KeysPiece](b, nil)
+	p, err := DecodeWith[KeysPiece](b, nil)
 	if err != nil || p.Next > EndPosition || p.Next < x.From || p.Next == x.From && !p.Stalled {
 		return KeysPiece{}, ErrMalformed
 	}

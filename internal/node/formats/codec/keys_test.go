@@ -80,7 +80,7 @@ func TestListKeysIsChecked(t *testing.T) {
 
 func TestKeysPieceIsChecked(t *testing.T) {
 	x, want := oneKey()
-	if got, err := DecodeKeysPiece(AppendKeysPiece(nil, want), x); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := DecodeKeysPiece(Append(nil, want), x); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 	for name, change := range map[string]func(*ListKeys, *KeysPiece){
@@ -94,7 +94,7 @@ func TestKeysPieceIsChecked(t *testing.T) {
 	} {
 		x, p := oneKey()
 		change(&x, &p)
-		if _, err := DecodeKeysPiece(AppendKeysPiece(nil, p), x); !errors.Is(err, ErrMalformed) {
+		if _, err := DecodeKeysPiece(Append(nil, p), x); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -103,7 +103,7 @@ func TestKeysPieceIsChecked(t *testing.T) {
 func FuzzDecodeKeys(f *testing.F) {
 	x, p := oneKey()
 	f.Add(Append(nil, x))
-	f.Add(AppendKeysPiece(nil, p))
+	f.Add(Append(nil, p))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if got, err := Decode[ListKeys](b); err == nil {
 			if again, err := Decode[ListKeys](Append(nil, got)); err != nil || !reflect.DeepEqual(again, got) {

@@ -137,7 +137,7 @@ func TestItemsOfTooManyCaches(t *testing.T) {
 			Value: []byte("v"), Version: uint64(i + 1),
 		})
 	}
-	piece, err := read[CopyPiece](write(nil, &CopyPiece{Items: items}, from), full)
+	piece, err := DecodeWith[CopyPiece](AppendWith(nil, &CopyPiece{Items: items}, from), full)
 	got := piece.Items
 	if err != nil || len(got) != 2 || got[0].Ref.Key != "c" || got[1].Ref.Key != "e" {
 		t.Errorf("%+v, %v", got, err)

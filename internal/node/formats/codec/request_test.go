@@ -142,7 +142,7 @@ func FuzzDecode(f *testing.F) {
 		_, _ = Decode[Copy](b)
 		_, _ = DecodeCopyPiece(b, Copy{Slots: []int{1}}, r)
 		_, _ = Decode[Fetch](b)
-		_, _ = DecodeFetchPiece(b, r)
+		_, _ = DecodeWith[FetchPiece](b, r)
 		_, _ = Decode[Ping](b)
 		_, _ = Decode[Pong](b)
 		_, _ = DecodeAnswer(b, new(protocol.Answer))

@@ -36,12 +36,6 @@ func (t *Tags) fields(c *coder) {
 	}
 }
 
-// AppendTags appends a Tags.
-func AppendTags(b []byte, t Tags, caches Caches) []byte { return write(b, &t, caches) }
-
-// DecodeTags reads a Tags.
-func DecodeTags(b []byte, caches Caches) (Tags, error) { return read[Tags](b, caches) }
-
 // AppendTagDigests appends the digests of all shards of tags.
 func AppendTagDigests(b []byte, digests []uint64) []byte {
 	c := writer(b, nil)

@@ -79,7 +79,7 @@ func (c *Contents) OnCopy(dst []byte, from protocol.Member, body []byte) (reply 
 		}
 		piece.Next, piece.Items = part.From, w.piece
 		c.ahead.Add(uint64(len(piece.Items)))
-		reply = codec.AppendCopyPiece(dst, piece, c.cfg.Caches)
+		reply = codec.AppendWith(dst, &piece, c.cfg.Caches)
 	})
 	return reply, nil
 }

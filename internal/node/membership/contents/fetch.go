@@ -94,7 +94,7 @@ func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.
 	if err != nil {
 		return piece, 0, err
 	}
-	got, err := codec.DecodeFetchPiece(b, c.cfg.Caches)
+	got, err := codec.DecodeWith[codec.FetchPiece](b, c.cfg.Caches)
 	if err != nil {
 		return piece, 0, err
 	}
@@ -147,7 +147,7 @@ func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err er
 				piece = codec.FetchPiece{Last: true, Replaced: true}
 			}
 		})
-		reply = codec.AppendFetchPiece(nil, &piece, c.cfg.Caches)
+		reply = codec.AppendWith(nil, &piece, c.cfg.Caches)
 	})
 	return reply, nil
 }

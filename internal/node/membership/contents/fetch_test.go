@@ -77,7 +77,7 @@ func TestFetchOfADroppedCopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if piece, err := codec.DecodeFetchPiece(reply, c.cfg.Caches); err != nil || !piece.Replaced {
+	if piece, err := codec.DecodeWith[codec.FetchPiece](reply, c.cfg.Caches); err != nil || !piece.Replaced {
 		t.Errorf("got %+v, %v, want Replaced", piece, err)
 	}
 }

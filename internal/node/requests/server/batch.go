@@ -159,7 +159,7 @@ func (s *Server) onClear(from protocol.Member, c *wire.Conn, m *protocol.Message
 
 // onTags takes invalidated tags that another member knows.
 func (s *Server) onTags(_ protocol.Member, body []byte) ([]byte, error) {
-	tags, err := codec.DecodeTags(body, s.cfg.Caches)
+	tags, err := codec.DecodeWith[codec.Tags](body, s.cfg.Caches)
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ func (s *Server) onKeys(_ protocol.Member, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return codec.AppendKeysPiece(nil, s.ListKeys(x)), nil
+	return codec.Append(nil, s.ListKeys(x)), nil
 }
 
 // onTaggedKeys answers a ListTagged of another member.
@@ -26,7 +26,7 @@ func (s *Server) onTaggedKeys(_ protocol.Member, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return codec.AppendKeysPiece(nil, s.ListTagged(x)), nil
+	return codec.Append(nil, s.ListTagged(x)), nil
 }
 
 // ListKeys lists keys in all copies. It stops when the piece is full, at a slot that it

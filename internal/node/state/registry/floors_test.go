@@ -10,7 +10,7 @@ import (
 
 func sendFloors(t *testing.T, floors cache.Floors, from, to *Registry) cache.Floors {
 	t.Helper()
-	piece, err := codec.DecodeFetchPiece(codec.AppendFetchPiece(nil, &codec.FetchPiece{Floor: floors}, from), to)
+	piece, err := codec.DecodeWith[codec.FetchPiece](codec.AppendWith(nil, &codec.FetchPiece{Floor: floors}, from), to)
 	if err != nil {
 		t.Fatal(err)
 	}
