@@ -2,6 +2,7 @@ package codec
 
 import (
 	"encoding/binary"
+	"errors"
 	"math"
 	"slices"
 	"time"
@@ -199,16 +200,11 @@ func (c *coder) tags(l *[]uint64) { fixedList(c, l, MaxTags) }
 // failure encodes the text of an error.
 func (c *coder) failure(err *error) {
 	if !c.writes {
-		*err = remoteError(c.remaining())
+		*err = errors.New(string(c.remaining()))
 	} else if *err != nil {
 		c.b = append(c.b, (*err).Error()...)
 	}
 }
-
-// remoteError is the text of another node's error.
-type remoteError string
-
-func (e remoteError) Error() string { return string(e) }
 
 // InsertLength puts the length of b[from:] before it, so that Decoder.Bytes can read it.
 func InsertLength(b []byte, from int) []byte {

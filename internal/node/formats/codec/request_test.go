@@ -27,7 +27,7 @@ func TestAnswersThereAndBack(t *testing.T) {
 		{Status: protocol.NotExecuted},
 		{Status: protocol.Unavailable},
 		{Status: protocol.Overloaded},
-		{Status: protocol.Failed, Err: remoteError("broken")},
+		{Status: protocol.Failed, Err: errors.New("broken")},
 	} {
 		b := AppendAnswer(nil, &a, 9)
 		var got protocol.Answer
@@ -60,7 +60,7 @@ func TestRequestsThereAndBack(t *testing.T) {
 	for _, r := range []protocol.Loaded{
 		{Turn: 7, Value: []byte("value"), TTL: time.Second, Tags: []uint64{7}},
 		{Turn: 7, Value: []byte{}, Missing: true, Recall: time.Second},
-		{Turn: 7, Err: remoteError("broken")},
+		{Turn: 7, Err: errors.New("broken")},
 	} {
 		l, err := DecodeLoaded(AppendLoaded(nil, "c", "key", &r))
 		if want := (Loaded{Cache: []byte("c"), Key: []byte("key"), Result: r}); err != nil || !reflect.DeepEqual(l, want) {
