@@ -102,7 +102,10 @@ func (rm *Remover) clearAtMember(ctx context.Context, ns *registry.Namespace, ta
 			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, View: v}
 		}
 		var a protocol.Answer
-		err := rm.cfg.Calls.Request(ctx, p, codec.KindClear, request, &a, when.Left())
+		reply, err := p.Call(ctx, codec.KindClear, request, when.Left())
+		if err == nil {
+			err = rm.cfg.Calls.DecodeAnswer(reply, &a, p.ID)
+		}
 		if err != nil {
 			result = failure.CallError(err, p.Name)
 		} else {
