@@ -42,7 +42,7 @@ type Services struct {
 }
 
 // New returns a table without services.
-func New(cfg Config) *Services { return &Services{cfg: cfg} }
+func New(cfg Config) *Services { return &Services{cfg: cfg, atOnce: make(map[string]quickHandler)} }
 
 // Handle is documented at cluster.Node.Handle.
 func (s *Services) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
@@ -54,9 +54,6 @@ type quickHandler func(request string, done func([]byte, error)) error
 
 // HandleAtOnce is Handle for a quickHandler. Call it before the node listens.
 func (s *Services) HandleAtOnce(service string, f quickHandler) {
-	if s.atOnce == nil {
-		s.atOnce = make(map[string]quickHandler)
-	}
 	s.atOnce[service] = f
 }
 

@@ -90,11 +90,9 @@ func (s *Server) onMessage(x *batch, entry []byte) {
 	m, known, err := codec.DecodeMessage(entry, s.cfg.Caches)
 	if err != nil {
 		s.cfg.Peers.NoteMalformed(x.from, err)
+	} else if known {
+		s.collect(x, &m)
 	}
-	if err != nil || !known {
-		return
-	}
-	s.collect(x, &m)
 }
 
 // collect keeps a message for the slots. One about a clear is handled at once.

@@ -110,16 +110,10 @@ func (s *Server) copiesCount(slot int, before uint32, table uint64) bool {
 	switch owner := v.Owner(slot); {
 	case v.Table.MembersDigest != table || owner == nil:
 		return false
-	case owner.ID == s.cfg.ID:
-		return s.servedSince(slot, before)
+	case owner.ID == s.cfg.ID && (before&1 == 0 || s.cfg.Slots.Serving(slot) != before): // it has not served all the while
+		return false
 	}
 	return s.cfg.Authority.MayAnswer()
-}
-
-// servedSince reports whether this node has served a slot since Slots.Serving returned before, and has
-// its authority now.
-func (s *Server) servedSince(slot int, before uint32) bool {
-	return before&1 == 1 && s.cfg.Slots.Serving(slot) == before && s.cfg.Authority.MayAnswer()
 }
 
 // list makes a piece of the keys that scan appends for each slot. It stalls where they are not valid. If table

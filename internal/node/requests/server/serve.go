@@ -95,11 +95,16 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 	s.refuse(from, c, r.ID, err)
 }
 
-// finish answers a request with a reply, or refuses it.
+// finish answers a request with a reply, or refuses it. Only answers to the application take the lane. Those about members
+// must not wait behind large values, and pieces of slots are asked for on a lane.
 func (s *Server) finish(from protocol.Member, c *wire.Conn, kind wire.Kind, id uint32, reply []byte, err error) {
+	send := (*wire.Conn).Reply
+	if kind == codec.KindKeys || kind == codec.KindTaggedKeys {
+		send = s.cfg.Peers.Reply
+	}
 	if err != nil || id == 0 {
 		s.refuse(from, c, id, err)
-	} else if full := s.replyWith(s.replierFor(kind), c, id, reply); full {
+	} else if full := s.replyWith(send, c, id, reply); full {
 		s.cfg.Peers.CountDropped()
 	}
 }
