@@ -89,14 +89,12 @@ type results interface {
 // namespaceForMany returns an error if a GetMany cannot be made.
 func (c *Core) namespaceForMany(ctx context.Context) (*registry.Namespace, error) {
 	ns := c.known()
-	if err := c.parts.Gate.Check(ctx); err != nil {
-		return nil, calls.Counted(ns, nil, err)
+	err := c.parts.Gate.Check(ctx)
+	if err == nil && c.loader != nil {
+		ns, err = c.Register()
 	}
-	if c.loader != nil {
-		var err error
-		if ns, err = c.Register(); err != nil {
-			return nil, calls.Counted(c.namespace(), nil, err)
-		}
+	if err != nil {
+		return nil, c.FailRead(err)
 	}
 	return ns, nil
 }

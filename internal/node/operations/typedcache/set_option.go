@@ -106,10 +106,8 @@ func oneCondition(given protocol.Condition, opts []SetOption) (protocol.Conditio
 
 // noCondition returns an error if the options have a condition.
 func noCondition(opts []SetOption) error {
-	for i := range opts {
-		if opts[i].only.Kind != protocol.Always {
-			return errConditions
-		}
+	if slices.ContainsFunc(opts, func(o SetOption) bool { return o.only.Kind != protocol.Always }) {
+		return errConditions
 	}
 	return nil
 }
