@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -118,26 +119,27 @@ func (r *ManyRead) Reloading(i int) Op {
 	return o
 }
 
-// ask asks the owners for keys.
-func (r *ManyRead) ask(ctx context.Context, keys []int) {
-	ctx, cancel := requestctx.WithTimeout(ctx, r.engine.cfg.RequestTimeout)
+// ask asks the owners for keys. writeTimeout is that of each Op, and replaces RequestTimeout unless it is 0.
+func (r *ManyRead) ask(ctx context.Context, keys []int, writeTimeout time.Duration) {
+	ctx, cancel := requestctx.WithTimeout(ctx, cmp.Or(writeTimeout, r.engine.cfg.RequestTimeout))
 	defer cancel()
-	r.askInBatch(ctx, keys, nil)
+	r.askInBatch(ctx, keys, nil, writeTimeout)
 }
 
 // AskForTurns asks the owners for the values of some keys. They say at once which ones this node is to load.
 func (r *ManyRead) AskForTurns(ctx context.Context, keys []int, budget *WaitBudget) {
 	stop := r.engine.RenewTurns(len(keys), func(i int) Op { return r.Op(keys[i]) })
 	defer stop()
-	r.askInBatch(ctx, keys, budget)
+	r.askInBatch(ctx, keys, budget, 0)
 }
 
-func (r *ManyRead) askInBatch(ctx context.Context, keys []int, budget *WaitBudget) {
+func (r *ManyRead) askInBatch(ctx context.Context, keys []int, budget *WaitBudget, writeTimeout time.Duration) {
 	b := r.engine.NewBatch(tasks.KeysAtATime)
 	for _, i := range keys {
 		if r.Errs[i] == nil { // otherwise the key is bad
 			o := r.Op(i)
-			b.AddRead(o.With(budget), &r.Got[i], &r.Errs[i])
+			o.budget, o.writeTimeout = budget, writeTimeout
+			b.AddRead(o, &r.Got[i], &r.Errs[i])
 		}
 	}
 	b.Run(ctx)

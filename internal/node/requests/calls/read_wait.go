@@ -2,11 +2,9 @@ package calls
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/base/requestctx"
-	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/node/requests/retry"
 )
@@ -38,28 +36,21 @@ func (e *Engine) ReadWithin(ctx context.Context, o *Op, f *Found, timeout time.D
 func (r *ManyRead) askWithin(ctx context.Context, keys []int, timeout time.Duration) {
 	e := r.engine
 	begun := e.cfg.Clock.Uptime()
-	r.ask(ctx, keys)
+	r.ask(ctx, keys, 0)
 	if timeout == 0 {
 		return
 	}
 	left := min(begun+timeout-e.cfg.Clock.Uptime(), e.cfg.Gate.TimeoutWith(ctx, timeout))
-	isLate := func(i int) bool { return waitsOn(r.Errs[i], left) }
-	if !slices.ContainsFunc(keys, isLate) {
-		return
-	}
-	ctx, cancel := requestctx.WithTimeout(ctx, left)
-	defer cancel()
-	b := e.NewBatch(tasks.KeysAtATime)
+	var late []int
 	for _, i := range keys {
-		if !isLate(i) {
-			continue
+		if waitsOn(r.Errs[i], left) {
+			r.Got[i], r.Errs[i] = Found{}, nil
+			late = append(late, i)
 		}
-		o := r.Op(i)
-		o.writeTimeout = left
-		r.Got[i] = Found{}
-		b.AddRead(o, &r.Got[i], &r.Errs[i])
 	}
-	b.Run(ctx)
+	if len(late) > 0 {
+		r.ask(ctx, late, left)
+	}
 }
 
 // waitsOn reports whether a read that has ended like this goes on for the time that is left.
