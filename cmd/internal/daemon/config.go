@@ -42,12 +42,15 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	fs.SetOutput(io.Discard) // the caller prints errors, in one line
 	c := config{program: prog}
 	options := c.options()
+	given := make(map[string][]string)
 	for _, o := range options {
-		if o.Flag == settings.PatternFlag {
-			fs.Var(new(listFlag), o.Flag, o.Help)
-		} else {
-			fs.String(o.Flag, o.Default, o.Help)
-		}
+		fs.Func(o.Flag, o.Help, func(v string) error {
+			if o.Flag != settings.PatternFlag { // of the others, the last value counts
+				delete(given, o.Flag)
+			}
+			given[o.Flag] = append(given[o.Flag], v)
+			return nil
+		})
 	}
 	version := fs.Bool("version", false, "")
 	switch err := fs.Parse(prog.withValues(args)); {
@@ -60,11 +63,11 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	case *version:
 		return config{}, errVersion
 	}
-	given := make(map[string]bool)
-	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	for _, o := range options {
-		values, from := valuesOf(fs.Lookup(o.Flag)), "-"+o.Flag
-		if v, isSet := o.Lookup(env); isSet && !given[o.Flag] {
+		values, from := []string{o.Default}, "-"+o.Flag
+		if given[o.Flag] != nil {
+			values = given[o.Flag]
+		} else if v, isSet := o.Lookup(env); isSet {
 			values, from = []string{v}, o.Variable()
 		}
 		if err := o.Take(from, values...); err != nil {
@@ -79,7 +82,7 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		return config{}, err
 	}
 	if prog == Peercache {
-		if err := c.redis.complete(env, given[passwordFlag]); err != nil {
+		if err := c.redis.complete(env, given[passwordFlag] != nil); err != nil {
 			return config{}, err
 		}
 	}
@@ -90,19 +93,12 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		return config{}, errors.New("-client needs -join, because a client never starts a cluster of its own")
 	}
 	c.token = env(tokenVariable)
-	if given[settings.SecretFlag] {
+	if given[settings.SecretFlag] != nil {
 		return c, nil
 	}
 	var err error
 	c.secret, err = settings.SecretText(env, c.secretFile)
 	return c, err
-}
-
-func valuesOf(f *flag.Flag) []string {
-	if repeated, ok := f.Value.(*listFlag); ok {
-		return *repeated
-	}
-	return []string{f.Value.String()}
 }
 
 func (c config) logger(w io.Writer) *slog.Logger {

@@ -109,16 +109,6 @@ func pemFile(to *string) func(string) error {
 	}
 }
 
-// listFlag is a flag that may be given several times. It has one value on each line.
-type listFlag []string
-
-func (r *listFlag) String() string { return strings.Join(*r, "\n") }
-
-func (r *listFlag) Set(v string) error {
-	*r = append(*r, v)
-	return nil
-}
-
 // errQuotedPrefix refuses a pattern that would match no session, and so protect none.
 var errQuotedPrefix = errors.New(`the prefix begins with a quote: a closing quote is probably missing; ` +
 	`if the keys do begin with one, want a JSON list like ["\"sess:*=logins"]`)
