@@ -3,10 +3,7 @@ package daemon
 import (
 	"cmp"
 	"fmt"
-	"io"
-	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 
 	"github.com/peercache/peercache/internal/config/settings"
@@ -27,26 +24,13 @@ func version() string {
 	return cmp.Or(built, "(devel)")
 }
 
-func (prog Program) printVersion(w io.Writer) { fmt.Fprintln(w, prog, version(), runtime.Version()) }
-
-// commandNames returns the commands that have a help text of their own.
-func (prog Program) commandNames() []string {
-	names := []string{"status", "health"}
-	for _, c := range commands {
-		if prog == Peercache {
-			names = append(names, c.name)
-		}
-	}
-	return names
-}
-
 // asFlags turns the commands help and version into the flags that do the same.
 func (prog Program) asFlags(args []string) []string {
 	switch {
 	case len(args) == 0:
 	case args[0] == "version", args[0] == "-v":
 		return []string{"-version"}
-	case args[0] == "help" && len(args) > 1 && slices.Contains(prog.commandNames(), args[1]):
+	case args[0] == "help" && len(args) > 1 && (args[1] == "status" || args[1] == "health" || prog.command(args[1:]) != nil):
 		return []string{args[1], "-h"}
 	case args[0] == "help":
 		return []string{"-h"}

@@ -70,13 +70,9 @@ func (c *conns) forget(nc net.Conn) {
 
 // changed is the server's ConnState. The server calls a connection active before its request is admitted.
 func (c *conns) changed(nc net.Conn, s http.ConnState) {
-	if s != http.StateActive {
-		c.state(nc, s)
+	if s == http.StateActive {
+		return
 	}
-}
-
-// state notes what happens to a connection.
-func (c *conns) state(nc net.Conn, s http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.forget(nc)

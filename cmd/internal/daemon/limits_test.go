@@ -114,7 +114,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	c := &conns{limits: usualHTTP, places: make(map[net.Conn]*crowd.Place)}
 	open := func() (here, there net.Conn) {
 		here, there = net.Pipe()
-		c.state(there, http.StateNew)
+		c.changed(there, http.StateNew)
 		return here, there
 	}
 	busy, there := open()

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,10 +37,11 @@ func listenRedis(ctx context.Context, cfg redisConfig, clients int, log *slog.Lo
 	if cfg.addr == "" {
 		return nil, nil
 	}
-	password, err := cfg.readPassword()
+	password, err := readPassword(passwordFlag, cfg.passwordFile)
 	if err != nil {
 		return nil, err
 	}
+	password = cmp.Or(password, cfg.password)
 	r := &redisListener{options: redisfront.Options{Patterns: cfg.patterns, MaxConnections: clients, Logger: log}}
 	r.options.Password, r.options.OtherPasswords = passwordForms(password)
 	if cfg.certFile != "" {

@@ -80,16 +80,8 @@ func (r *redisConfig) complete(env func(string) string, fileIsFlag bool) error {
 	return nil
 }
 
-// readPassword returns the password as it was given, or "". Unlike a secret it may have any character, because
-// the clients have it already. No error has the file's name, which may be the password itself.
-func (r redisConfig) readPassword() (string, error) {
-	if r.passwordFile == "" {
-		return r.password, nil
-	}
-	return readPassword(passwordFlag, r.passwordFile)
-}
-
-// readPassword reads the file that a flag names, if it names one.
+// readPassword returns the password in the file that a flag names, or "" if it names none. Unlike a secret it may have
+// any character, because the clients have it already. No error has the file's name, which may be the password itself.
 func readPassword(flag, file string) (string, error) {
 	if file == "" {
 		return "", nil

@@ -72,7 +72,7 @@ func writeFile(t *testing.T, text string) string {
 
 func TestPasswordFile(t *testing.T) {
 	for _, text := range []string{"a #,b", "a #,b\n", "\uFEFFa #,b\r\n\r\n", `"a #,b"`, "\xff\xfea\x00 \x00#\x00,\x00b\x00\r\x00\n\x00"} {
-		given, err := (redisConfig{passwordFile: writeFile(t, text)}).readPassword()
+		given, err := readPassword(passwordFlag, writeFile(t, text))
 		if got, _ := passwordForms(given); err != nil || got != "a #,b" {
 			t.Errorf("%q: %q, error %v", text, got, err)
 		}

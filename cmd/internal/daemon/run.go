@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"runtime"
 	"strconv"
 	"syscall"
 	"time"
@@ -58,7 +59,7 @@ func (prog Program) run(args []string, env func(string) string, stdout, stderr i
 		prog.printUsage(stdout)
 		return exitOK
 	case errors.Is(err, errVersion):
-		prog.printVersion(stdout)
+		fmt.Fprintln(stdout, prog, version(), runtime.Version())
 		return exitOK
 	case err != nil:
 		fmt.Fprintf(stderr, "%s: %v\n", prog, err)
