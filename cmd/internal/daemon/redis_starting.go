@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
-	"errors"
 	"io"
 	"net"
 	"strconv"
@@ -115,8 +114,6 @@ func (r *refuser) answer(socket net.Conn) {
 	}
 }
 
-var errNoCommand = errors.New("not a Redis command")
-
 // skipCommand reads one command, and keeps nothing of it.
 func skipCommand(in *bufio.Reader) error {
 	line := ""
@@ -131,7 +128,7 @@ func skipCommand(in *bufio.Reader) error {
 	}
 	args, err := strconv.Atoi(line[1:])
 	if err != nil {
-		return errNoCommand
+		return err
 	}
 	for range args {
 		if line, err = readLine(in); err != nil {
@@ -139,7 +136,7 @@ func skipCommand(in *bufio.Reader) error {
 		}
 		size, err := strconv.ParseUint(strings.TrimPrefix(line, "$"), 10, 30)
 		if err != nil {
-			return errNoCommand
+			return err
 		}
 		if _, err := in.Discard(int(size) + len("\r\n")); err != nil {
 			return err
