@@ -56,11 +56,8 @@ func newRefuser(l net.Listener, config *tls.Config) *refuser {
 // after begins to refuse after a time, unless an earlier call does so before. Do not call it after stop.
 func (r *refuser) after(d time.Duration) {
 	r.running.Go(func() { // ends with stop
-		select {
-		case <-time.After(d):
-			r.once.Do(r.accept)
-		case <-r.ctx.Done():
-		}
+		tasks.Sleep(r.ctx, d)
+		r.once.Do(r.accept)
 	})
 }
 
