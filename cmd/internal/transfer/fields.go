@@ -2,18 +2,10 @@ package transfer
 
 import "strings"
 
-// fieldTTLSupport is what the source has answered to HTTL, which came with Redis 7.4 and Valkey 9.
-type fieldTTLSupport int
-
-const (
-	fieldTTLsPossible fieldTTLSupport = iota
-	fieldTTLsUnknownCommand
-	fieldTTLsDenied
-)
-
 // findFieldTTLs marks the hashes in which a field has its own time to live. A node cannot store that.
+// It needs HTTL, which came with Redis 7.4 and Valkey 9.
 func (r *reader) findFieldTTLs(items []item) error {
-	if r.fieldTTLs != fieldTTLsPossible || r.server.isPeercache {
+	if r.httlRefusal != "" || r.server.isPeercache {
 		return nil
 	}
 	var commands []command
@@ -37,10 +29,8 @@ func (r *reader) findFieldTTLs(items []item) error {
 			hashes[i].takeFieldTTLs(ttls)
 		case code(reply) == "WRONGTYPE": // the hash is gone
 			hashes[i].value = nil
-		case code(reply) == "NOPERM":
-			r.fieldTTLs = fieldTTLsDenied
-		case isUnknownCommand(reply.(error)):
-			r.fieldTTLs = fieldTTLsUnknownCommand
+		case code(reply) == "NOPERM", isUnknownCommand(reply.(error)):
+			r.httlRefusal = code(reply)
 		default:
 			return r.failed(reply.(error))
 		}

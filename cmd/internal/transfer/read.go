@@ -1,8 +1,6 @@
 package transfer
 
-import (
-	"time"
-)
+import "time"
 
 // item is a key of the source.
 type item struct {
@@ -46,9 +44,9 @@ const (
 // while Redis holds replies.
 type reader struct {
 	*conn
-	options   *Options
-	emit      func([]item) error
-	fieldTTLs fieldTTLSupport
+	options     *Options
+	emit        func([]item) error
+	httlRefusal string // the code with which the source has refused HTTL, if it has
 
 	batch []item
 	bytes int

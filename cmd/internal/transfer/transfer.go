@@ -170,7 +170,7 @@ func (j *job) copyDatabase(ctx context.Context, db int, l *checklist) error {
 		g.Go(func() error { return w.run(ctx, batches) }) // ends with the reader, or at any error
 	}
 	err := g.Wait()
-	if r.fieldTTLs == fieldTTLsDenied {
+	if r.httlRefusal == "NOPERM" {
 		j.report.warn("The user may not run HTTL. If fields of hashes have their own times to live, their copies never expire.")
 	}
 	return err
