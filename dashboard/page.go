@@ -1,11 +1,13 @@
 package dashboard
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
 	"net/http"
 	"strings"
+	"time"
 )
 
 //go:embed page
@@ -59,10 +61,6 @@ func servePage(w http.ResponseWriter, r *http.Request) (any, error) {
 	h.Set("Cache-Control", "no-cache") // ask each time whether it has changed
 	h.Set("Etag", thePage.tag)
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	if r.Header.Get("If-None-Match") == thePage.tag {
-		w.WriteHeader(http.StatusNotModified)
-		return nil, nil
-	}
-	_, _ = w.Write(thePage.text) // to a client that may be gone
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(thePage.text))
 	return nil, nil
 }

@@ -50,13 +50,7 @@ func (c *Crowd) oldestOfMost() *Place {
 	for _, p := range *c {
 		count[p.from]++
 	}
-	most := (*c)[0]
-	for _, p := range *c {
-		if count[p.from] > count[most.from] {
-			most = p
-		}
-	}
-	return most
+	return slices.MaxFunc(*c, func(a, b *Place) int { return count[a.from] - count[b.from] }) // the first of equals
 }
 
 // networkOf returns the address of an IPv4 client. For IPv6 it returns the first 64 bits,

@@ -1,9 +1,9 @@
 package timing
 
 import (
+	"cmp"
 	"context"
 	"iter"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -127,11 +127,8 @@ func (b *Beat) setTimer() {
 	if len(b.tickers) == 0 {
 		return
 	}
-	next := time.Duration(math.MaxInt64)
-	for _, t := range b.tickers {
-		next = min(next, t.due)
-	}
-	wait := next - time.Since(b.origin)
+	next := slices.MinFunc(b.tickers, func(t, u *Ticker) int { return cmp.Compare(t.due, u.due) })
+	wait := next.due - time.Since(b.origin)
 	if b.timer == nil {
 		b.timer = time.AfterFunc(wait, b.tick)
 	} else {

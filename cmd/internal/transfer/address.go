@@ -34,8 +34,9 @@ var (
 )
 
 var (
-	scheme = regexp.MustCompile(`^(?i:(unix|redis\+unix):(?://)?|([a-z+]+)://)`)
-	host   = regexp.MustCompile(`^(?:([\w.-]+)|\[([\w:.%]+)\])(?::(\d{1,5}))?$`)
+	scheme         = regexp.MustCompile(`^(?i:(unix|redis\+unix):(?://)?|([a-z+]+)://)`)
+	host           = regexp.MustCompile(`^(?:([\w.-]+)|\[([\w:.%]+)\])(?::(\d{1,5}))?$`)
+	passwordOption = regexp.MustCompile(`[?&](password|auth)=`)
 )
 
 // ParseAddress reads a URL as clients take it, or host:port. A password need not be escaped.
@@ -53,7 +54,7 @@ func ParseAddress(text string) (Address, error) {
 			return a, errAddress
 		}
 	}
-	if at := strings.LastIndexByte(text, '@'); at >= 0 && !inQuery(text[:at]) && text[0] != '/' {
+	if at := strings.LastIndexByte(text, '@'); at >= 0 && !passwordOption.MatchString(text[:at]) && text[0] != '/' {
 		user, password, both := strings.Cut(text[:at], ":")
 		if !both { // as redis-cli reads it
 			user, password = "", user
@@ -74,11 +75,6 @@ func ParseAddress(text string) (Address, error) {
 		a.Addr = net.JoinHostPort(m[1]+m[2], cmp.Or(m[3], "6379"))
 	}
 	return a, a.setOptions(query, database)
-}
-
-// inQuery reports whether an option with a password has begun.
-func inQuery(text string) bool {
-	return regexp.MustCompile(`[?&](password|auth)=`).MatchString(text)
 }
 
 func (a *Address) setOptions(query, database string) (err error) {

@@ -17,6 +17,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -188,10 +189,5 @@ func (j *job) scanSource(db int, f func(keys [][]byte) error) error {
 
 // hasPrefix reports whether a key is chosen.
 func hasPrefix(key []byte, prefixes []string) bool {
-	for _, prefix := range prefixes {
-		if strings.HasPrefix(string(key), prefix) {
-			return true
-		}
-	}
-	return len(prefixes) == 0
+	return len(prefixes) == 0 || slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(string(key), p) })
 }

@@ -26,9 +26,7 @@ func KeepEnd(ctx context.Context) context.Context {
 // WithTimeout is context.WithTimeout for the context of a caller. The standard function reads the parent
 // from a timer's goroutine, even after cancel has returned. This one does not, if the parent is recycled.
 func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	return derive(ctx, func(parent context.Context) (context.Context, context.CancelFunc) {
-		return context.WithTimeout(parent, d)
-	})
+	return WithDeadline(ctx, time.Now().Add(d))
 }
 
 // WithDeadline is the same for a deadline.
