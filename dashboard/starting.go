@@ -17,34 +17,22 @@ func Waiting(name string, w cluster.DataWaiting) http.Handler { return Options{}
 
 // Waiting is [Waiting] for the requests that o.Allow accepts.
 func (o Options) Waiting(name string, w cluster.DataWaiting) http.Handler {
-	return &waitingPage{o, cmp.Or(name, "this node"), w}
-}
-
-type waitingPage struct {
-	o    Options
-	name string
-	wait cluster.DataWaiting
-}
-
-// ServeHTTP implements http.Handler.
-func (p *waitingPage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	p.o.respond(w, r, func(name string) (any, error) {
-		switch name {
-		case "":
-			return servePage(w, r)
-		case "state":
-			return p.state(time.Now()), nil
-		case "verdict":
-			return health.Waiting(p.name, p.wait), nil
-		case "status":
-			return serveText(w, p.state(time.Now()))
-		}
-		return nil, &problem{http.StatusServiceUnavailable, "the node is starting"}
+	name = cmp.Or(name, "this node")
+	return http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		o.respond(out, r, func(endpoint string) (any, error) {
+			v := health.Waiting(name, w)
+			s := &state{Self: name, Now: time.Now().UnixMilli(), Starting: true, Nodes: []nodeState{}, Headline: lineOf(v.Conditions[0])}
+			switch endpoint {
+			case "":
+				return servePage(out, r)
+			case "state":
+				return s, nil
+			case "verdict":
+				return v, nil
+			case "status":
+				return serveText(out, s)
+			}
+			return nil, &problem{http.StatusServiceUnavailable, "the node is starting"}
+		})
 	})
-}
-
-func (p *waitingPage) state(now time.Time) *state {
-	s := &state{Self: p.name, Now: now.UnixMilli(), Starting: true, Nodes: []nodeState{}}
-	s.Headline = lineOf(health.Waiting(p.name, p.wait).Conditions[0])
-	return s
 }
