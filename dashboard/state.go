@@ -176,7 +176,7 @@ func (n *nodeState) fill(m *member) {
 		n.Calls = now.sum(calls) / (time.Duration(len(now)) * step).Seconds()
 	}
 	minute := m.points.last(time.Minute)
-	n.Hits, n.Latency = minute.ratio(hits, reads), minute.ratio(waited, asked)
+	n.Hits, n.Latency = quotient(minute.sum(hits), minute.sum(reads)), quotient(minute.sum(waited), minute.sum(asked))
 }
 
 // last returns the points of the last while.
@@ -187,15 +187,6 @@ func (s series) sum(column int) (sum float64) {
 		sum += p[column]
 	}
 	return sum
-}
-
-// ratio returns nil if there is nothing to divide by.
-func (s series) ratio(column, by int) *float64 {
-	if s.sum(by) == 0 {
-		return nil
-	}
-	r := s.sum(column) / s.sum(by)
-	return &r
 }
 
 func caches(members []*member) (all []string) {
