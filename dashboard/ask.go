@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/base/tasks"
 )
 
 const (
@@ -56,20 +56,14 @@ func ask[A any](ctx context.Context, d *dashboard, member, kind string, question
 // askAll asks all members that can answer, each for askFor, and calls heard with every answer or
 // error. This node is one of them.
 func askAll[A any](ctx context.Context, d *dashboard, kind string, question func(member string) any, heard func(member string, a A, err error)) {
-	var all errgroup.Group // ends after askFor, and once more for each askAtOnce members
-	all.SetLimit(askAtOnce)
-	for _, m := range d.node.Members() {
-		if reports(&m) {
-			all.Go(func() error {
-				ctx, cancel := context.WithTimeout(ctx, askFor)
-				defer cancel()
-				a, err := ask[A](ctx, d, m.Name, kind, question(m.Name))
-				heard(m.Name, a, err)
-				return nil
-			})
-		}
-	}
-	_ = all.Wait()
+	members := slices.DeleteFunc(d.node.Members(), func(m cluster.Member) bool { return !reports(&m) })
+	tasks.EachIndex(len(members), askAtOnce, func(i int) {
+		ctx, cancel := context.WithTimeout(ctx, askFor)
+		defer cancel()
+		name := members[i].Name
+		a, err := ask[A](ctx, d, name, kind, question(name))
+		heard(name, a, err)
+	})
 }
 
 // reports tells whether a member can be asked.

@@ -10,10 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/base/words"
+	"github.com/peercache/peercache/internal/node/base/tasks"
 )
 
 // Each node sends its report to every member when the report changes. When two members meet, they also swap the reports
@@ -86,24 +85,17 @@ func (m *Monitor) updateContacts(members []cluster.Member, event cluster.Event) 
 
 // share sends this node's report to the members that lack it. If a member does not answer, the next call tries it again.
 func (m *Monitor) share(ctx context.Context) {
-	due := make(map[*contact]contact)
+	var due []func()
 	m.mu.Lock()
 	for _, c := range m.contacts {
 		c.greeted = c.greeted || m.parts.Config.Client // members cannot keep a client up to date
 		if c.name != "" && (!c.greeted || c.version < m.own.Version) {
-			due[c] = *c
+			member, greeting := c.name, !c.greeted
+			due = append(due, func() { m.shareWith(ctx, c, member, greeting) })
 		}
 	}
 	m.mu.Unlock()
-	var all errgroup.Group // each call ends after askFor
-	all.SetLimit(askAtOnce)
-	for c, was := range due {
-		all.Go(func() error {
-			m.shareWith(ctx, c, was.name, !was.greeted)
-			return nil
-		})
-	}
-	_ = all.Wait()
+	tasks.EachIndex(len(due), askAtOnce, func(i int) { due[i]() })
 }
 
 func (m *Monitor) shareWith(ctx context.Context, c *contact, member string, greeting bool) {

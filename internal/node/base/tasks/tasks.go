@@ -131,9 +131,12 @@ func Signal(c chan<- struct{}) {
 const KeysAtATime = 64
 
 // EachKey calls f for the indexes of a list of keys, for some of them at the same time.
-func EachKey(count int, f func(i int)) {
+func EachKey(count int, f func(i int)) { EachIndex(count, KeysAtATime, f) }
+
+// EachIndex calls f for the indexes of a list, for up to atOnce at the same time, and waits for the calls.
+func EachIndex(count, atOnce int, f func(i int)) {
 	var g errgroup.Group // ends with the calls of f, which have a deadline
-	g.SetLimit(KeysAtATime)
+	g.SetLimit(atOnce)
 	for i := range count {
 		g.Go(func() error {
 			f(i)
