@@ -66,13 +66,12 @@ func (m *Monitor) start(n *cluster.Node) {
 		m.read(cluster.Event{})
 		m.share(ctx)
 	})
-	group := m.parts.Tasks // its goroutines end with the node
-	if !group.Go(func(ctx context.Context) { m.run(ctx, events) }) {
+	if !m.parts.Tasks.Go(func(ctx context.Context) { m.run(ctx, events) }) { // ends with the node
 		close(m.informed)
 	}
-	group.Go(m.watchClocks)
+	m.repeat(clockEvery, m.checkClocks)
 	if m.parts.Config.DataDir != "" {
-		group.Go(m.watchFolder)
+		m.repeat(folderEvery, m.checkFolder)
 	}
 }
 
@@ -108,9 +107,7 @@ func (m *Monitor) run(ctx context.Context, events <-chan cluster.Event) {
 		case event = <-events:
 		case <-ticker.C:
 		}
-		if stall := m.parts.Config.Env.Stall; stall != nil {
-			stall()
-		}
+		m.parts.Config.Env.Stall()
 		x := m.read(event)
 		if len(events) > 0 { // members that have failed together are one incident
 			continue
@@ -139,18 +136,16 @@ func (m *Monitor) read(event cluster.Event) *facts {
 	restart := m.parts.Restarts.Outcome()
 	r.joined, r.stopped = restart.Joined, restart.Stopped
 	var members []cluster.Member
+	states := make(map[string]string)
 	for _, member := range m.node.Members() {
 		if member.State == "dead" {
 			r.dead = append(r.dead, words.Printable(member.Name))
 		} else {
 			members = append(members, member)
+			states[words.Printable(member.Name)] = member.State
 		}
 	}
 	r.notReady = m.node.Ready() // last, so that it tells if the figures are those of a node that stops
-	states := make(map[string]string, len(members))
-	for _, member := range members {
-		states[words.Printable(member.Name)] = member.State
-	}
 	if !r.Client {
 		r.readSeeds(m.parts.Gossip, len(members) == 1)
 		for _, id := range membership.Query(m.parts.Members, (*roster.Roster).Silent) {
@@ -191,23 +186,23 @@ func (m *Monitor) facts(now time.Time, states map[string]string) *facts {
 	return x
 }
 
-// watchFolder has a goroutine of its own, because a disk may hang.
-func (m *Monitor) watchFolder(ctx context.Context) {
-	check := func() {
-		if !m.parts.Restarts.Saving() { // otherwise the file itself takes the room
-			m.checkFolder(ctx)
+// repeat runs a check now and after each period. Each has a goroutine of its own, because a member or a disk may hang.
+func (m *Monitor) repeat(period time.Duration, check func(context.Context)) {
+	m.parts.Tasks.Go(func(ctx context.Context) { // ends with the node
+		check(ctx)
+		for range m.parts.Tasks.Beat.Ticks(ctx, period) {
+			check(ctx)
 		}
-	}
-	check()
-	for range m.parts.Tasks.Beat.Ticks(ctx, folderEvery) {
-		check()
-	}
+	})
 }
 
 var errFolderHangs = errors.New("the disk of the data folder does not answer")
 
 // checkFolder returns with the check. When the node ends, it waits for folderCheckFor at most.
 func (m *Monitor) checkFolder(ctx context.Context) {
+	if m.parts.Restarts.Saving() { // the file itself takes the room
+		return
+	}
 	result := make(chan error, 1)
 	go func() { // ends when the disk answers
 		result <- disk.Check(m.parts.Config.DataDir, m.parts.Store.Stats().Owned.Bytes)

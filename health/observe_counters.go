@@ -171,9 +171,6 @@ func countOver(l *cluster.Latency, limit time.Duration) uint64 {
 
 func (o *observer) observeCache(cache string, now cacheStats) {
 	last, base := cacheIn(&o.last, cache), cacheIn(&o.lastWindow, cache)
-	if cache == "" {
-		cache = "(others)"
-	}
 	for _, counter := range cacheCounters {
 		count := counter.rise(&last, &now)
 		if count == 0 {
@@ -184,7 +181,7 @@ func (o *observer) observeCache(cache string, now cacheStats) {
 			inWindow = excess(inWindow, counter.excused(&base, &now))
 		}
 		if counter.whole == nil || float64(inWindow) >= counter.share*float64(counter.whole(&base, &now)) {
-			o.note(finding{Name: counter.name, Subject: cache, Count: count})
+			o.note(finding{Name: counter.name, Subject: cmp.Or(cache, "(others)"), Count: count})
 		}
 	}
 }
