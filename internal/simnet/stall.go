@@ -1,39 +1,29 @@
 package simnet
 
-import "sync"
+import "sync/atomic"
 
 // Stall stops the goroutines with which a node acts by itself. Its other goroutines go on, but a
 // frozen process has no network.
 type Stall struct {
-	mu   sync.Mutex    // guards open
-	open chan struct{} // closed by Resume; nil: not stopped
+	open atomic.Pointer[chan struct{}] // closed by Resume; nil: not stopped
 }
 
 // Wait blocks between Stop and Resume.
 func (x *Stall) Wait() {
-	x.mu.Lock()
-	open := x.open
-	x.mu.Unlock()
-	if open != nil {
-		<-open
+	if open := x.open.Load(); open != nil {
+		<-*open
 	}
 }
 
 // Stop makes Wait block.
 func (x *Stall) Stop() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.open == nil {
-		x.open = make(chan struct{})
-	}
+	open := make(chan struct{})
+	x.open.CompareAndSwap(nil, &open)
 }
 
 // Resume lets the goroutines go on.
 func (x *Stall) Resume() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.open != nil {
-		close(x.open)
-		x.open = nil
+	if open := x.open.Swap(nil); open != nil {
+		close(*open)
 	}
 }
