@@ -47,7 +47,6 @@ type Stats struct {
 	Bytes     uint64 // sent on streams
 	Packets   uint64 // sent
 	InPackets uint64 // bytes of these
-	Lost      uint64 // packets that never arrived
 }
 
 // New returns a network. Close ends it.

@@ -64,47 +64,38 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	n.stats.InPackets += uint64(len(b))
 	h := n.byAddr[to.Addr()]
 	if h == nil || t.proc.frozen {
-		n.stats.Lost++
 		return now, nil
 	}
 	w := n.route(t.proc.host.name, h.name)
 	if w.busyUntil-n.now() > maxBacklog || w.loses() {
-		n.stats.Lost++
 		return now, nil
 	}
 	p := &memberlist.Packet{Buf: slices.Clone(b), From: net.UDPAddrFromAddrPort(t.addr)}
 	n.at(w.travel(n.now(), len(b))+t.proc.host.uplink.pass(n.now(), len(b)), func() {
 		l := h.listeners[to.Port()]
-		if w.Cut != Open || !h.reachable(to.Addr()) || l == nil || !l.deliver(p) {
-			n.stats.Lost++
+		if w.Cut == Open && h.reachable(to.Addr()) && l != nil {
+			l.deliver(p)
 		}
 	})
 	return now, nil
 }
 
-// deliver gives a packet to the process, and reports whether it had room.
-func (l *Listener) deliver(p *memberlist.Packet) bool {
+// deliver gives a packet to the process, if that has room.
+func (l *Listener) deliver(p *memberlist.Packet) {
 	p.Timestamp = time.Now()
-	if l.proc.frozen {
-		if len(l.late) >= maxPackets {
-			return false
+	if !l.proc.frozen {
+		select {
+		case l.packets <- p: // never, if it is nil
+		default:
 		}
+	} else if len(l.late) < maxPackets {
 		l.late = append(l.late, p)
-		return true
-	}
-	select {
-	case l.packets <- p: // never, if it is nil
-		return true
-	default:
-		return false
 	}
 }
 
 func (l *Listener) thaw() {
 	for _, p := range l.late {
-		if !l.deliver(p) {
-			l.proc.net.stats.Lost++
-		}
+		l.deliver(p)
 	}
 	l.late = nil
 	l.passOn()

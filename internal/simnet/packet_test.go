@@ -64,8 +64,8 @@ func TestPackets(t *testing.T) {
 		if order == 0 {
 			t.Error("all packets arrived in order, want some to overtake others")
 		}
-		if s := n.Stats(); s.Packets != sent || s.Lost != uint64(sent-got) {
-			t.Errorf("%+v, but %d arrived", s, got)
+		if s := n.Stats(); s.Packets != sent {
+			t.Errorf("%+v, but %d were sent", s, sent)
 		}
 		if _, err := x.WriteTo(make([]byte, maxPacket+1), "10.0.0.2:7946"); !errors.Is(err, syscall.EMSGSIZE) {
 			t.Errorf("a packet that is too long: %v", err)
