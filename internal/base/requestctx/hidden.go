@@ -110,7 +110,7 @@ func (w *Watch) noteLack(key any) (keyType string) {
 
 // isOwnKey reports whether it is the library that asks, as in a nested read.
 func isOwnKey(key any) bool {
-	internal := strings.TrimSuffix(reflect.TypeFor[loanKey]().PkgPath(), "requestctx")
+	internal := strings.TrimSuffix(reflect.TypeFor[loanKey]().PkgPath(), "base/requestctx")
 	return key == nil || key == ginKey || strings.HasPrefix(reflect.TypeOf(key).PkgPath(), internal)
 }
 
