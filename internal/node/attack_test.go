@@ -84,7 +84,7 @@ func (a *attacker) tells(n *cluster.Node, gen uint64, others ...identity) error 
 		gens = []protocol.ScopeGeneration{{Generation: protocol.Generation{Count: gen, Raiser: 666}}}
 	}
 	b = roster.AppendMissing(codec.AppendGenerations(b, gens, node.Of(n).Inside().Caches), nil, 0)
-	b = binary.AppendUvarint(roster.AppendLosses(b, nil, 0), 0) // no member is awaited
+	b = roster.LossReport{}.Append(b, 0) // no member is awaited
 	_, _, err := a.Call(context.Background(), codec.KindMembers, b, harness.Slowest)
 	return err
 }

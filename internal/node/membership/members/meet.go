@@ -95,12 +95,12 @@ func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Du
 	}
 	d := codec.NewDecoder(reply)
 	rec, theirs, err := mt.decodeSaidBy(p.ID, &d)
-	lost := mt.m.awaiting.decodeLossReport(&d)
+	lost := roster.DecodeLossReport(&d, mt.m.cfg.Clock.Uptime())
 	if err != nil || d.Failed() || mt.m.cfg.Slots.EverServed() != mine.Served {
 		return false
 	}
 	mt.m.Update(func(r *roster.Roster, _ time.Duration) {
-		r.Pause.Reported(p.ID, lost.losses)
+		r.Pause.Reported(p.ID, lost.Losses)
 		mt.m.awaiting.takeLossReport(lost)
 	})
 	mt.met(rec, theirs)

@@ -112,9 +112,10 @@ var seatRules = map[string]func(*Quorum) bool{
 		return q.firstVoter() == 'e'
 	},
 	"seats-are-not-read": func(*Quorum) bool {
-		sent, got := []Loss{{seat: struck, name: "b", unlisted: true}}, make([]Loss, 1)
-		d := codec.NewDecoder(AppendSeats(nil, sent, 3))
-		return DecodeSeats(&d, got) == 3 && got[0] == sent[0]
+		sent := LossReport{Losses: []Loss{{seat: struck, name: "b", unlisted: true}}, FullSize: 3}
+		d := codec.NewDecoder(sent.Append(nil, 0))
+		got := DecodeLossReport(&d, 0)
+		return got.FullSize == 3 && got.Losses[0] == sent.Losses[0]
 	},
 	"forgets-seated-loss": func(q *Quorum) bool {
 		q.outwait('e')
