@@ -8,6 +8,8 @@ import (
 	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/membership/members"
+	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/node/membership/waves"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -17,7 +19,7 @@ import (
 // members have changed meanwhile: then it has to be done again.
 func (j *Joiner) copyForJoin(ctx context.Context) bool {
 	v, self := j.cfg.Members.View(), j.cfg.Members.Self()
-	j.ahead.copyFor(ctx, v, j.cfg.NextRings.RingWith(v, &self), nil)
+	j.ahead.copyFor(ctx, v, j.cfg.Members.RingAfter(v, waves.StepOf(&self, roster.Active)), nil)
 	return j.cfg.Members.View().Ring == v.Ring
 }
 
@@ -44,7 +46,7 @@ func (w *Waves) OnPrepare(from protocol.Member, timeout time.Duration, done func
 		defer cancel()
 		v := w.cfg.Members.View()
 		if p := w.cfg.Peers.Get(from); p != nil {
-			w.ahead.copyFor(ctx, v, w.cfg.NextRings.RingWithout(v, p.Name), nil)
+			w.ahead.copyFor(ctx, v, w.cfg.Members.RingWithout(v, p), nil)
 		}
 		done()
 	})

@@ -20,6 +20,11 @@ type Step struct {
 	Within  time.Duration // how soon the copying must begin, because the node has a deadline; 0: it has none
 }
 
+// StepOf returns the step with which a node turns Active or Leaving.
+func StepOf(node *roster.Record, to roster.State) Step {
+	return Step{ID: node.ID, To: to, Name: node.Name, Zone: node.Zone, Backups: node.Backups}
+}
+
 // Joins reports whether the node is about to turn active.
 func (s Step) Joins() bool { return s.To == roster.Active }
 
