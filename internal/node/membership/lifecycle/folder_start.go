@@ -103,7 +103,7 @@ func (r *opener) wait(ctx context.Context, w restart.Waiting) {
 	}
 	if now := r.cfg.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
 		r.searched = now
-		r.cfg.Discovery.Search()
+		r.cfg.Members.Gossip().Search()
 	}
 	tasks.Sleep(ctx, askEvery)
 }

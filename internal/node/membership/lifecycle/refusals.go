@@ -30,7 +30,7 @@ const (
 // mayOutlastRefusers reports whether the nodes that agree with this one are a majority, and no refuser seems to serve.
 func (j *Joiner) mayOutlastRefusers() bool {
 	refusers := make(map[uint64]bool) // a process may have several addresses
-	for _, s := range j.cfg.Discovery.Seeds() {
+	for _, s := range j.cfg.Members.Gossip().Seeds() {
 		if s.RefusedFor >= j.cfg.JoinWait+failsAfter {
 			return false
 		}
@@ -56,7 +56,7 @@ func (j *Joiner) searchWhileNew() {
 	j.newUntil.Store(&until)
 	j.cfg.Tasks.Go(func(ctx context.Context) { // ends at that time, or with a second member
 		for ctx.Err() == nil && time.Now().Before(until) && j.cfg.Members.Active() <= 1 {
-			j.cfg.Discovery.Search()
+			j.cfg.Members.Gossip().Search()
 			tasks.Sleep(ctx, recheckEvery)
 		}
 	})
@@ -66,14 +66,14 @@ func (j *Joiner) searchWhileNew() {
 // others. A node that is refused already does not search, or the later one of a tie would see the other fail, and win.
 func (j *Joiner) searchForLateStarters() {
 	if refused, _ := j.askedSeeds(); !refused {
-		j.cfg.Discovery.Search()
+		j.cfg.Members.Gossip().Search()
 	}
 }
 
 // allAbsentSince reports whether each seed was found absent after a time. A silent seed holds up the next search, so
 // the outcomes of the others may be seconds old.
 func (j *Joiner) allAbsentSince(since time.Time) bool {
-	return !slices.ContainsFunc(j.cfg.Discovery.Seeds(), func(s gossip.Seed) bool {
+	return !slices.ContainsFunc(j.cfg.Members.Gossip().Seeds(), func(s gossip.Seed) bool {
 		isStale := s.Addr != "" && !s.Self && s.At.Before(since)
 		return isStale || !isAbsent(s)
 	})

@@ -38,7 +38,6 @@ func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 		return nil, fmt.Errorf("cluster: %w", err) // names the field
 	}
 	m.gossip.Store(g)
-	m.reach.SetGossip(g)
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
 	m.spreadState()
 	m.cfg.Tasks.Go(m.watchdog.watch)
@@ -49,18 +48,14 @@ func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 	return g, nil
 }
 
-// Discovery is what a member that joins or leaves may do with gossip.Gossip, after StartGossip.
-type Discovery struct{ m *Members }
+// Gossip returns nil before StartGossip, and on a client.
+func (m *Members) Gossip() *gossip.Gossip { return m.gossip.Load() }
 
-func (d *Discovery) Addr() string         { return d.m.gossip.Load().Addr() }
-func (d *Discovery) Seeds() []gossip.Seed { return d.m.gossip.Load().Seeds() }
-func (d *Discovery) Search()              { d.m.gossip.Load().Search() }
-
-// Leave tells gossip that this node has left. Members that are too old have no connection to it, and their writes would
-// wait as after a crash. They get only its signed goodbye, because gossip spreads no metadata of a node that has left.
-func (d *Discovery) Leave(ctx context.Context) error {
-	g := d.m.gossip.Load()
-	if Query(d.m, (*roster.Roster).TooOld) == nil {
+// LeaveGossip tells gossip that this node has left. Members that are too old have no connection to it, and their writes
+// would wait as after a crash. They get only its signed goodbye, because gossip spreads no metadata of a node that has left.
+func (m *Members) LeaveGossip(ctx context.Context) error {
+	g := m.gossip.Load()
+	if Query(m, (*roster.Roster).TooOld) == nil {
 		return g.Leave(ctx)
 	}
 	answers := g.Refresh()

@@ -72,18 +72,18 @@ type witness struct {
 
 // Config is what Reach needs of the node.
 type Config struct {
-	Name  string
-	Log   *slog.Logger
-	Now   func() time.Duration
-	Peers *peers.Peers
-	Self  func() roster.Record // has the advertised addresses
-	Stall func()               // lets a test hold up a goroutine, as if the process were stopped
+	Name   string
+	Log    *slog.Logger
+	Now    func() time.Duration
+	Peers  *peers.Peers
+	Self   func() roster.Record // has the advertised addresses
+	Gossip func() *gossip.Gossip
+	Stall  func() // lets a test hold up a goroutine, as if the process were stopped
 }
 
 // Reach is the evidence on who reaches whom. Its own mu guards it.
 type Reach struct {
-	cfg    Config
-	gossip *gossip.Gossip
+	cfg Config
 
 	mu        sync.Mutex          // guards all below; no other lock is taken with it
 	witnesses map[string]*witness // by name, because gossip state has only that
@@ -130,9 +130,6 @@ func (r *Reach) makeRoomForWitness() {
 		delete(all, name)
 	}
 }
-
-// SetGossip is called once, before Watch runs.
-func (r *Reach) SetGossip(g *gossip.Gossip) { r.gossip = g }
 
 // NoteRecord is told what gossip says about a node.
 func (r *Reach) NoteRecord(rec *roster.Record) {
@@ -182,7 +179,7 @@ func (r *Reach) AddressError() error {
 	if unreached != "" {
 		return fmt.Errorf("cluster: %s cannot reach this node at %s: check Advertise, and that the port of Peer is open", unreached, self.Peer)
 	}
-	if r.all.at(now) >= gossipExchanges && !r.gossip.Reached() {
+	if r.all.at(now) >= gossipExchanges && !r.cfg.Gossip().Reached() {
 		return fmt.Errorf("cluster: no member reaches this node's gossip at %s: check Advertise, and that the port of Bind is open", self.Gossip)
 	}
 	return nil
@@ -206,7 +203,7 @@ func (r *Reach) Watch(ctx context.Context, beat *timing.Beat) {
 			r.cfg.Log.Warn("cluster: a node runs, but was never reached at the address that it advertises: check its Advertise", "member", name, "addr", addr)
 		}
 		if doubt && err == nil {
-			r.gossip.Refresh()
+			r.cfg.Gossip().Refresh()
 		}
 	}
 }
@@ -218,7 +215,7 @@ func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 	now := r.cfg.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	doubt = r.all.count > 0 && now < r.all.last+recent && !r.gossip.Reached()
+	doubt = r.all.count > 0 && now < r.all.last+recent && !r.cfg.Gossip().Reached()
 	unreached = make(map[string]string)
 	wasReached := false
 	for name, w := range r.witnesses {
