@@ -7,12 +7,22 @@ import (
 	"time"
 )
 
-func TestCallIntoUsesTheRoom(t *testing.T) {
+func callWithRoom(ctx context.Context, c *Conn, body, room []byte) ([]byte, error) {
+	p, err := c.Begin(ctx, 1, body, room, time.Minute, 0)
+	if err != nil {
+		return nil, err
+	}
+	p.Flush()
+	reply, _, err := p.Wait(ctx)
+	return reply, err
+}
+
+func TestReplyUsesTheRoom(t *testing.T) {
 	c := dial(t, serve(t, nil, Config{}, echo), Config{}, nil)
 	room := make([]byte, 100)
 	for size, fits := range map[int]bool{1: true, 100: true, 101: false, 2 * fullRead: false} {
 		body := bytes.Repeat([]byte{byte(size) | 1}, size)
-		reply, _, err := c.CallInto(context.Background(), 1, body, room, time.Minute)
+		reply, err := callWithRoom(context.Background(), c, body, room)
 		if err != nil || !bytes.Equal(reply, body) {
 			t.Fatalf("%d bytes: got %d bytes, %v", size, len(reply), err)
 		}
@@ -36,7 +46,7 @@ func TestLateReplyLeavesTheRoomAlone(t *testing.T) {
 		_ = c.Reply(r.ID, []byte("next"))
 	}), Config{}, nil)
 	room := []byte("mine")
-	if reply, _, err := c.CallInto(ctx, 1, nil, room, time.Minute); err == nil || reply != nil {
+	if reply, err := callWithRoom(ctx, c, nil, room); err == nil || reply != nil {
 		t.Fatalf("a call that was given up has returned %q, %v", reply, err)
 	}
 	if reply, _, err := c.Call(context.Background(), 1, nil, time.Minute); err != nil || string(reply) != "next" {
