@@ -217,16 +217,14 @@ func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 	defer r.mu.Unlock()
 	doubt = r.all.count > 0 && now < r.all.last+recent && !r.cfg.Gossip().Reached()
 	unreached = make(map[string]string)
-	wasReached := false
 	for name, w := range r.witnesses {
-		wasReached = wasReached || w.reachedUs
 		count := w.at(now)
 		doubt = doubt || !w.reachedUs && count > 0 && count < peerExchanges && now < w.last+recent
 		if count >= peerExchanges && !w.weReached && !w.logged {
 			w.logged, unreached[name] = true, w.peer
 		}
 	}
-	if wasReached && len(r.cfg.Peers.All()) > timing.FewNodes { // the others are most likely busy, and further exchanges would add to that
+	if r.reached && len(r.cfg.Peers.All()) > timing.FewNodes { // the others are most likely busy, and further exchanges would add to that
 		doubt = false
 	}
 	return doubt, unreached
