@@ -84,10 +84,6 @@ func (b *Bus) maxBuffer() int { return MaxBuffer + 4*(b.maxPayload()-MaxPayload)
 // maxBuffered is how many bytes may wait for all subscribers.
 func (b *Bus) maxBuffered() int64 { return max(b.host.Memory/4, 2*int64(b.maxBuffer())) }
 
-func bufferFull(limit int) error {
-	return fmt.Errorf("%w: its buffer has %d bytes", ErrOverflow, limit)
-}
-
 // shed drops the largest backlogs if all together are over the limit. It frees an eighth of the limit, so
 // that it need not look at all subscriptions for each message.
 func (b *Bus) shed() {

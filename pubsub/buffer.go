@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/base/tasks"
@@ -38,18 +39,13 @@ type item struct {
 
 func (it *item) size() int { return overhead + it.parcel.size() }
 
-func (it *item) message() Message {
-	p := it.parcel
-	return Message{Channel: p.channel, Payload: p.payload, Pattern: it.pattern, ByPattern: it.byPattern, Sharded: p.sharded}
-}
-
 // put adds a message. A buffer that is full drops all it has, so that the subscriber learns of the gap at once.
 func (q *buffer) put(it item, limit int, now time.Duration) (overflow bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	overflow = q.bytes+it.size() > limit
 	if overflow {
-		q.overflow(bufferFull(limit))
+		q.overflow(fmt.Errorf("%w: its buffer has %d bytes", ErrOverflow, limit))
 	}
 	if q.items.Len() == 0 {
 		q.since = now
@@ -111,7 +107,8 @@ func (q *buffer) take() (m Message, ok bool, err error) {
 	if q.disconnect == nil {
 		q.sent()
 	}
-	return it.message(), true, nil
+	p := it.parcel
+	return Message{Channel: p.channel, Payload: p.payload, Pattern: it.pattern, ByPattern: it.byPattern, Sharded: p.sharded}, true, nil
 }
 
 // sent takes the last message that was read out of the backlog.
