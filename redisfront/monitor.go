@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,50 +22,23 @@ const (
 	stallAfter = 2 * time.Second
 )
 
-// monitor looks for the trouble that causes no error: clients that do not read, patterns that match no key, and lost logins.
-type monitor struct {
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	remove  func() // takes the server's symptoms off the dashboard
-}
-
+// startMonitor looks for the trouble that causes no error: clients that do not read, patterns that match no key, and
+// lost logins. Its goroutines end with the agreement. There are two, because a member that hangs delays the check of the patterns.
 func (s *Server) startMonitor() {
-	m := &s.monitor
-	m.remove = symptoms.Of(s.node).Add(s.report)
-	ctx, cancel := context.WithCancel(context.Background())
-	m.cancel = cancel
-	// Two goroutines, because a member that hangs delays the check of the patterns.
-	m.running.Go(func() { s.repeat(ctx, s.closeForgotten) })
+	ctx, ticks := s.agreement.ctx, node.Of(s.node).Tasks.Ticks
+	s.agreement.running.Go(func() {
+		for range ticks(ctx, monitorEvery) {
+			s.closeForgotten()
+		}
+	})
 	if len(s.patterns) > 0 {
-		m.running.Go(func() {
-			s.repeat(ctx, func() {
+		s.agreement.running.Go(func() {
+			for range ticks(ctx, monitorEvery) {
 				s.checkMatches(ctx)
 				s.checkRenewals(ctx)
-			})
+			}
 		})
 	}
-}
-
-// repeat ends with ctx, or with the server's node.
-func (s *Server) repeat(ctx context.Context, check func()) {
-	ticker := node.Of(s.node).Tasks.Beat.NewTicker(monitorEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.agreement.ended:
-			return
-		case <-ticker.C:
-			check()
-		}
-	}
-}
-
-func (m *monitor) close() {
-	m.remove()
-	m.cancel()
-	m.running.Wait()
 }
 
 // askListeners returns the JSON answers of the other members. One without a listener gives the zero value, and so

@@ -35,7 +35,7 @@ func (s *Server) Close() error {
 	s.abort()
 	s.running.Wait()
 	s.runner.Wait()
-	s.monitor.close()
+	s.unreport()
 	s.agreement.close()
 	s.unhook()
 	return nil
