@@ -38,7 +38,7 @@ func (s *Server) keyspaceFields() (fields []any, known bool) {
 }
 
 func (s *Server) countKeys() (fields []any, known bool) {
-	ctx, cancel := context.WithTimeout(s.runner.Context(), s.census.wait)
+	ctx, cancel := context.WithTimeout(s.calls, s.census.wait)
 	defer cancel()
 	names, dbs := s.caches()
 	counts, err := s.node.CountKeys(ctx, names...)

@@ -39,7 +39,7 @@ func (c *conn) flush(options [][]byte, spaces []*keyspace.Space) resp.Reply {
 	errs := make([]error, len(spaces))
 	var all sync.WaitGroup
 	for i, s := range spaces {
-		all.Go(func() { errs[i] = s.Core().Clear(c.runner.Context()) }) // ends after the time of a failover
+		all.Go(func() { errs[i] = s.Core().Clear(c.calls) }) // ends after the time of a failover
 	}
 	all.Wait()
 	return c.done(cmp.Or(errs...))
@@ -63,7 +63,7 @@ func (c *conn) clearPattern(args [][]byte) resp.Reply {
 	if s == nil {
 		return problem
 	}
-	return c.done(s.Core().Clear(c.runner.Context()))
+	return c.done(s.Core().Clear(c.calls))
 }
 
 func (c *conn) invalidate(args [][]byte) resp.Reply {
@@ -76,7 +76,7 @@ func (c *conn) invalidate(args [][]byte) resp.Reply {
 	case hasOption(args[2:], ""):
 		return resp.Error("ERR a tag is empty")
 	}
-	return c.done(s.Core().InvalidateTags(c.runner.Context(), asStrings(args[2:])...))
+	return c.done(s.Core().InvalidateTags(c.calls, asStrings(args[2:])...))
 }
 
 func (c *conn) listPatterns([][]byte) resp.Reply {

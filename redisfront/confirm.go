@@ -47,7 +47,7 @@ func (c *conn) confirmChanges() bool {
 	changes := s.changes
 	s.changes = nil
 	if slices.ContainsFunc(changes, func(ch change) bool { return ch.adds }) {
-		if err := s.feed.Confirm(c.runner.Context()); err != nil { // the server or its node ends
+		if err := s.feed.Confirm(c.calls); err != nil { // the server or its node ends
 			c.reply(c.failure(err))
 			s.ended, c.quit = true, true
 			return false

@@ -33,7 +33,7 @@ func (c *conn) addPublish(args [][]byte) {
 		joins = len(args) == 3 && (hasOption(args[:1], "publish") || isSharded(args)) && fitsMessage(args)
 	}
 	c.counts.commands.Add(uint64(len(messages) - 1))
-	receivers, failure := c.bus().PublishMany(c.runner.Context(), messages)
+	receivers, failure := c.bus().PublishMany(c.calls, messages)
 	for i := range messages {
 		if failure != nil {
 			c.reply(c.failure(failure))
@@ -63,7 +63,7 @@ func fitsMessage(args [][]byte) bool {
 }
 
 func (s *Server) publishOne(args [][]byte) resp.Reply {
-	receivers, err := s.bus().PublishMany(s.runner.Context(), []pubsub.Message{messageOf(args)})
+	receivers, err := s.bus().PublishMany(s.calls, []pubsub.Message{messageOf(args)})
 	if err != nil {
 		return s.failure(err)
 	}
@@ -72,7 +72,7 @@ func (s *Server) publishOne(args [][]byte) resp.Reply {
 
 // describeChannels is PUBSUB. It covers the whole cluster, and fails if a node does not answer.
 func (c *conn) describeChannels(args [][]byte) resp.Reply {
-	ctx := c.runner.Context()
+	ctx := c.calls
 	var items []resp.Reply
 	sub := word(args[1])
 	subscribers, channels := c.bus().Subscribers, c.bus().Channels

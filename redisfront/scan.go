@@ -29,7 +29,7 @@ func (c *conn) page(cursor uint64, pattern []byte, count int) (keys [][]byte, ne
 	if err := c.agreement.undisputed(c.db, glob.Prefix(pattern)); err != nil {
 		return nil, 0, c.failure(err)
 	}
-	keys, next, err := c.database().Scan(c.runner.Context(), cursor, pattern, count)
+	keys, next, err := c.database().Scan(c.calls, cursor, pattern, count)
 	switch {
 	case errors.Is(err, keyspace.ErrCursor):
 		problem = resp.Error("ERR invalid cursor")
@@ -111,7 +111,7 @@ func (c *conn) dbSize([][]byte) resp.Reply {
 	for _, s := range c.database() {
 		caches = append(caches, s.Cache.Name())
 	}
-	count, err := c.database().Find(nil).Core().CountKeys(c.runner.Context(), caches)
+	count, err := c.database().Find(nil).Core().CountKeys(c.calls, caches)
 	if err != nil {
 		return c.failure(err)
 	}

@@ -11,7 +11,7 @@ import (
 
 // addScript adds EVAL and its relatives. A script with a key is one step on that key.
 func (c *conn) addScript(args [][]byte) {
-	ctx := c.runner.Context()
+	ctx := c.calls
 	call, problem := c.scripts.Parse(ctx, args)
 	if failed(problem) {
 		c.reply(problem)
@@ -55,7 +55,7 @@ func (s *Server) scriptStopped(sha, reason string) {
 func (c *conn) script(args [][]byte) resp.Reply {
 	switch sub := word(args[1]); {
 	case sub == "load":
-		s, problem := c.scripts.Load(c.runner.Context(), args[2])
+		s, problem := c.scripts.Load(c.calls, args[2])
 		if failed(problem) {
 			return problem
 		}

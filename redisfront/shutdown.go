@@ -43,7 +43,7 @@ func (s *Server) Close() error {
 
 func (s *Server) abort() {
 	s.stop(net.Conn.Close)
-	s.runner.Cancel()
+	s.cancelCalls()
 }
 
 // stop closes the listeners, and calls end for each connection.

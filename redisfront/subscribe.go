@@ -69,7 +69,7 @@ func (k nameKind) subscribe(c *conn, args [][]byte) {
 		return
 	}
 	ch := change{command: command, names: asStrings(args[1:]), adds: true, after: s.end()}
-	if err := s.feed.Add(c.runner.Context(), feed.Kind(k), ch.names); err != nil {
+	if err := s.feed.Add(c.calls, feed.Kind(k), ch.names); err != nil {
 		c.memory.Give(cost)
 		c.replyAfterChanges(c.failure(err))
 		return

@@ -95,9 +95,7 @@ type Batch struct {
 // Add appends a step. The Op's arguments must not change before Reset.
 func (b *Batch) Add(d Database, op keyop.Op, kind Kind) {
 	s := d.Find(op.Key)
-	if s.OnKey != nil {
-		s.OnKey(op.Key, op.Access >= keyop.Overwrites && kind&Removes == 0)
-	}
+	s.OnKey(op.Key, op.Access >= keyop.Overwrites && kind&Removes == 0)
 	b.Steps = append(b.Steps, Step{place: place{s, s.inner(op.Key)}, op: op, kind: kind})
 }
 

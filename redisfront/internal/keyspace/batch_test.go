@@ -9,6 +9,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/redis/growth"
+	"github.com/peercache/peercache/internal/redis/layout"
 	"github.com/peercache/peercache/redisfront/internal/budget"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -21,9 +23,9 @@ func newBatch(t *testing.T) (*Batch, func(args ...string) *Step) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &Batch{Runner: NewRunner(node), Memory: &budget.Account{Pool: new(budget.Pool)}}
-	t.Cleanup(b.Runner.Cancel)
-	space := &Space{Cache: cache}
+	undisputed := func(bool) (layout.Disputes, bool, error) { return nil, true, nil }
+	b := &Batch{Runner: NewRunner(t.Context(), node, undisputed, func(growth.Collection) {}), Memory: &budget.Account{Pool: new(budget.Pool)}}
+	space := &Space{Cache: cache, OnKey: func([]byte, bool) {}}
 	return b, func(words ...string) *Step {
 		b.Add(Database{space}, parse(words...), 0)
 		b.Run(false)

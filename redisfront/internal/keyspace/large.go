@@ -105,11 +105,11 @@ func (u unit) drop(ctx context.Context) error {
 
 // grown reports a collection that the steps have made larger, if its new size is near the limit.
 func (u unit) grown(r *keyop.Record, size int) {
-	if float64(size) <= growth.WarnAbove*float64(r.MaxValue) || u.batch.Runner.OnGrowth == nil {
+	if float64(size) <= growth.WarnAbove*float64(r.MaxValue) {
 		return
 	}
 	if kind := keyop.TypeOf(r.Stored); kind != "string" {
-		u.batch.Runner.OnGrowth(growth.Collection{Cache: u.first.space.Cache.Name(), Type: kind, Bytes: size, Limit: r.MaxValue})
+		u.batch.Runner.onGrowth(growth.Collection{Cache: u.first.space.Cache.Name(), Type: kind, Bytes: size, Limit: r.MaxValue})
 	}
 }
 

@@ -18,14 +18,10 @@ const placesPerProcessor = 512
 
 // Runner runs the batches of all connections.
 type Runner struct {
-	// Guard, if not nil, is asked before each batch.
-	Guard Guard
-	// OnGrowth, if not nil, learns of the writes that take a collection towards the limit, or over it.
-	OnGrowth func(growth.Collection)
-
-	node   *cluster.Node
-	ctx    context.Context // ends with Cancel
-	cancel context.CancelFunc
+	node     *cluster.Node
+	ctx      context.Context         // ends all calls in flight
+	guard    Guard                   // is asked before each batch
+	onGrowth func(growth.Collection) // learns of the writes that take a collection towards the limit, or over it
 
 	mu      sync.Mutex    // guards idle
 	idle    []chan *Batch // of the workers that wait; the last one has worked most recently
@@ -43,21 +39,14 @@ type Runner struct {
 }
 
 // NewRunner returns a Runner without goroutines. It starts them when a batch needs them.
-func NewRunner(node *cluster.Node) *Runner {
-	r := &Runner{node: node, start: time.Now()}
+func NewRunner(ctx context.Context, node *cluster.Node, guard Guard, onGrowth func(growth.Collection)) *Runner {
+	r := &Runner{node: node, ctx: ctx, guard: guard, onGrowth: onGrowth, start: time.Now()}
 	r.places.Store(int64(placesPerProcessor * runtime.GOMAXPROCS(0)))
 	r.decoding = make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8))
 	r.largeLimit = max(node.Stats().Store.Budget/largeShare, 1)
 	r.large = semaphore.NewWeighted(r.largeLimit)
-	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
-
-// Context returns a context that ends with Cancel.
-func (r *Runner) Context() context.Context { return r.ctx }
-
-// Cancel ends all calls in flight.
-func (r *Runner) Cancel() { r.cancel() }
 
 // Wait ends the workers, and waits for them. Call it when no batch runs any more.
 func (r *Runner) Wait() {

@@ -27,7 +27,7 @@ type Space struct {
 	KeepDeleted bool
 	// ReportsTags makes it an error if KeepDeleted refuses a key that was not deleted, because of a tag.
 	ReportsTags bool
-	// OnKey, if not nil, learns of each command's key before the command runs. It must not keep the key.
+	// OnKey learns of each command's key before the command runs. It must not keep the key.
 	OnKey func(key []byte, writes bool)
 }
 
