@@ -57,11 +57,6 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 	}
 }
 
-func (c *conn) spoilBlock() {
-	c.endBlock()
-	c.block = &block{spoiled: true}
-}
-
 // endBlock ends a WATCH too.
 func (c *conn) endBlock() {
 	c.watch = nil

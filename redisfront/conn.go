@@ -142,7 +142,8 @@ func (c *conn) readUntil(t time.Time) bool {
 // answer runs all whole commands of the input, and writes their replies.
 func (c *conn) answer() error {
 	if c.sub != nil {
-		c.lockSubscriber()
+		c.sub.mu.Lock()
+		c.catchUp() // what was published before the commands arrived precedes their replies
 	}
 	c.p = c.pipelines.Get().(*pipeline)
 	c.p.batch.Memory = &c.memory

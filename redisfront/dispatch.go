@@ -42,8 +42,10 @@ func (c *conn) dispatch(args [][]byte) {
 	switch {
 	case failed(problem):
 		c.refuse(problem)
-	case cmd.flags&fromHTTP != 0:
-		c.refuseHTTP()
+	case cmd.flags&fromHTTP != 0: // a web page can make a browser post commands to any port, so nothing else may run
+		c.blame(closedHTTP)
+		c.p.reset()
+		c.quit = true
 	case !cmd.accepts(len(args)) && cmd.name == "exec":
 		c.endBlock()
 		c.reply(resp.Error("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command"))
@@ -66,14 +68,6 @@ func (c *conn) dispatch(args [][]byte) {
 	if len(c.p.slots) >= most {
 		c.finish()
 	}
-}
-
-// refuseHTTP ends the connection before anything else runs. A web page can make a browser post
-// commands to any port.
-func (c *conn) refuseHTTP() {
-	c.blame(closedHTTP)
-	c.p.reset()
-	c.quit = true
 }
 
 func (c *conn) execute(cmd *command, args [][]byte) {
@@ -159,7 +153,8 @@ func (c *conn) reply(r resp.Reply) {
 // refuse answers a command that cannot run. After that, EXEC runs nothing of its block.
 func (c *conn) refuse(r resp.Reply) {
 	if c.block != nil {
-		c.spoilBlock()
+		c.endBlock()
+		c.block = &block{spoiled: true}
 	}
 	c.reply(r)
 }

@@ -56,10 +56,15 @@ func (s *Server) checkRenewals(ctx context.Context) {
 		if !c.isSuspect.Swap(false) {
 			continue
 		}
-		all, err := s.countRenewals(ctx, cache)
+		all := s.rewrites.renewalsOf(cache)
+		answers, err := askListeners[renewals](ctx, s.node, renewalsService, cache)
 		if err != nil { // the silent member may have seen most of the deletions
 			c.isSuspect.Store(true)
 			continue
+		}
+		for _, counts := range answers {
+			all.Deletions += counts.Deletions
+			all.Dropped += counts.Dropped
 		}
 		if min(all.Deletions, all.Dropped) < minRenewals || !all.areMost() {
 			continue
@@ -73,14 +78,4 @@ func (s *Server) checkRenewals(ctx context.Context) {
 				"cache", cache, "deletions", all.Deletions, "dropped", all.Dropped, "remedy", symptoms.RewrittenRemedy)
 		}
 	}
-}
-
-func (s *Server) countRenewals(ctx context.Context, cache string) (renewals, error) {
-	sum := s.rewrites.renewalsOf(cache)
-	answers, err := askListeners[renewals](ctx, s.node, renewalsService, cache)
-	for _, counts := range answers {
-		sum.Deletions += counts.Deletions
-		sum.Dropped += counts.Dropped
-	}
-	return sum, err
 }

@@ -90,7 +90,9 @@ func (s *Server) count(c cause) { s.counts.errors[c].Add(1) }
 // Stats returns the server's counters.
 func (s *Server) Stats() Stats {
 	stats := s.counters()
-	stats.Growing = s.growing()
+	for _, c := range growth.Of(s.node).Recent(time.Now()) {
+		stats.Growing = append(stats.Growing, Collection(c))
+	}
 	for _, stall := range s.stalls() {
 		stats.Stalled += stall.Count
 	}
@@ -135,11 +137,4 @@ func (s *Server) noteGrowth(c growth.Collection) {
 	}
 	s.o.Logger.Warn(what, "type", c.Type, "cache", c.Cache, "bytes", c.Bytes, "limit", c.Limit,
 		"remedy", "keep it smaller, or raise -max-value (Config.MaxValue) on all nodes")
-}
-
-func (s *Server) growing() (list []Collection) {
-	for _, c := range growth.Of(s.node).Recent(time.Now()) {
-		list = append(list, Collection(c))
-	}
-	return list
 }

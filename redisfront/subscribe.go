@@ -25,17 +25,6 @@ const (
 	bySharded = nameKind(feed.Sharded)
 )
 
-// command returns the name of a command for this kind, such as "psubscribe" for "subscribe".
-func (k nameKind) command(name string) string {
-	switch k {
-	case byPattern:
-		return "p" + name
-	case bySharded:
-		return "s" + name
-	}
-	return name
-}
-
 func asStrings(args [][]byte) []string {
 	list := make([]string, len(args))
 	for i, arg := range args {
@@ -46,7 +35,7 @@ func asStrings(args [][]byte) []string {
 
 // subscribe is SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE. It adds all names or none.
 func (k nameKind) subscribe(c *conn, args [][]byte) {
-	command := k.command("subscribe")
+	command := word(args[0])
 	if !c.outsideBlock(command) {
 		return
 	}
@@ -86,7 +75,7 @@ func (k nameKind) subscribe(c *conn, args [][]byte) {
 
 // unsubscribe is UNSUBSCRIBE, PUNSUBSCRIBE or SUNSUBSCRIBE. No message for a name follows its confirmation.
 func (k nameKind) unsubscribe(c *conn, args [][]byte) {
-	ch := change{command: k.command("unsubscribe"), names: asStrings(args[1:])}
+	ch := change{command: word(args[0]), names: asStrings(args[1:])}
 	if !c.outsideBlock(ch.command) {
 		return
 	}

@@ -209,7 +209,10 @@ func (b *Batch) settle(u unit, err error) {
 		}
 		return
 	case errors.Is(err, cluster.ErrTooLarge) && u.replaces():
-		err = u.dropOld(b.Runner.ctx, err)
+		// Many clients go on after the refusal, and would read the old value for ever.
+		if kept := u.drop(b.Runner.ctx); kept != nil {
+			err = fmt.Errorf("%w: %v", err, kept)
+		}
 	case errors.Is(err, cluster.ErrUnavailable), errors.As(err, new(*cluster.PartialError)):
 		b.giveUp.CompareAndSwap(0, int64(time.Since(b.Runner.start)+giveUpAfter))
 	case errors.Is(err, cluster.ErrDeleted) && !errors.Is(err, cluster.ErrMaybeDeleted) && !u.has(Decides) && u.isLate(b.Runner.ctx):

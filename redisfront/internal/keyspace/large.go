@@ -80,15 +80,6 @@ func (u unit) replaces() bool {
 	return false
 }
 
-// dropOld removes the value that a refused write would have replaced, and returns the refusal. Many
-// clients go on after it, and would read the old value for ever.
-func (u unit) dropOld(ctx context.Context, refusal error) error {
-	if err := u.drop(ctx); err != nil {
-		return fmt.Errorf("%w: %v", refusal, err)
-	}
-	return refusal
-}
-
 // drop lets the value expire, because a deletion would make KeepDeleted refuse the next write.
 func (u unit) drop(ctx context.Context) error {
 	if len(u.first.key) > cluster.MaxKey {

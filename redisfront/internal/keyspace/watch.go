@@ -83,8 +83,7 @@ func (u unit) createIf(ctx context.Context, w *Watch) error {
 	case r.Exists && r.HasFixedEnd():
 		return space.Cache.EditIf(ctx, key, version, func(e *cluster.Entry[[]byte]) (bool, error) { return u.store(e, r, now), nil })
 	case r.Exists:
-		opts := expiry(r, now)
-		return space.Cache.SetIf(ctx, key, r.Stored, version, opts[:]...)
+		return space.Cache.SetIf(ctx, key, r.Stored, version, expiry(r, now))
 	case space.KeepDeleted && !r.Changed && !u.has(Removes):
 		return nil // a deletion would keep the key out
 	}
