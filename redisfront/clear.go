@@ -1,9 +1,9 @@
 package redisfront
 
 import (
-	"cmp"
 	"slices"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -36,13 +36,11 @@ func (c *conn) flush(options [][]byte, spaces []*keyspace.Space) resp.Reply {
 			return c.failure(err)
 		}
 	}
-	errs := make([]error, len(spaces))
-	var all sync.WaitGroup
-	for i, s := range spaces {
-		all.Go(func() { errs[i] = s.Core().Clear(c.calls) }) // ends after the time of a failover
+	var all errgroup.Group
+	for _, s := range spaces {
+		all.Go(func() error { return s.Core().Clear(c.calls) }) // ends after the time of a failover
 	}
-	all.Wait()
-	return c.done(cmp.Or(errs...))
+	return c.done(all.Wait())
 }
 
 // patternSpace returns the space of a pattern of the selected database.

@@ -1,6 +1,7 @@
 package redisfront
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,10 +33,7 @@ func ClusterPatterns(ctx context.Context, node *cluster.Node) ([]Pattern, error)
 	}
 	var patterns []Pattern
 	for _, l := range r.InForce {
-		p := Pattern{Match: string(l.Prefix) + "*", DB: l.DB, Cache: string(l.Cache), KeepDeleted: l.KeepDeleted, TTL: l.TTL, Reserve: -1}
-		if l.Reserve > 0 {
-			p.Reserve = l.Reserve
-		}
+		p := Pattern{Match: string(l.Prefix) + "*", DB: l.DB, Cache: string(l.Cache), KeepDeleted: l.KeepDeleted, TTL: l.TTL, Reserve: cmp.Or(l.Reserve, -1)}
 		if l.Tags == funcTags {
 			return nil, fmt.Errorf("redisfront: the pattern %q gets its tags from a Go function, which only its own process has", p.Match)
 		}
@@ -55,7 +53,7 @@ func layoutOf(patterns []Pattern) layout.Layout {
 	var all []layout.Pattern
 	for _, p := range patterns {
 		all = append(all, layout.Pattern{
-			Place:       layout.Place{DB: p.DB, Prefix: layout.Text(p.prefix()), Cache: layout.Text(p.Cache)},
+			Place:       p.place(),
 			KeepDeleted: p.KeepDeleted, TTL: p.TTL, Reserve: p.reserve(), Tags: layout.Text(p.tagsSource()),
 		})
 	}

@@ -2,6 +2,7 @@ package redisfront
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/redisfront/internal/keyop"
@@ -120,12 +121,7 @@ func kindBySize(args [][]byte) keyspace.Kind {
 }
 
 func hasOption(args [][]byte, option string) bool {
-	for _, arg := range args {
-		if bytes.EqualFold(arg, []byte(option)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(args, func(arg []byte) bool { return bytes.EqualFold(arg, []byte(option)) })
 }
 
 func (c *conn) database() keyspace.Database { return c.databases[c.db]() }

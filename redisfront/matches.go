@@ -46,7 +46,7 @@ type patternUse struct {
 }
 
 func (m *matches) add(p *Pattern) *patternUse {
-	use := &patternUse{place: layout.Place{DB: p.DB, Prefix: layout.Text(p.prefix()), Cache: layout.Text(p.Cache)}}
+	use := &patternUse{place: p.place()}
 	use.protected = p.KeepDeleted > 0 || p.reserve() > 0
 	m.patterns = append(m.patterns, use)
 	return use

@@ -150,6 +150,10 @@ func (p *Pattern) reserve() float64 {
 
 func (p *Pattern) prefix() string { return strings.TrimSuffix(p.Match, "*") }
 
+func (p *Pattern) place() layout.Place {
+	return layout.Place{DB: p.DB, Prefix: layout.Text(p.prefix()), Cache: layout.Text(p.Cache)}
+}
+
 // withDefaults gives sessions the tag that session.Cluster.DeleteUser invalidates.
 func (p Pattern) withDefaults() Pattern {
 	if p.Tags == nil && p.Cache == session.DefaultName {
@@ -168,10 +172,7 @@ func (p *Pattern) tagsSource() string {
 
 // text returns the form that ParsePattern reads.
 func (p *Pattern) text() string {
-	text := p.Match + "=" + p.Cache
-	if p.DB != 0 {
-		text += fmt.Sprintf(",db=%d", p.DB)
-	}
+	text := p.place().Unquoted()
 	if p.KeepDeleted != 0 {
 		text += fmt.Sprintf(",keep-deleted=%dms", p.KeepDeleted.Milliseconds())
 	}

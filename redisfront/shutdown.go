@@ -50,16 +50,12 @@ func (s *Server) abort() {
 func (s *Server) stop(end func(net.Conn) error) {
 	s.mu.Lock()
 	s.closing.Store(true)
-	var sockets []net.Conn
-	for c := range s.conns {
-		sockets = append(sockets, c.socket)
-	}
 	for l := range s.listeners {
 		_ = (*l).Close() // Serve gets the error
 	}
 	s.mu.Unlock()
-	for _, socket := range sockets {
-		_ = end(socket) // it may be closed already
+	for _, c := range s.allConns() {
+		_ = end(c.socket) // it may be closed already
 	}
 }
 

@@ -27,11 +27,14 @@ func (w *Writer) Write(r *Reply) {
 		w.buf = buffers.Get().(*[]byte)
 	}
 	switch r.Type {
-	case TypeNull:
-		if w.RESP3 {
+	case TypeNull, TypeNullArray:
+		switch {
+		case w.RESP3:
 			w.text("_\r\n")
-		} else {
+		case r.Type == TypeNull:
 			w.text("$-1\r\n")
+		default:
+			w.text("*-1\r\n")
 		}
 	case TypeStatus:
 		w.line('+', r.Bytes)
@@ -41,8 +44,12 @@ func (w *Writer) Write(r *Reply) {
 		w.number(':', r.Int)
 	case TypeBulk, TypeText:
 		w.bulk(r)
-	case TypeDouble, TypePairs, TypeNullArray:
-		w.byVersion(r)
+	case TypeDouble:
+		if w.RESP3 {
+			w.line(',', r.Bytes)
+		} else {
+			w.bulk(r)
+		}
 	default:
 		w.list(r)
 	}
@@ -90,10 +97,15 @@ func (w *Writer) list(r *Reply) {
 		w.number('%', count/2)
 	case w.RESP3 && r.Type == TypeSet:
 		w.number('~', count)
+	case w.RESP3 && r.Type == TypePairs:
+		w.number('*', count/2)
 	default:
 		w.number('*', count)
 	}
 	for i := range r.Items {
+		if w.RESP3 && r.Type == TypePairs && i%2 == 0 {
+			w.text("*2\r\n")
+		}
 		w.Write(&r.Items[i])
 	}
 }
@@ -123,29 +135,6 @@ func (r *Reply) Size() int {
 		size += r.Items[i].Size()
 	}
 	return size
-}
-
-// byVersion writes the replies of sorted sets and of WATCH, whose shape depends on the version.
-func (w *Writer) byVersion(r *Reply) {
-	switch {
-	case r.Type == TypeDouble && w.RESP3:
-		w.line(',', r.Bytes)
-	case r.Type == TypeDouble:
-		w.bulk(r)
-	case r.Type == TypeNullArray && w.RESP3:
-		w.text("_\r\n")
-	case r.Type == TypeNullArray:
-		w.text("*-1\r\n")
-	case w.RESP3:
-		w.number('*', int64(len(r.Items)/2))
-		for i := 0; i+1 < len(r.Items); i += 2 {
-			w.text("*2\r\n")
-			w.Write(&r.Items[i])
-			w.Write(&r.Items[i+1])
-		}
-	default:
-		w.list(r)
-	}
 }
 
 // BeginPush begins a frame that answers no command. Its items follow, each with Write or WriteString. RESP2

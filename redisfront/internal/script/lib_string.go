@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
@@ -162,7 +163,8 @@ func (m *machine) convert(L *lua.LState, d directive, arg int) string {
 	case 's':
 		s := text(L, arg)
 		if d.precision != "" {
-			s = s[:min(len(s), smallNumber(d.precision[1:]))]
+			most, _ := strconv.Atoi(d.precision[1:]) // 0 without digits
+			s = s[:min(len(s), most)]
 		}
 		return d.pad(s)
 	case 'q':
@@ -179,16 +181,10 @@ func (d directive) print(verb byte, value any) string {
 
 // pad counts bytes, where fmt would count runes.
 func (d directive) pad(s string) string {
-	padding := strings.Repeat(" ", max(0, smallNumber(d.width)-len(s)))
+	width, _ := strconv.Atoi(d.width) // 0 without digits
+	padding := strings.Repeat(" ", max(0, width-len(s)))
 	if strings.Contains(d.flags, "-") {
 		return s + padding
 	}
 	return padding + s
-}
-
-func smallNumber(digits string) (n int) {
-	for _, digit := range digits {
-		n = 10*n + int(digit-'0')
-	}
-	return n
 }
