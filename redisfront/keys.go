@@ -84,15 +84,7 @@ func sameCommand(name []byte, args [][]byte) keyop.Op { return opOf(name, args[0
 
 func setString(_ []byte, args [][]byte) keyop.Op { return opOf([]byte("set"), args[0], args[1]) }
 
-// getString is GET, but a value of another type is null.
-func getString(_ []byte, args [][]byte) keyop.Op {
-	return keyop.Op{Key: args[0], Run: func(r *keyop.Record, _ int64) resp.Reply {
-		if value, ok := keyop.AsString(r.Stored); ok && r.Exists {
-			return resp.Bulk(value)
-		}
-		return resp.Reply{}
-	}}
-}
+func getString(_ []byte, args [][]byte) keyop.Op { return keyop.Op{Key: args[0], Run: keyop.GetString} }
 
 func sum(total resp.Reply, steps []keyspace.Step) resp.Reply {
 	for i := range steps {

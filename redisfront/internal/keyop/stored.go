@@ -72,14 +72,6 @@ func StoreString(value []byte) []byte {
 	return append(header(kindString, len(value)), value...)
 }
 
-// AsString returns the string that a stored value holds, or false if it holds something else.
-func AsString(stored []byte) ([]byte, bool) {
-	if k, body := open(stored); k == kindString {
-		return body, true
-	}
-	return nil, false
-}
-
 // Items returns a string as one item, the fields and values of a hash, the members of a set, or the members and
 // scores of a sorted set. It returns false for what it cannot read.
 func Items(stored []byte) ([][]byte, bool) {

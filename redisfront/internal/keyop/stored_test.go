@@ -46,7 +46,7 @@ func FuzzForeignBytes(f *testing.F) {
 		f.Add([]byte(stored))
 	}
 	f.Fuzz(func(t *testing.T, stored []byte) {
-		if back, ok := AsString(StoreString(stored)); !ok || !bytes.Equal(back, stored) {
+		if k, back := open(StoreString(stored)); k != kindString || !bytes.Equal(back, stored) {
 			t.Errorf("the string came back as %q", back)
 		}
 		for _, command := range []string{

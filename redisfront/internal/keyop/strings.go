@@ -16,6 +16,14 @@ func get(r *Record, _ int64) resp.Reply {
 	return resp.Bulk(text)
 }
 
+// GetString is MGET for one key: a value of another type is null.
+func GetString(r *Record, _ int64) resp.Reply {
+	if k, text := open(r.Stored); k == kindString && r.Exists {
+		return resp.Bulk(text)
+	}
+	return resp.Reply{}
+}
+
 func getDel(r *Record, now int64) resp.Reply {
 	value := get(r, now)
 	if value.Type == resp.TypeBulk {

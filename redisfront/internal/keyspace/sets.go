@@ -21,14 +21,11 @@ type sets struct {
 func (b *Batch) addSet(s *Step) bool {
 	t := &b.sets
 	switch {
-	case s.op.Access != keyop.Overwrites || s.next != nil || s.kind != 0 || len(s.key) > cluster.MaxKey:
+	case s.op.Access != keyop.Overwrites || s.next != nil || s.kind != 0 || len(s.key) > cluster.MaxKey, b.hasGivenUp():
 		return false
 	case len(t.steps) == 0:
 		t.now = time.Now().UnixMilli()
 	case s.space != t.steps[0].space: // the timeouts of two calls would add up
-		return false
-	}
-	if b.hasGivenUp() {
 		return false
 	}
 	u := unit{b, s, nil}

@@ -72,7 +72,8 @@ func (r *Reader) Full() bool { return r.end > 0 && r.end == len(r.buf) }
 // valid until Fill.
 func (r *Reader) Next() (args [][]byte, err error) {
 	if r.kept != nil && r.skipped == nil {
-		r.releaseKept()
+		r.Memory.Give(r.keptHeld)
+		r.kept, r.keptHeld = nil, 0
 	}
 	for {
 		start := r.start

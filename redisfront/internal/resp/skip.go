@@ -58,8 +58,3 @@ func (r *Reader) keep(b []byte, length int) bool {
 	}
 	return true
 }
-
-func (r *Reader) releaseKept() {
-	r.Memory.Give(r.keptHeld)
-	r.kept, r.keptHeld = nil, 0
-}
