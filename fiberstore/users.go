@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/usersessions"
@@ -25,22 +24,7 @@ type Session struct {
 // Sessions lists the sessions of a user on all replicas, the one that expires last first. current is Fiber's
 // ID of the caller's session, or "". After an error there is no list.
 func (s *Storage) Sessions(ctx context.Context, user, current string) (list []Session, err error) {
-	err = s.forUser("listing", func() error {
-		found, err := s.sessions.List(ctx, user)
-		if err != nil {
-			return err
-		}
-		keys, err := s.keysOf(ctx, current)
-		if err != nil {
-			return err
-		}
-		for _, l := range found {
-			if values, err := s.values(l.Value); err != nil || s.isOf(values, user) {
-				list = append(list, Session{usersessions.ID(l.Token), slices.Contains(keys, l.Token), l.Expires, values})
-			}
-		}
-		return nil
-	})
+	err = s.sessions.Sessions(ctx, user, current, func(found usersessions.Session[any]) { list = append(list, Session(found)) })
 	return list, err
 }
 
@@ -48,37 +32,18 @@ func (s *Storage) Sessions(ctx context.Context, user, current string) (list []Se
 // user had, and a slow request brings none back. A new login works at once. After an error some
 // sessions may be left: call it again. It goes on if the client does not wait, until the deadline of ctx.
 func (s *Storage) EndSessions(ctx context.Context, user string) error {
-	return s.forUser("ending", func() error { return s.sessions.EndOthers(ctx, user) })
+	return s.EndOtherSessions(ctx, user, "")
 }
 
 // EndOtherSessions is EndSessions, but it spares one. current is Fiber's ID of the caller's session.
 func (s *Storage) EndOtherSessions(ctx context.Context, user, current string) error {
-	return s.forUser("ending", func() error {
-		ctx, cancel := usersessions.Detach(ctx)
-		defer cancel()
-		keys, err := s.keysOf(ctx, current)
-		if err != nil {
-			return err
-		}
-		return s.sessions.EndOthers(ctx, user, keys...)
-	})
+	return s.sessions.EndOtherSessions(ctx, user, current)
 }
 
 // EndSession is EndSessions for the session with this Session.ID. It does nothing if the user has no
 // such session, so id may come from a form.
 func (s *Storage) EndSession(ctx context.Context, user, id string) error {
-	return s.forUser("ending", func() error { return s.sessions.EndOne(ctx, user, id) })
-}
-
-// forUser makes a call that needs Options.UserKey.
-func (s *Storage) forUser(doing string, call func() error) error {
-	if !s.hasUsers() {
-		return errors.New("fiberstore: set Options.UserKey to list or end the sessions of a user")
-	}
-	if err := call(); err != nil {
-		return fmt.Errorf("fiberstore: %s a user's sessions: %w", doing, err)
-	}
-	return nil
+	return s.sessions.EndSession(ctx, user, id)
 }
 
 // WaitEnd returns nil once there is no session with this ID of Fiber's: after a logout on any replica, after
@@ -122,39 +87,13 @@ func equal(a, b []byte) bool {
 	return okA && okB && reflect.DeepEqual(valuesA, valuesB)
 }
 
-// values decodes a session, or counts that it cannot.
-func (s *Storage) values(b []byte) (values map[any]any, err error) {
+// values decodes a session of any format.
+func (s *Storage) values(b []byte) (map[any]any, error) {
 	if bytes.HasPrefix(b, []byte(recordTag)) {
-		values, err = decodeRecord(b, s.o.Codec)
-	} else if decoded, ok := decode(b); ok {
-		values = decoded
-	} else {
-		err = errUndecodable
+		return decodeRecord(b, s.o.Codec)
 	}
-	if err != nil {
-		s.sessions.Cache.Core().CountUndecodable(err)
+	if values, ok := decode(b); ok {
+		return values, nil
 	}
-	return values, err
-}
-
-func (s *Storage) userOf(b []byte) (user string, ok bool) {
-	values, err := s.values(b)
-	if err == nil {
-		user, err = s.userIn(values)
-	}
-	return user, err == nil
-}
-
-func (s *Storage) hasUsers() bool { return s.o.UserKey != "" || s.o.User != nil }
-
-func (s *Storage) userIn(values map[any]any) (string, error) {
-	if s.o.User != nil {
-		return s.o.User(values), nil
-	}
-	return usersessions.UserName(usersessions.Lookup(values, s.o.UserKey))
-}
-
-func (s *Storage) isOf(values map[any]any, user string) bool {
-	of, err := s.userIn(values)
-	return err == nil && of == user
+	return nil, errUndecodable
 }

@@ -3,10 +3,8 @@ package scsstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/usersessions"
 )
 
@@ -21,18 +19,9 @@ type Session struct {
 
 // Sessions lists the sessions of a user on all replicas, the one that expires last first. current is the
 // token of the caller's session, from SessionManager.Token, or "". After an error there is no list.
-func (s *Store) Sessions(ctx context.Context, user, current string) ([]Session, error) {
-	if !s.hasUsers() {
-		return nil, errNoUsers
-	}
-	found, err := s.sessions.List(ctx, user)
-	var list []Session
-	for _, l := range found {
-		if values, ok := s.decode(l.Value); !ok || s.isOf(values, user) {
-			list = append(list, Session{usersessions.ID(l.Token), l.Token == current || l.Token == usersessions.Hashed(current), l.Expires, values})
-		}
-	}
-	return list, wrap("listing", err)
+func (s *Store) Sessions(ctx context.Context, user, current string) (list []Session, err error) {
+	err = s.sessions.Sessions(ctx, user, current, func(found usersessions.Session[string]) { list = append(list, Session(found)) })
+	return list, err
 }
 
 // EndSessions logs a user out everywhere. Once it has returned nil, no replica knows a session that the
@@ -47,62 +36,27 @@ func (s *Store) EndSessions(ctx context.Context, user string) error {
 // EndOtherSessions is EndSessions, but it spares the session with the token current, from
 // SessionManager.Token.
 func (s *Store) EndOtherSessions(ctx context.Context, user, current string) error {
-	if !s.hasUsers() {
-		return errNoUsers
-	}
-	return wrap("ending", s.sessions.EndOthers(ctx, user, current, usersessions.Hashed(current)))
+	return s.sessions.EndOtherSessions(ctx, user, current)
 }
 
 // EndSession is EndSessions for the session with this Session.ID. It does nothing if the user has no
 // such session, so id may come from a form.
 func (s *Store) EndSession(ctx context.Context, user, id string) error {
-	if !s.hasUsers() {
-		return errNoUsers
-	}
-	return wrap("ending", s.sessions.EndOne(ctx, user, id))
+	return s.sessions.EndSession(ctx, user, id)
 }
 
-var errNoUsers = errors.New("scsstore: set Options.UserKey to list or end the sessions of a user")
-
-func wrap(doing string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("scsstore: %s a user's sessions: %w", doing, err)
+// keysOf returns the keys of a token's session, without and with HashTokenInStore.
+func keysOf(_ context.Context, token string) ([]string, error) {
+	return []string{token, usersessions.Hashed(token)}, nil
 }
 
 // errUndecodable replaces the error of the codec, which may have a part of a value.
 var errUndecodable = errors.New("scsstore: a session cannot be decoded: is Options.Codec that of the SessionManager, and are all types registered?")
 
-// decode returns the values of a session, or counts that it cannot.
-func (s *Store) decode(b []byte) (values map[string]any, ok bool) {
+func (s *Store) decode(b []byte) (map[string]any, error) {
 	_, values, err := s.o.Codec.Decode(b)
 	if err != nil {
-		node.Behind(s.c).Core().CountUndecodable(errUndecodable)
-		return nil, false
+		return nil, errUndecodable
 	}
-	return values, true
-}
-
-func (s *Store) userOf(b []byte) (user string, ok bool) {
-	values, ok := s.decode(b)
-	if !ok {
-		return "", false
-	}
-	user, err := s.userIn(values)
-	return user, err == nil
-}
-
-func (s *Store) hasUsers() bool { return s.o.UserKey != "" || s.o.User != nil }
-
-func (s *Store) userIn(values map[string]any) (string, error) {
-	if s.o.User != nil {
-		return s.o.User.UserOf(values), nil
-	}
-	return usersessions.UserName(values[s.o.UserKey])
-}
-
-func (s *Store) isOf(values map[string]any, user string) bool {
-	of, err := s.userIn(values)
-	return err == nil && of == user
+	return values, nil
 }

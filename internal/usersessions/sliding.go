@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/operations/typedcache"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 )
@@ -30,16 +29,6 @@ type Sliding struct {
 	alwaysWait *bool
 	reads      reads
 	queue      queue
-}
-
-// NewSliding is New for a Sliding. equal reports whether two different encodings have the same session, since
-// gob writes a map in any order. While *alwaysWait is true, it is a plain Store.
-func NewSliding(cache node.Facade[typedcache.Cache[[]byte]], cfg Config[[]byte], equal func(a, b []byte) bool, alwaysWait *bool) (*Sliding, error) {
-	s, err := New(cache, cfg)
-	if err != nil {
-		return nil, err
-	}
-	return &Sliding{Store: s, Format: Gob{}, equal: equal, alwaysWait: alwaysWait, queue: queue{cache: s.Cache}}, nil
 }
 
 // Find is Store.Find. It remembers what the request has found.

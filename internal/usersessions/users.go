@@ -27,9 +27,9 @@ import (
 // ErrNoUser is the error of a call for the sessions of the user "".
 var ErrNoUser = errors.New("the user is empty")
 
-// Lookup returns a session's value under a key, which may be of any string type.
-func Lookup(values map[any]any, key string) any {
-	if id, ok := values[key]; ok {
+// Lookup returns a session's value under a key, which may be of any string type. K is string or any.
+func Lookup[K comparable](values map[K]any, key string) any {
+	if id, ok := values[any(key).(K)]; ok {
 		return id
 	}
 	for k, id := range values {

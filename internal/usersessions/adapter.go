@@ -1,0 +1,151 @@
+package usersessions
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/operations/typedcache"
+)
+
+// Library is what the stores for scs, gorilla and Fiber differ in. The values of a session have keys of the type K.
+type Library[K comparable] struct {
+	Package, Settings string // for errors: the names of the store's package, and of its type with UserKey
+
+	// Decode returns the values of a session. Its error has no part of a value.
+	Decode func(session []byte) (map[K]any, error)
+	// Equal reports whether two different encodings have the same session, since gob writes a map in any order.
+	Equal func(a, b []byte) bool
+	// KeysOf returns the keys that the library may have given a session, which the application knows by this ID.
+	KeysOf func(ctx context.Context, id string) ([]string, error)
+
+	// These point to the store's settings, because gorilla's are set after New.
+	UserKey    *string
+	User       *func(map[K]any) string
+	AlwaysWait *bool // while it is true, no save goes on in the background
+}
+
+// Adapter is a Sliding that can decode its sessions, and so knows their users.
+type Adapter[K comparable] struct {
+	*Sliding
+	lib Library[K]
+}
+
+// NewAdapter is New for an Adapter.
+func NewAdapter[K comparable](cache node.Facade[typedcache.Cache[[]byte]], lib Library[K]) (*Adapter[K], error) {
+	a := &Adapter[K]{lib: lib}
+	s, err := New(cache, Config[[]byte]{UserOf: a.userOf})
+	if err != nil {
+		return nil, err
+	}
+	a.Sliding = &Sliding{Store: s, Format: Gob{}, equal: lib.Equal, alwaysWait: lib.AlwaysWait, queue: queue{cache: s.Cache}}
+	return a, nil
+}
+
+// Values decodes a session, or counts that it cannot.
+func (a *Adapter[K]) Values(session []byte) (map[K]any, error) {
+	values, err := a.lib.Decode(session)
+	if err != nil {
+		a.Cache.Core().CountUndecodable(err)
+		return nil, err
+	}
+	return values, nil
+}
+
+func (a *Adapter[K]) hasUsers() bool { return *a.lib.UserKey != "" || *a.lib.User != nil }
+
+func (a *Adapter[K]) userIn(values map[K]any) (string, error) {
+	if userIn := *a.lib.User; userIn != nil {
+		return userIn(values), nil
+	}
+	return UserName(Lookup(values, *a.lib.UserKey))
+}
+
+func (a *Adapter[K]) userOf(session []byte) (user string, ok bool) {
+	values, err := a.Values(session)
+	if err == nil {
+		user, err = a.userIn(values)
+	}
+	return user, err == nil
+}
+
+// Tag gives a save its user, if the store has users. If values is nil, Tag decodes the save's session.
+func (a *Adapter[K]) Tag(w *Save[[]byte], values map[K]any) (err error) {
+	if !a.hasUsers() {
+		return nil
+	}
+	if values == nil {
+		if values, err = a.Values(w.Value); err != nil {
+			return err
+		}
+	}
+	if w.User, err = a.userIn(values); err != nil {
+		return fmt.Errorf("%s: %w", a.lib.Package, err)
+	}
+	w.Tagged = true
+	return nil
+}
+
+// Session has the fields of each store's type of that name.
+type Session[K comparable] struct {
+	ID      string
+	Current bool
+	Expires time.Time
+	Values  map[K]any
+}
+
+// Sessions yields the sessions of a user, also those that it cannot decode. After an error it has yielded none.
+func (a *Adapter[K]) Sessions(ctx context.Context, user, current string, yield func(Session[K])) error {
+	return a.forUser("listing", func() error {
+		found, err := a.List(ctx, user)
+		if err != nil {
+			return err
+		}
+		keys, err := a.lib.KeysOf(ctx, current)
+		if err != nil {
+			return err
+		}
+		for _, l := range found {
+			if values, err := a.Values(l.Value); err != nil || a.hasUser(values, user) {
+				yield(Session[K]{ID(l.Token), slices.Contains(keys, l.Token), l.Expires, values})
+			}
+		}
+		return nil
+	})
+}
+
+func (a *Adapter[K]) hasUser(values map[K]any, user string) bool {
+	of, err := a.userIn(values)
+	return err == nil && of == user
+}
+
+// EndOtherSessions ends all sessions of a user but the current one, which may be "".
+func (a *Adapter[K]) EndOtherSessions(ctx context.Context, user, current string) error {
+	return a.forUser("ending", func() error {
+		ctx, cancel := Detach(ctx)
+		defer cancel()
+		keys, err := a.lib.KeysOf(ctx, current)
+		if err != nil {
+			return err
+		}
+		return a.EndOthers(ctx, user, keys...)
+	})
+}
+
+// EndSession ends the session with this Session.ID, if it is the user's.
+func (a *Adapter[K]) EndSession(ctx context.Context, user, id string) error {
+	return a.forUser("ending", func() error { return a.EndOne(ctx, user, id) })
+}
+
+// forUser makes a call that needs UserKey.
+func (a *Adapter[K]) forUser(doing string, call func() error) error {
+	if !a.hasUsers() {
+		return fmt.Errorf("%s: set %s.UserKey to list or end the sessions of a user", a.lib.Package, a.lib.Settings)
+	}
+	if err := call(); err != nil {
+		return fmt.Errorf("%s: %s a user's sessions: %w", a.lib.Package, doing, err)
+	}
+	return nil
+}
