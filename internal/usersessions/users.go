@@ -154,15 +154,33 @@ func (s *Store[V]) EndOthers(ctx context.Context, user string, spared ...string)
 	return s.end(ctx, user, list, others)
 }
 
-// end deletes sessions of a user. It goes on if the client does not wait, until the deadline of ctx.
-func (s *Store[V]) end(ctx context.Context, user string, list Lister, isEnded func(token string) bool) error {
+// deletesAtATime is how many deletions share one timeout.
+const deletesAtATime = 256
+
+// end deletes the listed sessions of a user for which isEnded returns true. If a member hangs, it repeats the listing for as
+// long as a write waits, so that the others can take over. If the listing fails, it still deletes what it has found.
+// It goes on if the client does not wait, until the deadline of ctx.
+func (s *Store[V]) end(ctx context.Context, user string, list func(ctx context.Context, tag string) iter.Seq2[string, error], isEnded func(token string) bool) error {
 	if user == "" {
 		return ErrNoUser
 	}
 	ctx, cancel := Detach(ctx)
 	defer cancel()
-	err := End(failure.WithRetries(ctx), s.byUser.Core(), list, s.tag(user), s.Cache.Core().WriteWait(), isEnded)
-	return s.Cache.Core().CountGivenUp(err)
+	ctx = failure.WithRetries(ctx)
+	c := s.byUser.Core()
+	retryUntil := time.Now().Add(c.WriteWait())
+	for {
+		tokens, listErr := collect(list(ctx, s.tag(user)))
+		tokens = slices.DeleteFunc(tokens, func(token string) bool { return !isEnded(token) })
+		for part := range slices.Chunk(tokens, deletesAtATime) {
+			if err := c.Delete(ctx, part...); err != nil {
+				return c.CountGivenUp(errors.Join(listErr, err))
+			}
+		}
+		if !errors.Is(listErr, context.DeadlineExceeded) || time.Until(retryUntil) <= 0 || ended(ctx) {
+			return c.CountGivenUp(listErr)
+		}
+	}
 }
 
 // refuseFills invalidates the tag of a user's fills. It first takes that tag from the sessions that stay.
@@ -188,14 +206,6 @@ func (s *Store[V]) refuseFills(ctx context.Context, user string, spared []string
 	return s.Cache.Core().InvalidateTags(ctx, fillTag(user))
 }
 
-// Cache is the part of a cache that End needs.
-type Cache interface {
-	Delete(ctx context.Context, keys ...string) error
-}
-
-// A Lister lists the keys with a tag.
-type Lister func(ctx context.Context, tag string) iter.Seq2[string, error]
-
 func collect(listing iter.Seq2[string, error]) (keys []string, err error) {
 	for key, err := range listing {
 		if err != nil {
@@ -204,27 +214,6 @@ func collect(listing iter.Seq2[string, error]) (keys []string, err error) {
 		keys = append(keys, key)
 	}
 	return keys, nil
-}
-
-// deletesAtATime is how many deletions share one timeout.
-const deletesAtATime = 256
-
-// End deletes the keys with a tag for which isEnded returns true. If a member hangs, End repeats the listing
-// for the time retryFor, so that the others can take over. If the listing fails, End still deletes what
-// it has found.
-func End(ctx context.Context, c Cache, list Lister, tag string, retryFor time.Duration, isEnded func(key string) bool) error {
-	for begin := time.Now(); ; {
-		keys, failure := collect(list(ctx, tag))
-		keys = slices.DeleteFunc(keys, func(key string) bool { return !isEnded(key) })
-		for part := range slices.Chunk(keys, deletesAtATime) {
-			if err := c.Delete(ctx, part...); err != nil {
-				return errors.Join(failure, err)
-			}
-		}
-		if !errors.Is(failure, context.DeadlineExceeded) || time.Since(begin) >= retryFor || ended(ctx) {
-			return failure
-		}
-	}
 }
 
 // ended reports whether a context has ended, or is about to notice that its deadline has passed.
