@@ -26,9 +26,9 @@ var errPrefixes = fmt.Errorf("the sessions have over %d values of StorageKeyPref
 
 func prefixOf(key string) string { return key[:max(strings.LastIndex(key, namespace), 0)] }
 
-// prefixes has those of stored sessions, and one too many at most. The zero value has none.
+// prefixes has those of stored sessions, and one too many at most.
 type prefixes struct {
-	known atomic.Pointer[[]string] // the slice is replaced, and never changed
+	known atomic.Pointer[[]string] // never nil; the slice is replaced, and never changed
 }
 
 // note notes the prefix of a key that has a session. Other keys may come from any cookie.
@@ -36,10 +36,7 @@ func (p *prefixes) note(key string) {
 	prefix := prefixOf(key)
 	for {
 		old := p.known.Load()
-		var list []string
-		if old != nil {
-			list = *old
-		}
+		list := *old
 		if len(list) > maxPrefixes || slices.Contains(list, prefix) {
 			return
 		}
@@ -88,19 +85,19 @@ func (s *Storage) keysOf(ctx context.Context, id string) ([]string, error) {
 	if id == "" {
 		return nil, nil
 	}
-	if s.prefixes.known.Load() == nil {
+	if len(*s.prefixes.known.Load()) == 0 {
 		if err := s.learnPrefixes(ctx, id); err != nil {
 			return nil, err
 		}
 	}
-	known := s.prefixes.known.Load()
-	if known == nil { // there are no sessions
+	known := *s.prefixes.known.Load()
+	if len(known) == 0 { // there are no sessions
 		return keysWith(id, ""), nil
 	}
-	if len(*known) > maxPrefixes {
+	if len(known) > maxPrefixes {
 		return nil, errPrefixes
 	}
-	return keysWith(id, *known...), nil
+	return keysWith(id, known...), nil
 }
 
 // learnPrefixes is for a storage that has served no session yet. It first looks for the session without a prefix,

@@ -40,7 +40,7 @@ func NewAdapter[K comparable](cache node.Facade[typedcache.Cache[[]byte]], lib L
 	if err != nil {
 		return nil, err
 	}
-	a.Sliding = &Sliding{Store: s, Format: Gob{}, equal: lib.Equal, alwaysWait: lib.AlwaysWait, queue: queue{cache: s.Cache}}
+	a.Sliding = &Sliding{Store: s, Format: Gob{}, equal: lib.Equal, alwaysWait: lib.AlwaysWait, queue: queue{cache: s.Cache, latest: make(map[string]*postponement)}}
 	return a, nil
 }
 

@@ -45,29 +45,26 @@ func (q *queue) add(p *postponement) bool {
 	if !q.cache.Core().Staying() {
 		return false
 	}
-	if old := q.latest[p.token]; old != nil {
+	old, bytes := q.latest[p.token], q.bytes+p.size()
+	if old != nil {
 		if p.from.Version.Basis().Entry < old.from.Version.Basis().Entry {
 			return true
 		}
-		if q.bytes+p.size()-old.size() > maxBytes {
-			return false
-		}
-		q.latest[p.token], q.bytes = p, q.bytes+p.size()-old.size()
-		return true
+		bytes -= old.size()
 	}
-	if q.bytes+p.size() > maxBytes {
+	if bytes > maxBytes {
 		return false
 	}
-	if q.senders < maxSenders {
-		if !q.cache.Core().Go(q.sendAll) { // ends when nothing waits; once the node has closed, each attempt is the last
-			return false
+	if old == nil {
+		if q.senders < maxSenders {
+			if !q.cache.Core().Go(q.sendAll) { // ends when nothing waits; once the node has closed, each attempt is the last
+				return false
+			}
+			q.senders++
 		}
-		q.senders++
+		q.waiting = append(q.waiting, p.token)
 	}
-	if q.latest == nil {
-		q.latest = make(map[string]*postponement)
-	}
-	q.latest[p.token], q.waiting, q.bytes = p, append(q.waiting, p.token), q.bytes+p.size()
+	q.latest[p.token], q.bytes = p, bytes
 	return true
 }
 
