@@ -163,7 +163,7 @@ func TestMissesAreBounded(t *testing.T) {
 	s := newSite(t, Options{})
 	ctx := s.load(newRequest(t.Context()), "ada")
 	for _, want := range []string{"ada", ""} {
-		for i := range maxMisses {
+		for i := range maxMisses - 1 {
 			s.store.misses.note(newRequest(t.Context()), fmt.Sprint(i))
 		}
 		if got := s.store.misses.tokenOf(ctx); got != want {
