@@ -1,8 +1,11 @@
 package session
 
 import (
+	"reflect"
 	"slices"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/values/heapsize"
 )
 
 // CachedSession is one session as the shop caches it.
@@ -158,4 +161,10 @@ func (from *origin) freeze(o object) {
 	if from.read != nil {
 		from.read = o
 	}
+}
+
+// weight returns about how many bytes of heap a frozen session takes. The private copy of each object is that object.
+func (s *CachedSession) weight() int64 {
+	bytes, _ := heapsize.Of(s, 0, func(part reflect.Type) bool { return part == reflect.TypeFor[object]() })
+	return bytes
 }
