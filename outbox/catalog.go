@@ -130,7 +130,7 @@ type inspection struct {
 	unsound  error // some writes may not be recorded
 	warnings []Warning
 	// unrecorded has the caches whose tables may change without a record.
-	unrecorded []string
+	unrecorded map[string]bool
 }
 
 func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, error) {
@@ -153,14 +153,14 @@ func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, erro
 	if err := p.read(ctx, "checking the triggers", &states, catalogSQL, jsonText(rules)); err != nil {
 		return inspection{}, err
 	}
-	var found inspection
+	found := inspection{unrecorded: make(map[string]bool)}
 	var notes []map[string]string
 	for n, state := range states {
 		rule := p.config.Rules[n]
 		found.timeline, found.uptime = state.Timeline+state.Started, state.Uptime
 		if err := state.checkTriggers(rule); err != nil {
 			found.missing = errors.Join(found.missing, err)
-			found.noteUnrecorded(rule)
+			found.unrecorded[rule.Cache] = true
 			continue
 		}
 		found.judge(rule, state)
@@ -178,19 +178,13 @@ func (p *postgres) inspect(ctx context.Context, isNeeded bool) (inspection, erro
 		notes = append(notes, note)
 	}
 	period := strconv.FormatInt(time.Now().Truncate(inspectEvery).Unix(), 10) // as a version, it lets all followers share one clear
-	for _, cache := range found.unrecorded {
+	for cache := range found.unrecorded {
 		notes = append(notes, map[string]string{"rule": "unrecorded/" + cache, "version": period, "clear": cache})
 	}
 	if len(notes) == 0 {
 		return found, nil
 	}
 	return found, p.write(ctx, "noting the tables' version", noteSQL, jsonText(notes))
-}
-
-func (i *inspection) noteUnrecorded(rule Rule) {
-	if !slices.Contains(i.unrecorded, rule.Cache) {
-		i.unrecorded = append(i.unrecorded, rule.Cache)
-	}
 }
 
 // checkTriggers accepts a new partition without any, as after a migration up to v0.13.0, and a new child table.
@@ -229,7 +223,7 @@ func (s ruleState) checkTriggers(rule Rule) error {
 // judge notes what is wrong with a rule whose triggers are there.
 func (i *inspection) judge(rule Rule, s ruleState) {
 	fail := func(table, why string) {
-		i.noteUnrecorded(rule)
+		i.unrecorded[rule.Cache] = true
 		if i.unsound == nil { // a thousand partitions may have the same fault
 			i.unsound = fmt.Errorf("outbox: the cache %q may miss changes of the table %s, because %s", rule.Cache, table, why)
 		}
@@ -254,7 +248,7 @@ func (i *inspection) judge(rule Rule, s ruleState) {
 		case strings.Contains(table.Modes+table.RowMode, "O"):
 			fail(table.Name, "its triggers do not fire for the replica role: run Config.SQL")
 		case table.IsForeign || table.Modes+table.RowMode == "":
-			i.noteUnrecorded(rule)
+			i.unrecorded[rule.Cache] = true
 			warn(table.Name, noTriggers)
 		}
 	}
