@@ -191,7 +191,7 @@ const (
 )
 
 func (q *quick) slice(v reflect.Value, s *shape) bool {
-	if s.hasStrings() && q.plainStrings(v) {
+	if s.elem.t == reflect.TypeFor[string]() && q.plainStrings(v) { // these are common, and often long
 		return true
 	}
 	n := 0
@@ -231,21 +231,13 @@ func (q *quick) plainStrings(v reflect.Value) bool {
 	text := string(q.Text[q.At:][start:end])
 	v.Grow(len(spans))
 	v.SetLen(len(spans))
-	list := stringsIn(v)
+	list := unsafe.Slice((*string)(v.UnsafePointer()), len(spans))
 	for i, s := range spans {
 		list[i] = text[s.from-start : s.to-start]
 	}
 	q.At = ahead.At
 	return true
 }
-
-// hasStrings reports whether a type is a slice of string. These are common, and often long.
-func (s *shape) hasStrings() bool {
-	return s.elem.t == reflect.TypeFor[string]() && s.t.Kind() == reflect.Slice
-}
-
-// stringsIn returns the elements of a slice whose shape hasStrings.
-func stringsIn(v reflect.Value) []string { return unsafe.Slice((*string)(v.UnsafePointer()), v.Len()) }
 
 func (q *quick) entries(v reflect.Value, s *shape) bool {
 	v.Set(reflect.MakeMap(s.t))

@@ -1,7 +1,6 @@
 package jsonvalue
 
 import (
-	"bytes"
 	"encoding/json"
 	"reflect"
 	"strconv"
@@ -16,14 +15,6 @@ func same(v reflect.Value) any {
 		return json.RawMessage("null")
 	}
 	return v.Interface()
-}
-
-// ifChanged returns a stand-in for a part that has to be written as text, and not as before.
-func ifChanged(before, text []byte) any {
-	if bytes.Equal(before, text) {
-		return nil
-	}
-	return json.RawMessage(text)
 }
 
 // rebuild returns a stand-in for a struct. standIns has those of its fields, or nil.
