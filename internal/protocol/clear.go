@@ -143,7 +143,7 @@ func (c *Clears) Handle(from Member, m *Message, now time.Duration, out *Out) {
 			answer.Wait = max(c.barred()-now, 0)
 		}
 		if c.table != nil && c.shared.Fenced {
-			answer.Digest = c.table.digestForClears()
+			answer.Digest = c.table.MembersDigest
 		}
 		out.send(from, answer)
 	case Cleared:
@@ -203,7 +203,7 @@ func (c *Clears) confirms(m *Message, x *clearing) bool {
 	if x.call != 0 && slices.ContainsFunc(x.mayRun, m.mayName) {
 		return false
 	}
-	return m.Generation == x.gen && (!c.shared.Fenced || c.table != nil && m.Digest == c.table.digestForClears())
+	return m.Generation == x.gen && (!c.shared.Fenced || c.table != nil && m.Digest == c.table.MembersDigest)
 }
 
 // mayName reports whether the sender of a Cleared may have a member that was given up. An answer without a list is from

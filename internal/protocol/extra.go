@@ -47,11 +47,3 @@ func (s *history) dropGaps(next *Table, out *Out) {
 	s.Forget(out)
 	s.leaveRemnant(dropped)
 }
-
-// digestForClears is the same with and without extra backups, which make no difference to a clear.
-func (t *Table) digestForClears() uint64 {
-	if t.ExtraAt != 0 {
-		return t.MembersDigest
-	}
-	return t.Digest
-}

@@ -48,7 +48,7 @@ func savedCases() []scenario {
 func (r *runner) startNextRun(w *world, x uint8) {
 	old := w.nodes[x].clone()
 	ownerless := *old.slot.table
-	ownerless.Digest, ownerless.Active = 0, nil
+	ownerless.Digest, ownerless.MembersDigest, ownerless.Active = 0, 0, nil
 	ownerless.Place = func(int) []Member { return nil }
 	old.slot.Switch(&ownerless, false, now, &Out{})
 	saved := old.slot.Save()
