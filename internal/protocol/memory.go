@@ -104,7 +104,7 @@ type Shared struct {
 	// Serving is called when this node starts or stops serving a slot, before anything else
 	// happens.
 	Serving func(slot int, active bool)
-	// Withholding is called before a backup stores a write that it holds back. Optional.
+	// Withholding is called before a backup stores a write that it holds back.
 	Withholding func(slot int)
 	// Used is told when a Get has found a value, which Memory.Peek does not count as a use. Optional.
 	Used func(ref cache.Ref)
@@ -114,7 +114,7 @@ type Shared struct {
 	Emptied func()
 	// Lacks is told how many entries of a slot that this node takes over have not fit, or have ended meanwhile. Optional.
 	Lacks func(entries uint32)
-	// Doubted is told how many values this node has dropped because they may be out of date. Optional.
+	// Doubted is told how many values this node has dropped because they may be out of date.
 	Doubted func(values int)
 	// MayServe reports whether this node knows that nobody else serves its slots. Optional.
 	MayServe func() bool

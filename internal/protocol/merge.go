@@ -73,7 +73,7 @@ func (s *taker) dropDoubted(now time.Duration) {
 	}
 	for _, x := range t.newestEntries { // these include the values that were not admitted
 		if !x.tombstone && slices.ContainsFunc(t.grants, func(g grant) bool { return t.doubts(&g, x.cache, &x) }) {
-			s.shared.countDoubted()
+			s.shared.Doubted(1)
 		}
 	}
 	t.newestEntries = nil
