@@ -139,7 +139,7 @@ func (j *job) recordDone(ctx context.Context, start time.Time) error {
 		if err == nil {
 			return nil
 		}
-		if !passing(err) || ctx.Err() != nil {
+		if !failure.IsTemporary(err) || ctx.Err() != nil {
 			return fmt.Errorf("it has run, but may run again, because that was not recorded: %w", node.Behind(j.c).Core().CountGivenUp(err))
 		}
 		tasks.Sleep(ctx, retryAfter)

@@ -120,7 +120,7 @@ func (q *queue) send(ctx context.Context, p *postponement) (again bool) {
 	if err == nil {
 		return false
 	}
-	if (errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrOverloaded)) && time.Until(p.from.Expires) > retryAfter {
+	if failure.IsTemporary(err) && time.Until(p.from.Expires) > retryAfter {
 		select {
 		case <-time.After(retryAfter):
 			return true
