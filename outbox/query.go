@@ -38,10 +38,10 @@ func (p *postgres) readWith(ctx context.Context, settings, what string, result a
 		}
 		return tx.Commit()
 	})
-	if err != nil {
-		return fmt.Errorf("outbox: %s: %w", what, err)
+	if err == nil && answer != nil {
+		err = json.Unmarshal(answer, result)
 	}
-	return decode(what, answer, result)
+	return wrap(what, err)
 }
 
 // readQuickly is read for a cheap query. It saves the transaction's three round trips, unless the database's default is serializable.
@@ -52,23 +52,13 @@ func (p *postgres) readQuickly(ctx context.Context, what string, result any, que
 	err := p.awaitDriver(ctx, func(ctx context.Context) error {
 		return p.db.QueryRowContext(ctx, guarded, args...).Scan(&answer)
 	})
-	if err != nil {
-		return fmt.Errorf("outbox: %s: %w", what, err)
+	if err != nil || answer == nil {
+		return wrap(what, err)
 	}
 	if string(answer) == `"serializable"` {
 		return p.read(ctx, what, result, query, args...)
 	}
-	return decode(what, answer, result)
-}
-
-func decode(what string, answer []byte, result any) error {
-	if answer == nil {
-		return nil
-	}
-	if err := json.Unmarshal(answer, result); err != nil {
-		return fmt.Errorf("outbox: %s: %w", what, err)
-	}
-	return nil
+	return wrap(what, json.Unmarshal(answer, result))
 }
 
 // write sends a whole transaction in one message, so that no lock waits for the follower.
@@ -83,10 +73,14 @@ func (p *postgres) write(ctx context.Context, what, statement string, args ...an
 		_, err := p.db.ExecContext(ctx, script)
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("outbox: %s: %w", what, err)
+	return wrap(what, err)
+}
+
+func wrap(what string, err error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("outbox: %s: %w", what, err)
 }
 
 // awaitDriver returns when ctx ends or after stepTimeout, even if the call does not. After a failover, lib/pq waits for the
