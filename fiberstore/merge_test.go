@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -44,7 +45,7 @@ func TestSecondReadUndoesNoLogout(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			v, _ := decode(data)
+			v, _ := usersessions.DecodeGob(data)
 			return v
 		}
 		save := func(ctx context.Context, key string, v values) {

@@ -3,10 +3,8 @@ package fiberstore
 import (
 	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
-	"reflect"
 	"time"
 
 	"github.com/peercache/peercache/internal/usersessions"
@@ -64,35 +62,12 @@ func (s *Storage) WaitEnd(ctx context.Context, id string) error {
 
 var errUndecodable = errors.New("fiberstore: gob cannot decode a session: was a type in it renamed, changed or not registered?")
 
-// decode returns the values of a session without a Codec. Those of Fiber v2 have strings as keys.
-func decode(b []byte) (map[any]any, bool) {
-	if values, ok := (usersessions.Gob{}).Split(b); ok {
-		return values, true
-	}
-	var named map[string]any
-	if gob.NewDecoder(bytes.NewReader(b)).Decode(&named) != nil {
-		return nil, false
-	}
-	values := make(map[any]any, len(named))
-	for name, value := range named {
-		values[name] = value
-	}
-	return values, true
-}
-
-// equal reports whether two sessions have the same values. Records with the same values have the same bytes.
-func equal(a, b []byte) bool {
-	valuesA, okA := decode(a)
-	valuesB, okB := decode(b)
-	return okA && okB && reflect.DeepEqual(valuesA, valuesB)
-}
-
 // values decodes a session of any format.
 func (s *Storage) values(b []byte) (map[any]any, error) {
 	if bytes.HasPrefix(b, []byte(recordTag)) {
 		return decodeRecord(b, s.o.Codec)
 	}
-	if values, ok := decode(b); ok {
+	if values, ok := usersessions.DecodeGob(b); ok {
 		return values, nil
 	}
 	return nil, errUndecodable

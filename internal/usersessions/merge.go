@@ -179,3 +179,26 @@ func (Gob) Join(values map[any]any, _ []byte) ([]byte, bool) {
 	err := gob.NewEncoder(&b).Encode(values)
 	return b.Bytes(), err == nil
 }
+
+// DecodeGob is Gob.Split, but it also reads the sessions of Fiber v2, which have strings as keys.
+func DecodeGob(b []byte) (map[any]any, bool) {
+	if values, ok := (Gob{}).Split(b); ok {
+		return values, true
+	}
+	var named map[string]any
+	if gob.NewDecoder(bytes.NewReader(b)).Decode(&named) != nil {
+		return nil, false
+	}
+	values := make(map[any]any, len(named))
+	for name, value := range named {
+		values[name] = value
+	}
+	return values, true
+}
+
+// EqualGob reports whether DecodeGob finds the same values in two sessions.
+func EqualGob(a, b []byte) bool {
+	valuesA, okA := DecodeGob(a)
+	valuesB, okB := DecodeGob(b)
+	return okA && okB && reflect.DeepEqual(valuesA, valuesB)
+}
