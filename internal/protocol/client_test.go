@@ -368,7 +368,6 @@ func (r *runner) endLoad(w *world, x uint8) {
 func (r *runner) serveLoaded(w *world, y, x uint8, turn uint32, v uint8) {
 	r.local(w, y, loaded, turn<<8|uint32(x)<<4|uint32(v), func(n *node) {
 		res := Loaded{From: member(x), Ref: ref, Turn: uint64(turn), Err: errLoad, Deadline: never}
-		res.Missing = v == 0 && r.sc.calls.callsEnd
 		if v == noRow {
 			res.Missing, res.Recall, res.Err = true, later, nil
 		} else if v != 0 {

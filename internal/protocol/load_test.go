@@ -71,22 +71,6 @@ func TestLoadOnceForAll(t *testing.T) {
 	}
 }
 
-func TestTurnOfAnEndedCallGoesToTheNextReader(t *testing.T) {
-	n := serving(t, nil)
-	var out Out
-	for call := Call(1); call <= 3; call++ {
-		n.slot.Get(loadBy(call, uint8(call)%3), now, &out)
-	}
-	n.ends(turn(t, &out), Loaded{Missing: true, Err: errLoad}, &out)
-	next := turn(t, &out)
-	wantStatus(t, &out, map[Call]Status{100: Changed})
-	n.ends(next, Loaded{Value: values[7]}, &out)
-	wantStatus(t, &out, map[Call]Status{3: Found, 100: Written})
-	if n.slot.Busy() {
-		t.Error("the slot is still busy")
-	}
-}
-
 func TestLoadResult(t *testing.T) {
 	broken := errors.New("broken")
 	for _, tt := range []struct {

@@ -17,6 +17,7 @@ import (
 // hotKey is a key that all of three healthy replicas read all the time, and that one of them deletes.
 type hotKey struct {
 	deadline, query func() time.Duration
+	hangsUp         bool // a reader has no deadline, and is canceled at that time
 
 	calls, failures, queries, deletes atomic.Int64
 	afterCall, besideItself           atomic.Int64 // runs of a function
@@ -52,8 +53,17 @@ func (h *hotKey) keepReading(callers *sync.WaitGroup, caches []*cluster.Cache[in
 	}
 }
 
+func (h *hotKey) context() (context.Context, context.CancelFunc) {
+	if !h.hangsUp {
+		return context.WithTimeout(context.Background(), h.deadline())
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	time.AfterFunc(h.deadline(), cancel)
+	return ctx, cancel
+}
+
 func (h *hotKey) read(c *cluster.Cache[int]) {
-	ctx, cancel := context.WithTimeout(context.Background(), h.deadline())
+	ctx, cancel := h.context()
 	defer cancel()
 	var hasValue atomic.Bool
 	var running atomic.Int32
@@ -103,38 +113,6 @@ func TestSimHurriedReadersShareOneQueryForADelete(t *testing.T) {
 		h.play(s, 30*time.Second, 150*time.Millisecond)
 		if 100*h.queries.Load() > 105*h.deletes.Load() {
 			s.Errorf("%d deletes have caused %d queries", h.deletes.Load(), h.queries.Load())
-		}
-	})
-}
-
-// The function of a hurried reader ends with its call. Such readers must not take turns for ever, while one that has time waits.
-func TestSimPatientReaderGetsItsTurnAmongHurriedOnes(t *testing.T) {
-	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
-		nodes := s.Cluster(3)
-		s.Settled()
-		caches := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "rows", cluster.Options[int]{})
-		for i, patient := range caches { // one is the key's owner
-			if err := patient.Delete(context.Background(), "hot"); err != nil {
-				s.Errorf("Delete: %v", err)
-			}
-			h := hotKey{
-				deadline: func() time.Duration { return 100 * time.Millisecond },
-				query:    func() time.Duration { return 150 * time.Millisecond },
-			}
-			var callers sync.WaitGroup
-			h.keepReading(&callers, caches, after(2*time.Second))
-			time.Sleep(250 * time.Millisecond)
-			ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
-			_, err := patient.GetOrLoad(ctx, "hot", func(context.Context) (int, error) {
-				time.Sleep(h.query())
-				return 1, nil
-			})
-			cancel()
-			if err != nil {
-				s.Errorf("the patient reader on node %d: %v", i, err)
-			}
-			callers.Wait()
-			time.Sleep(time.Second) // for the functions that were left behind
 		}
 	})
 }

@@ -14,23 +14,21 @@ import (
 type Shared struct {
 	flight, next singleflight.Group
 
-	mu      sync.Mutex        // guards leaders, and who joins next
-	leaders map[string]leader // of the runs that wait
+	mu     sync.Mutex        // guards newest, and who joins next
+	newest map[string]sharer // of each run that waits
 }
 
-// leader is the caller whose function a run uses.
-type leader struct {
-	deadline time.Time // zero: none
-	f        func() (any, error)
+// sharer is a caller of Share.
+type sharer struct {
+	begun time.Duration
+	f     func() (any, error)
 }
 
-// Share returns the result of a run. That uses the function of the caller with the most time, because a loader may end
-// with its call. f may begin and go on after ctx has ended.
-func Share[T any](ctx context.Context, s *Shared, key string, f func() (T, error)) (T, error) {
-	deadline, _ := ctx.Deadline()
-	result := s.join(key, leader{deadline, func() (any, error) { return f() }})
+// Share returns the result of a run. That uses the function of the call that has begun last, by any one clock, because a
+// loader may end with its call. f may begin and go on after ctx has ended.
+func Share[T any](ctx context.Context, s *Shared, key string, begun time.Duration, f func() (T, error)) (T, error) {
 	select {
-	case r := <-result:
+	case r := <-s.join(key, sharer{begun, func() (any, error) { return f() }}):
 		v, _ := r.Val.(T)
 		return v, r.Err
 	case <-ctx.Done():
@@ -40,15 +38,14 @@ func Share[T any](ctx context.Context, s *Shared, key string, f func() (T, error
 }
 
 // join adds a caller to the next run.
-func (s *Shared) join(key string, l leader) <-chan singleflight.Result {
+func (s *Shared) join(key string, c sharer) <-chan singleflight.Result {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.leaders == nil {
-		s.leaders = make(map[string]leader)
+	if s.newest == nil {
+		s.newest = make(map[string]sharer)
 	}
-	old, hasLeader := s.leaders[key]
-	if !hasLeader || l.deadline.IsZero() || !old.deadline.IsZero() && l.deadline.After(old.deadline) {
-		s.leaders[key] = l
+	if other, ok := s.newest[key]; !ok || c.begun >= other.begun {
+		s.newest[key] = c
 	}
 	return s.next.DoChan(key, func() (v any, err error) {
 		for began := false; !began; { // waits for the end of the run in flight
@@ -61,12 +58,12 @@ func (s *Shared) join(key string, l leader) <-chan singleflight.Result {
 	})
 }
 
-// begin returns the leader of the next run. Callers that arrive from now on share another run.
-func (s *Shared) begin(key string) leader {
+// begin returns the newest caller of the next run. Those that arrive from now on share another run.
+func (s *Shared) begin(key string) sharer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := s.leaders[key]
-	delete(s.leaders, key)
+	c := s.newest[key]
+	delete(s.newest, key)
 	s.next.Forget(key)
-	return l
+	return c
 }

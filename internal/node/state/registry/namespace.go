@@ -25,17 +25,18 @@ type Namespace struct {
 	gen    atomic.Pointer[protocol.Generation]
 
 	// The rest is about the calls of this node's application.
-	Counts    Counts
-	Waiting   *Waiting
-	Lasting   Waiting      // writes that may wait for a failover, which would leave no room for reads while a member hangs
-	LongReads Waiting      // reads that wait as long, which would leave no room for those writes
-	Turns     tasks.Shared // requests for the turn to load a key
-	Alone     tasks.Shared // loaders without a turn
-	Abandoned atomic.Int64 // how many loaders still run after their deadline
-	Hung      atomic.Int64 // how often this node has heard that a loader was abandoned
-	LoadTime  LoadTime
-	Updates   tasks.Queues // calls of Update that wait for others
-	Streaks   Streaks      // which keys need a permit for an Update
+	Counts      Counts
+	Waiting     *Waiting
+	Lasting     Waiting      // writes that may wait for a failover, which would leave no room for reads while a member hangs
+	LongReads   Waiting      // reads that wait as long, which would leave no room for those writes
+	Turns       tasks.Shared // requests for the turn to load a key
+	Alone       tasks.Shared // loaders without a turn
+	Abandoned   atomic.Int64 // how many loaders still run after their deadline
+	Hung        atomic.Int64 // how often this node has heard that a loader was abandoned
+	GaveUpAfter atomic.Int64 // how long the last reader had waited for a load when its context ended
+	LoadTime    LoadTime
+	Updates     tasks.Queues // calls of Update that wait for others
+	Streaks     Streaks      // which keys need a permit for an Update
 
 	Permits tasks.Permits // for the Updates of all nodes, of keys that this node owns
 }
