@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/base/words"
-	"github.com/peercache/peercache/internal/node/base/tasks"
 )
 
 // endpoint returns an error, or what it answers as JSON. With nil it has answered itself.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/base/words"
-	"github.com/peercache/peercache/internal/node/base/tasks"
 )
 
 // Each node sends its report to every member when the report changes. When two members meet, they also swap the reports

@@ -11,8 +11,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/base/backoff"
 	"github.com/peercache/peercache/internal/base/requestctx"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 )

@@ -3,7 +3,7 @@ package redisfront
 import (
 	"context"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/redis/layout"
 )
 

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/membership/lifecycle"
 	"github.com/peercache/peercache/internal/node/membership/members"
 	"github.com/peercache/peercache/internal/node/membership/reach"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/base/hlc"
 	"github.com/peercache/peercache/internal/node/base/latency"
-	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/base/wake"
 	"github.com/peercache/peercache/internal/node/formats/ends"
 	"github.com/peercache/peercache/internal/node/membership/client"

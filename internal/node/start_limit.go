@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 const (

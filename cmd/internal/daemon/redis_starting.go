@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // Redis clients wait in the system's queue while the node starts, which usually takes a moment. If it

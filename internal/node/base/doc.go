@@ -1,2 +1,2 @@
-// Package base has small tools that know nothing of caches: goroutines, wake-ups, the clock of versions, and histograms.
+// Package base has small tools that know nothing of caches: wake-ups, the clock of versions, and histograms.
 package base

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // RestartPause returns how long Kubernetes waits before it starts a container that has failed so many times. The first

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // filterBits sizes the filter. With 10,000 topics, one Wake in 14 of other topics takes the lock.

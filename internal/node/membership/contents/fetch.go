@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/membership/peers"
 	"github.com/peercache/peercache/internal/protocol"

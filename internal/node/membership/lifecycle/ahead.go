@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/ring"
 	"github.com/peercache/peercache/internal/node/membership/members"
 	"github.com/peercache/peercache/internal/node/membership/peers"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/membership/restart"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/node/state/datadir"

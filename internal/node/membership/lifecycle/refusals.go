@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/gossip"
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // A node with another secret or cluster name refuses this one, and neither knows which of them is wrong. No node starts

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 )
 

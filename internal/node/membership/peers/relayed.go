@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/base/backoff"
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/wire"
 )
 

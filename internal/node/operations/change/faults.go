@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/base/requestctx"
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 )

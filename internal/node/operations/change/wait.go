@@ -11,7 +11,7 @@ import (
 
 	"github.com/peercache/peercache/internal/base/backoff"
 	"github.com/peercache/peercache/internal/base/requestctx"
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/operations/loading"
 	"github.com/peercache/peercache/internal/node/operations/waiting"
 	"github.com/peercache/peercache/internal/node/requests/failure"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/internal/protocol"

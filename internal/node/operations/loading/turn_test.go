@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 )

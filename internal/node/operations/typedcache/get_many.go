@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/calls"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/node/state/registry"

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/base/hlc"
-	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/base/wake"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/formats/ring"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/base/requestctx"
-	"github.com/peercache/peercache/internal/node/base/tasks"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/failure"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/base/requestctx"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/base/hlc"
-	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/membership/client"
 	"github.com/peercache/peercache/internal/node/membership/members"

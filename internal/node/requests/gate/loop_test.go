@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/base/hlc"
-	"github.com/peercache/peercache/internal/node/base/tasks"
 	"github.com/peercache/peercache/internal/node/membership/members"
 	"github.com/peercache/peercache/internal/node/requests/retry"
 	"github.com/peercache/peercache/internal/protocol"
