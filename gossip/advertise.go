@@ -47,7 +47,7 @@ func (g *Gossip) reconsider(reachedAt netip.Addr) {
 	}
 	g.choosing.Lock()
 	defer g.choosing.Unlock()
-	if g.final.Load() || g.members.hadAny() || g.ctx.Err() != nil {
+	if g.final.Load() || g.members.hadAny() || g.life.Context().Err() != nil {
 		return
 	}
 	var hints []netip.Addr
@@ -70,7 +70,7 @@ func (g *Gossip) advertise(host netip.Addr) {
 	g.turn.Lock()
 	defer g.turn.Unlock()
 	old, err := netip.ParseAddrPort(g.Addr())
-	if err != nil || !host.IsValid() || host == old.Addr() || g.left || g.ctx.Err() != nil {
+	if err != nil || !host.IsValid() || host == old.Addr() || g.left || g.life.Context().Err() != nil {
 		return
 	}
 	if err := g.newList(netip.AddrPortFrom(host, old.Port())); err != nil {
@@ -92,7 +92,7 @@ func (g *Gossip) beforeJoin(local net.Addr) {
 	})
 	select {
 	case <-done:
-	case <-g.ctx.Done():
+	case <-g.life.Context().Done():
 	}
 }
 

@@ -59,7 +59,7 @@ func newBroadcasts() *broadcasts {
 // many wait, the oldest are dropped. A larger message goes directly to each known member. If too
 // many are in flight, the error is ErrOverloaded. Over MaxBroadcast it is ErrTooLarge.
 func (g *Gossip) Broadcast(msg []byte) error {
-	if g.ctx.Err() != nil {
+	if g.life.Context().Err() != nil {
 		return ErrClosed
 	}
 	if len(msg) > MaxBroadcast {
@@ -139,9 +139,9 @@ func (d *delegate) GetBroadcasts(overhead, limit int) (list [][]byte) {
 }
 
 func (g *Gossip) deliverMessages() {
-	for g.ctx.Err() == nil {
+	for g.life.Context().Err() == nil {
 		select {
-		case <-g.ctx.Done():
+		case <-g.life.Context().Done():
 		case msg := <-g.casts.inbox:
 			g.casts.inboxBytes.Release(int64(len(msg)))
 			g.cfg.OnMessage(msg)

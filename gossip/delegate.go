@@ -16,19 +16,19 @@ func (d *delegate) NodeMeta(int) []byte { return d.meta }
 
 // LocalState returns this node's state for another member.
 func (d *delegate) LocalState(join bool) []byte {
-	if d.cfg.LocalState == nil || !d.use() {
+	if d.cfg.LocalState == nil || !d.life.Enter() {
 		return nil
 	}
-	defer d.uses.Done()
+	defer d.life.Exit()
 	return d.cfg.LocalState(join)
 }
 
 // MergeRemoteState takes another member's state.
 func (d *delegate) MergeRemoteState(b []byte, join bool) {
-	if d.cfg.MergeState == nil || len(b) == 0 || !d.use() {
+	if d.cfg.MergeState == nil || len(b) == 0 || !d.life.Enter() {
 		return
 	}
-	defer d.uses.Done()
+	defer d.life.Exit()
 	d.cfg.MergeState(b, join)
 }
 

@@ -211,13 +211,13 @@ func (g *Gossip) Members() []Member {
 
 // deliverEvents calls OnEvent until the node is closed.
 func (g *Gossip) deliverEvents() {
-	for g.ctx.Err() == nil {
+	for g.life.Context().Err() == nil {
 		if e, ok := g.members.next(); ok {
 			g.cfg.OnEvent(e)
 			continue
 		}
 		select {
-		case <-g.ctx.Done():
+		case <-g.life.Context().Done():
 		case <-g.members.wake:
 		}
 	}

@@ -30,13 +30,13 @@ func (g *Gossip) repeatObjections(objected objections) {
 	for {
 		select {
 		case <-objected:
-		case <-g.ctx.Done():
+		case <-g.life.Context().Done():
 			return
 		}
 		select {
 		case <-time.After(objectAgainAfter):
 			g.objectAgain()
-		case <-g.ctx.Done():
+		case <-g.life.Context().Done():
 			return
 		}
 	}
@@ -45,7 +45,7 @@ func (g *Gossip) repeatObjections(objected objections) {
 func (g *Gossip) objectAgain() {
 	g.turn.Lock()
 	defer g.turn.Unlock()
-	if g.ctx.Err() != nil || g.left {
+	if g.life.Context().Err() != nil || g.left {
 		return
 	}
 	if list := listOf(g); list.NumMembers() <= smallCluster {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 func TestKeys(t *testing.T) {
@@ -172,7 +174,7 @@ func TestForeignMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Transport = newTransport(newLife(), below, identityWith(t), func(err error) { t.Error(err) })
+	c.Transport = newTransport(tasks.New(), below, identityWith(t), func(err error) { t.Error(err) })
 	list, err := memberlist.Create(c)
 	if err != nil {
 		t.Fatal(err)

@@ -109,7 +109,7 @@ func (s *stream) Close() error {
 		t.bytes -= s.held
 		t.strangers.Leave(s.place)
 		t.members.Leave(s.place)
-		t.uses.Done()
+		t.life.Exit()
 	})
 	return s.Conn.Close()
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/crowd"
 )
 
@@ -34,7 +35,7 @@ type transport struct {
 	reached              atomic.Bool       // see Gossip.Reached
 	pings                [64]atomic.Uint32 // the numbers of the last pings, see endProbes
 
-	*life    // each stream is a use, also while it is dialed
+	life     *tasks.Group // each stream has entered it, also while it is dialed
 	packets  chan *memberlist.Packet
 	receiver atomic.Pointer[receiver]
 	quit     context.CancelFunc // ends pump
@@ -52,7 +53,7 @@ type receiver struct {
 	beforeJoin func(local net.Addr) // may replace the receiver
 }
 
-func newTransport(l *life, network memberlist.Transport, id identity, warn func(error)) *transport {
+func newTransport(l *tasks.Group, network memberlist.Transport, id identity, warn func(error)) *transport {
 	t := &transport{
 		Transport: network, warn: warn, life: l,
 		packets: make(chan *memberlist.Packet),
@@ -68,7 +69,7 @@ func newTransport(l *life, network memberlist.Transport, id identity, warn func(
 // setIdentity replaces the identity and ends all streams, since the other end of one may know
 // only a key that was removed. Members open new ones.
 func (t *transport) setIdentity(id identity) {
-	id.ctx, id.end = context.WithCancel(t.ctx)
+	id.ctx, id.end = context.WithCancel(t.life.Context())
 	if old := t.id.Swap(&id); old != nil {
 		old.end()
 	}
@@ -77,7 +78,7 @@ func (t *transport) setIdentity(id identity) {
 // WriteTo sends a packet once under each key.
 func (t *transport) WriteTo(b []byte, addr string) (at time.Time, err error) {
 	t.notePing(b)
-	if t.ctx.Err() != nil {
+	if t.life.Context().Err() != nil {
 		return time.Time{}, net.ErrClosed
 	}
 	for _, p := range t.id.Load().seal(b) {
@@ -104,7 +105,7 @@ func (t *transport) pump(ctx context.Context) {
 		case p := <-t.Transport.PacketCh():
 			t.takePacket(p)
 		case c := <-t.Transport.StreamCh():
-			if !t.use() {
+			if !t.life.Enter() {
 				_ = c.Close()
 				continue
 			}
@@ -129,7 +130,7 @@ func (t *transport) takePacket(p *memberlist.Packet) {
 		t.reached.Store(true)
 		select {
 		case t.packets <- p:
-		case <-t.ctx.Done():
+		case <-t.life.Context().Done():
 		}
 	case !errors.Is(err, errSealed): // the greeting on a stream explains that one
 		t.warn(fmt.Errorf("dropped %w from=%v", err, p.From))
@@ -154,7 +155,7 @@ func (t *transport) serve(s *stream) {
 		case t.receiver.Load().streams <- s:
 			return
 		case <-time.After(greetFor): // that memberlist has been replaced
-		case <-t.ctx.Done():
+		case <-t.life.Context().Done():
 		}
 	}
 	defer s.Close()
@@ -174,13 +175,13 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 // dial opens a stream, if accept returns nil for the other side's introduction. ask gets the error.
 func (t *transport) dial(addr string, timeout time.Duration, accept func(introduction) error) (_ net.Conn, err error) {
 	defer func() { t.asks.CompareAndSwap(addr, nil, err) }()
-	if !t.use() {
+	if !t.life.Enter() {
 		return nil, net.ErrClosed
 	}
 	until := time.Now().Add(timeout)
 	c, err := t.Transport.DialTimeout(addr, min(timeout, dialFor))
 	if err != nil {
-		t.uses.Done()
+		t.life.Exit()
 		return nil, &dialError{err}
 	}
 	s := t.newStream(c)
@@ -196,7 +197,7 @@ func (t *transport) dial(addr string, timeout time.Duration, accept func(introdu
 	return s, nil
 }
 
-// newStream wraps a connection. The caller must have called t.use.
+// newStream wraps a connection. The caller must have entered t.life.
 func (t *transport) newStream(c net.Conn) *stream {
 	id := t.id.Load()
 	return &stream{Conn: c, t: t, id: id, release: context.AfterFunc(id.ctx, func() { _ = c.Close() })}
@@ -232,7 +233,7 @@ func (t *transport) endProbes() {
 
 // Shutdown ends the life, and closes the network and all streams. It may be called several times.
 func (t *transport) Shutdown() error {
-	t.end()
+	t.life.Stop()
 	err := t.Transport.Shutdown()
 	t.quit()
 	t.running.Wait()

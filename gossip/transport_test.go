@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // pipes returns a transport whose streams come from the test.
@@ -23,7 +25,7 @@ func pipes(t *testing.T, id identity) (*transport, *host, func() []error) {
 	h := newNetwork(t).host(0)
 	var mu sync.Mutex
 	var warnings []error
-	tr := newTransport(newLife(), h, id, func(err error) {
+	tr := newTransport(tasks.New(), h, id, func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		warnings = append(warnings, err)
@@ -95,7 +97,7 @@ func TestShutdownWaitsForStreams(t *testing.T) {
 		if _, err := tr.DialTimeout("10.0.0.9:1", time.Second); err == nil {
 			t.Error("a dial to a missing host succeeded")
 		}
-		o := newTransport(newLife(), other, identityWith(t), func(error) {})
+		o := newTransport(tasks.New(), other, identityWith(t), func(error) {})
 		defer o.Shutdown()
 		c, err := tr.DialTimeout(other.addr.String(), time.Second)
 		if err != nil {
@@ -107,7 +109,7 @@ func TestShutdownWaitsForStreams(t *testing.T) {
 		}
 		ended := make(chan struct{})
 		go func() { // ends with the stream
-			tr.uses.Wait()
+			tr.life.Wait()
 			close(ended)
 		}()
 		synctest.Wait()
@@ -222,7 +224,7 @@ func TestPacketsOfStrangersCostLittle(t *testing.T) {
 		t.Fatal(err)
 	}
 	var dropped atomic.Int64
-	tr := newTransport(newLife(), below, identityWith(t), func(error) { dropped.Add(1) })
+	tr := newTransport(tasks.New(), below, identityWith(t), func(error) { dropped.Add(1) })
 	defer tr.Shutdown()
 	c, err := net.Dial("udp", below.udp.LocalAddr().String())
 	if err != nil {

@@ -55,14 +55,29 @@ func (g *Group) Context() context.Context { return g.ctx }
 // Go runs f in a goroutine. f must end soon after its context. After Stop, Go does nothing and
 // returns false.
 func (g *Group) Go(f func(context.Context)) bool {
+	if !g.Enter() {
+		return false
+	}
+	go func() { // ends with f
+		defer g.Exit()
+		f(g.ctx)
+	}()
+	return true
+}
+
+// Enter makes Wait wait for a call of Exit. After Stop, it does nothing and returns false.
+func (g *Group) Enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.ctx.Err() != nil {
 		return false
 	}
-	g.running.Go(func() { f(g.ctx) })
+	g.running.Add(1)
 	return true
 }
+
+// Exit ends what Enter has begun.
+func (g *Group) Exit() { g.running.Done() }
 
 // Single is like Go, but also returns false while a goroutine with the same key runs.
 func (g *Group) Single(key any, f func(context.Context)) bool {
