@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -57,11 +57,7 @@ func (d *dashboard) watch(ctx context.Context, key string) {
 	var r register
 	for !r.full() && ctx.Err() == nil {
 		r.end(d.write(ctx, key, r.begin()))
-		var all sync.WaitGroup
-		for _, reader := range d.readers() {
-			all.Go(func() { d.read(ctx, &r, reader, key) }) // ends after probeFor
-		}
-		all.Wait()
+		tasks.Each(slices.Values(d.readers()), func(reader string) { d.read(ctx, &r, reader, key) }) // ends after probeFor
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // delegate is a Gossip with the methods that memberlist calls. It calls those for events with
@@ -46,7 +48,7 @@ func (d *delegate) NotifyLeave(n *memberlist.Node) {
 	}
 	d.happened(kind, n)
 	if kind == Failed || len((*Gossip)(d).Members()) == 0 {
-		signal(d.missing)
+		tasks.Signal(d.missing)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // Kind says what happened to a member.
@@ -93,7 +95,7 @@ func (ms *members) happened(kind Kind, m Member) {
 		kind = Updated // it was gone for a moment
 	}
 	ms.news[m.ID] = Event{kind, m}
-	signal(ms.wake)
+	tasks.Signal(ms.wake)
 }
 
 // noteLost is called with mu held.
@@ -220,13 +222,5 @@ func (g *Gossip) deliverEvents() {
 		case <-g.life.Context().Done():
 		case <-g.members.wake:
 		}
-	}
-}
-
-// signal wakes the goroutine that waits for c, now or when it looks next.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -3,6 +3,8 @@ package gossip
 import (
 	"strings"
 	"time"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // A suspect objects by gossip, and a member that misses the objection declares it dead. Each node passes news on
@@ -21,7 +23,7 @@ type objections chan struct{}
 // read takes a line of memberlist's log, which is its only report of an objection.
 func (o objections) read(line string) {
 	if strings.HasPrefix(line, "gossip: Refuting a suspect message") {
-		signal(o)
+		tasks.Signal(o)
 	}
 }
 

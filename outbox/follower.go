@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/base/requestctx"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -239,10 +240,7 @@ func (f *Follower) awaitRound(ctx context.Context) (*outcome, error) {
 		}
 		round := f.next
 		f.mu.Unlock()
-		select {
-		case f.wake <- struct{}{}:
-		default:
-		}
+		tasks.Signal(f.wake)
 		select {
 		case <-round.done:
 			if round.err == nil {
