@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 )
 
@@ -69,6 +70,6 @@ func (b *bid) withdraw() {
 func (b *bid) yield(ctx context.Context, heir *bid, ownerBegun time.Time) {
 	b.hasOutwaited = b.hasOutwaited || b.begun.Before(ownerBegun)
 	if heir.movedOn != b.movedOn {
-		awaitDone(ctx, heir.movedOn)
+		tasks.Await(ctx, heir.movedOn, nil)
 	}
 }

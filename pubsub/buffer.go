@@ -86,7 +86,7 @@ func (q *buffer) gap(err error) (added bool) {
 }
 
 func (q *buffer) take() (m Message, ok bool, err error) {
-	if isClosed(q.canceled) {
+	if tasks.IsClosed(q.canceled) {
 		return Message{}, true, errEnded
 	}
 	q.mu.Lock()

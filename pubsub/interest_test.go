@@ -1,6 +1,10 @@
 package pubsub
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/peercache/peercache/internal/base/tasks"
+)
 
 // Each Subscribe is acknowledged, so a look at all waiting callers for each acknowledgement would take quadratic time.
 func TestProgressStopsAtTheFirstCallerThatWaits(t *testing.T) {
@@ -12,7 +16,7 @@ func TestProgressStopsAtTheFirstCallerThatWaits(t *testing.T) {
 	close(all[1].done)                                   // its caller has given up
 	b.barriers = []*barrier{all[0], all[1], all[2], nil} // a look at the last one panics
 	b.progress()
-	if !isClosed(all[0].done) || isClosed(all[2].done) || len(b.barriers) != 2 {
+	if !tasks.IsClosed(all[0].done) || tasks.IsClosed(all[2].done) || len(b.barriers) != 2 {
 		t.Errorf("%d barriers are left", len(b.barriers))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 const (
@@ -39,14 +41,7 @@ type request struct {
 	saved bool
 }
 
-func (q request) ended() bool {
-	select {
-	case <-q.done:
-		return true
-	default:
-		return false
-	}
-}
+func (q request) ended() bool { return tasks.IsClosed(q.done) }
 
 // reads remembers what the running requests have found. So a save can tell a change that its own request
 // has made from a change that another one has stored meanwhile. The zero value is ready for use.

@@ -141,6 +141,27 @@ func Signal(c chan<- struct{}) {
 	}
 }
 
+// IsClosed reports whether c is closed. If c has a signal instead, it takes that and returns true.
+func IsClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Await waits for done, for the end of ctx, or for stop, which may be nil. It reports whether done has come by then.
+func Await(ctx context.Context, done, stop <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+	case <-stop:
+	}
+	return IsClosed(done)
+}
+
 // KeysAtATime is how many keys of one call are worked on at the same time, where each needs a
 // request or a function of the application.
 const KeysAtATime = 64

@@ -79,10 +79,8 @@ func (c *Runner) SpawnOneOf(running chan struct{}, abandoned *atomic.Int64, watc
 		defer r.finish()
 		watch(ctx, r)
 		r.Overdue.Stop()
-		select {
-		case <-r.Returned:
+		if tasks.IsClosed(r.Returned) {
 			return
-		default:
 		}
 		if abandoned.Add(1) > MaxAbandoned {
 			abandoned.Add(-1)
