@@ -23,11 +23,9 @@ func (m *Members) Until(ctx context.Context, f func() bool) {
 
 // Pause waits until something about the members or the slots has changed, for d at most. Among many nodes it may wait longer.
 func (m *Members) Pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(max(d, min(m.View().scaled(d), LongestPollPause)))
-	defer t.Stop()
 	select {
 	case <-m.changed:
-	case <-t.C:
+	case <-time.After(max(d, min(m.View().scaled(d), LongestPollPause))):
 	case <-ctx.Done():
 	}
 }

@@ -101,11 +101,9 @@ func (g *Gate) Interrupted(ctx context.Context) error {
 
 // Await waits until another table replaces v, at most for that time.
 func (g *Gate) Await(ctx context.Context, v *members.View, atMost time.Duration) {
-	t := time.NewTimer(max(atMost, 0))
-	defer t.Stop()
 	select {
 	case <-v.Replaced:
-	case <-t.C:
+	case <-time.After(max(atMost, 0)):
 	case <-ctx.Done():
 	case <-g.cfg.Tasks.Context().Done():
 	}
