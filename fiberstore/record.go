@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/usersessions"
 )
 
@@ -37,59 +38,29 @@ type record struct {
 	values map[string]string
 }
 
-// recordReader cuts parts off a record. After it has failed, all parts are empty.
-type recordReader struct {
-	rest   []byte
-	failed bool
-}
-
-func (r *recordReader) number() uint64 {
-	number, size := binary.Uvarint(r.rest)
-	if size <= 0 {
-		*r = recordReader{failed: true}
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return number
-}
-
-func (r *recordReader) text() string {
-	length := r.number()
-	if length > uint64(len(r.rest)) {
-		*r = recordReader{failed: true}
-		return ""
-	}
-	text := r.rest[:length]
-	r.rest = r.rest[length:]
-	return string(text)
-}
-
 func parseRecord(b []byte) (record, bool) {
 	rest, ok := bytes.CutPrefix(b, []byte(recordStart))
 	if !ok {
 		return record{}, false
 	}
-	in := recordReader{rest: rest}
-	r := record{codec: in.text(), values: make(map[string]string)}
-	if hasDeadline := in.number() == 1; hasDeadline {
-		in.number()
-		in.number()
+	in := codec.NewDecoder(rest)
+	r := record{codec: in.String(), values: make(map[string]string)}
+	if hasDeadline := in.Uvarint() == 1; hasDeadline {
+		in.Uvarint()
+		in.Uvarint()
 	}
-	r.head = string(b[:len(b)-len(in.rest)])
-	for left := in.number(); left > 0 && !in.failed; left-- {
-		name := in.text()
-		r.values[name] = in.text()
+	r.head = string(b[:len(b)-in.Len()])
+	for left := in.Uvarint(); left > 0 && !in.Failed(); left-- {
+		name := in.String()
+		r.values[name] = in.String()
 	}
-	return r, !in.failed && len(in.rest) == 0
+	return r, !in.Failed() && !in.More()
 }
 
 func (r record) encode() []byte {
 	b := binary.AppendUvarint([]byte(r.head), uint64(len(r.values)))
 	for _, name := range slices.Sorted(maps.Keys(r.values)) {
-		for _, text := range []string{name, r.values[name]} {
-			b = binary.AppendUvarint(b, uint64(len(text)))
-			b = append(b, text...)
-		}
+		b = codec.AppendString(codec.AppendString(b, name), r.values[name])
 	}
 	return b
 }
@@ -101,15 +72,15 @@ var (
 	errRecord  = errors.New("fiberstore: a session is damaged, or has the format of a Fiber after v3.8")
 )
 
-// decodeRecord returns the values of a session that has the recordTag. codec may be nil.
-func decodeRecord(b []byte, codec Codec) (map[any]any, error) {
+// decodeRecord returns the values of a session that has the recordTag. own may be nil.
+func decodeRecord(b []byte, own Codec) (map[any]any, error) {
 	r, ok := parseRecord(b)
 	if !ok {
 		return nil, errRecord
 	}
 	unmarshal := json.Unmarshal
-	if codec != nil && codec.Name() == r.codec {
-		unmarshal = codec.Unmarshal
+	if own != nil && own.Name() == r.codec {
+		unmarshal = own.Unmarshal
 	} else if r.codec != "json" {
 		return nil, errNoCodec
 	}

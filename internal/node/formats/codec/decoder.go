@@ -40,6 +40,9 @@ func (d *Decoder) Err() error {
 // More reports whether bytes are left.
 func (d *Decoder) More() bool { return len(d.b) > 0 }
 
+// Len returns how many bytes are left.
+func (d *Decoder) Len() int { return len(d.b) }
+
 // remaining reads all that is left. Like Next and Bytes, it does not copy.
 func (d *Decoder) remaining() []byte { return d.Next(len(d.b)) }
 
