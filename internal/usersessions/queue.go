@@ -47,7 +47,7 @@ func (q *queue) add(p *postponement) bool {
 	}
 	old, bytes := q.latest[p.token], q.bytes+p.size()
 	if old != nil {
-		if p.from.Version.Basis().Entry < old.from.Version.Basis().Entry {
+		if p.from.Version.Entry < old.from.Version.Entry {
 			return true
 		}
 		bytes -= old.size()

@@ -86,7 +86,7 @@ func IfAbsent() SetOption { return IfVersion(Version{}) }
 func IfPresent() SetOption { return SetOption{only: protocol.Condition{Kind: protocol.IfPresent}} }
 
 // IfVersion makes a Set store its value only if nothing has changed since a read, as SetIf does.
-func IfVersion(read Version) SetOption { return SetOption{only: protocol.UnchangedSince(read.on)} }
+func IfVersion(read Version) SetOption { return SetOption{only: protocol.UnchangedSince(read)} }
 
 var errConditions = errors.New("cluster: Set takes one of IfAbsent, IfPresent and IfVersion, and other calls take none")
 

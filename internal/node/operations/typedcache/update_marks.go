@@ -78,5 +78,5 @@ func (r *round) conditionOf(w *result) protocol.Condition {
 	if slices.ContainsFunc(w.Write.Tags, isMarked) {
 		return protocol.UnchangedSince(loading.MarkedBasis)
 	}
-	return protocol.UnchangedSince(r.version.on)
+	return protocol.UnchangedSince(r.version)
 }

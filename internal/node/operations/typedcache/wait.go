@@ -27,8 +27,8 @@ func (c *Core) wait(ctx context.Context, key string, read Version) (Item[Value],
 	}
 	defer c.parts.Waits.Leave(ns)
 	key = strings.Clone(key)
-	seen := seenKey{State: waiting.State{Version: read.on.Entry}, tags: c.tagsOfKey(ns, key)}
-	if c.marks != nil && read.on.Entry == 0 && read != (Version{}) {
+	seen := seenKey{State: waiting.State{Version: read.Entry}, tags: c.tagsOfKey(ns, key)}
+	if c.marks != nil && read.Entry == 0 && read != (Version{}) {
 		if err := c.seeMiss(ctx, key, read, &seen); err != nil {
 			return Item[Value]{}, err
 		}
@@ -45,14 +45,14 @@ func (c *Core) seeMiss(ctx context.Context, key string, read Version, seen *seen
 	}
 	seen.Version = 0
 	switch {
-	case read.on.Taken >= loading.MarkedBasis.Taken: // a Change may also be the reason why the result of a load was not stored
+	case read.Taken >= loading.MarkedBasis.Taken: // a Change may also be the reason why the result of a load was not stored
 		if len(seen.marks) == 0 {
 			seen.State = unread
 		}
 	case read != failedRead:
-		seen.Removals = codec.Removals{Watched: true, Last: read.on.Newest, Generation: read.on.Count}
+		seen.Removals = codec.Removals{Watched: true, Last: read.Newest, Generation: read.Count}
 		// The version of a miss stays below that of a running load. Until that ends, each Wait reports the same removal.
-		if max(read.on.Newest, l.Found.Basis.Newest) < l.Removals.Last {
+		if max(read.Newest, l.Found.Basis.Newest) < l.Removals.Last {
 			tasks.Sleep(ctx, gate.LastRetry)
 		}
 	}
@@ -131,7 +131,7 @@ func (c *Core) next(ctx context.Context, key string, seen *seenKey) (Item[Value]
 		tasks.Sleep(ctx, reloadPause)
 	}
 	if len(seen.marks) > 0 {
-		item.Version = Version{loading.MarkedBasis}
+		item.Version = loading.MarkedBasis
 	}
 	return item, err
 }
