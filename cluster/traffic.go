@@ -65,9 +65,9 @@ func traffic(parts *node.Node) Traffic {
 	}
 	for _, p := range parts.Peers.All() {
 		peer := PeerStats{
-			Connected: p.Connected(), Relayed: p.IsRelayed(), Reads: latencyOf(p.Reads()), Failures: p.Failures(), Queued: p.Queued(),
+			Connected: p.Connected(), Relayed: p.IsRelayed(), Reads: latencyOf(&p.Reads), Failures: p.Failures.Load(), Queued: p.Queued(),
 		}
-		if l := latencyOf(p.Announcements()); l.Count > 0 {
+		if l := latencyOf(&p.Announcements); l.Count > 0 {
 			peer.Announcements = l
 		}
 		t.Peers[p.Name] = peer

@@ -53,10 +53,10 @@ func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, t
 func (p *Peer) count(kind wire.Kind, took time.Duration, err error) {
 	p.peers.counts.took[kind].Add(took)
 	if kind == codec.KindGet || kind == codec.KindGetMany {
-		p.reads.Add(took)
+		p.Reads.Add(took)
 	}
 	if err != nil && unanswered(err) {
-		p.failures.Add(1)
+		p.Failures.Add(1)
 	}
 }
 

@@ -43,12 +43,3 @@ func (s *Peers) Dropped() uint64 { return s.counts.dropped.Load() }
 
 // Malformed returns how many messages were not understood.
 func (s *Peers) Malformed() uint64 { return s.counts.malformed.Load() }
-
-// Reads returns how long requests for keys took, the failed ones included.
-func (p *Peer) Reads() *latency.Histogram { return &p.reads }
-
-// Announcements has the times until the peer's answers to announcements arrived, or were given up.
-func (p *Peer) Announcements() *latency.Histogram { return &p.announcements }
-
-// Failures returns how many requests got no answer, for want of a connection too.
-func (p *Peer) Failures() uint64 { return p.failures.Load() }

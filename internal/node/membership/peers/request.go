@@ -31,7 +31,7 @@ func (p *Peer) Start(ctx context.Context, kind wire.Kind, body, room []byte, tim
 // startOn is Start on one of the peer's connections, or on nil if there is none.
 func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, room []byte, timeout, slowAfter time.Duration) (Request, error) {
 	if c == nil {
-		p.failures.Add(1)
+		p.Failures.Add(1)
 		return Request{}, ErrNoConnection
 	}
 	p.peers.counts.requests[kind].Add(1)
@@ -64,7 +64,7 @@ func (r *Request) Finish() ([]byte, error) {
 		r.peer.noteAbandoned(r.slot, r.conn)
 	}
 	if r.IsAnnouncement {
-		r.peer.announcements.Add(took)
+		r.peer.Announcements.Add(took)
 	}
 	r.ended(took, err)
 	return b, err
