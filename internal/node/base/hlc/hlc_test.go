@@ -8,7 +8,7 @@ import (
 // Versions rise above every floor and are never given twice. A clock that is far
 // ahead is not followed; one that is a little ahead is.
 func TestClock(t *testing.T) {
-	c := New(1)
+	c := New(Host{}, 1)
 	far := c.followed() + uint64(10*MaxAhead.Milliseconds())<<counterBits
 	seen := make(map[uint64]bool)
 	for i := range 1000 {

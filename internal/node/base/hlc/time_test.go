@@ -14,7 +14,7 @@ type machine struct {
 }
 
 func (m *machine) clock() *Clock {
-	c := NewOn(Host{Now: func() time.Time { return time.Now().Add(m.ahead) }, Slept: func() time.Duration { return m.slept }}, 1)
+	c := New(Host{Now: func() time.Time { return time.Now().Add(m.ahead) }, Slept: func() time.Duration { return m.slept }}, 1)
 	c.MostShow = func(uint64) uint64 { return At(time.Now().Add(m.others)) }
 	return c
 }
@@ -119,7 +119,7 @@ func TestNoSuspensionIsMadeUp(t *testing.T) {
 func TestFastestLeavesOutTheHeadroom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const headroom = 5 * time.Second
-		c := New(1)
+		c := New(Host{}, 1)
 		c.RequireAnnouncements(headroom, func() {})
 		for _, ahead := range []time.Duration{0, time.Second} {
 			c.NoteLead(At(time.Now().Add(ahead + headroom)))

@@ -17,7 +17,7 @@ func withTable(t *testing.T, f func(*testing.T, *Table)) {
 			t.Fatal(err)
 		}
 		store.Close()
-		table := NewTable(hlc.New(1), store, func(uint32) string { return "sessions" })
+		table := NewTable(hlc.New(hlc.Host{}, 1), store, func(uint32) string { return "sessions" })
 		table.Keep(true)
 		f(t, table)
 	})

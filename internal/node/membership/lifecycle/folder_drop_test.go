@@ -22,7 +22,7 @@ func TestDropOfRestoredEntriesCancelsExtensions(t *testing.T) {
 		"before the stop": {DropUpTo: 1},
 		"missed":          {Missed: []*datadir.Missed{{}}},
 	} {
-		rs := &Restarts{cfg: &Config{Store: store, Clock: hlc.New(1), Extensions: new(authority.Extensions)}}
+		rs := &Restarts{cfg: &Config{Store: store, Clock: hlc.New(hlc.Host{}, 1), Extensions: new(authority.Extensions)}}
 		extensions, readers := rs.cfg.Extensions, []protocol.Member{2, 3}
 		for _, reader := range readers {
 			extensions.Give(reader, 0)

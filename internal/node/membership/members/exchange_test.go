@@ -21,7 +21,7 @@ func TestAllGenerationsFit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	r := registry.New(1, hlc.New(1), store)
+	r := registry.New(1, hlc.New(hlc.Host{}, 1), store)
 	for i := range codec.MaxCaches {
 		s, err := r.Add(fmt.Appendf(nil, "%0*d", codec.MaxCacheName, i))
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 
 // BenchmarkYieldOfTheHeartbeat shows how well that yield tells a busy application from an idle one.
 func BenchmarkYieldOfTheHeartbeat(b *testing.B) {
-	dt := detector{m: &Members{cfg: Config{Clock: hlc.New(1)}}}
+	dt := detector{m: &Members{cfg: Config{Clock: hlc.New(hlc.Host{}, 1)}}}
 	testutil.IdleAndBusy(b, func(b *testing.B, goroutines int) {
 		testutil.MeasureBusy(b, goroutines, func() error {
 			dt.timeInRunQueue()

@@ -16,7 +16,7 @@ import (
 // A call can see a new table a moment before the owner's slots have it. No later table wakes that call.
 func TestPausesStartOverUnderANewTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := New(Config{Clock: hlc.New(1), Tasks: tasks.New()})
+		g := New(Config{Clock: hlc.New(hlc.Host{}, 1), Tasks: tasks.New()})
 		old, next := new(members.View), new(members.View)
 		refusedUnder := []*members.View{old, old, old, old, old, next, next}
 		var began []int64

@@ -32,7 +32,7 @@ func must(t testing.TB, err error) {
 }
 
 func newMemory(t testing.TB, budget int64) *Memory {
-	clock := hlc.New(1)
+	clock := hlc.New(hlc.Host{}, 1)
 	store, err := cache.New(cache.Config{Budget: budget, Clock: clock.Uptime})
 	must(t, err)
 	t.Cleanup(store.Close)

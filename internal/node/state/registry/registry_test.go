@@ -18,7 +18,7 @@ func newTestRegistry(t testing.TB) *Registry {
 		t.Fatal(err)
 	}
 	t.Cleanup(store.Close)
-	r := New(1, hlc.New(1), store)
+	r := New(1, hlc.New(hlc.Host{}, 1), store)
 	for _, name := range []string{"a", "sessions"} {
 		if _, err := r.Add([]byte(name)); err != nil {
 			t.Fatal(err)

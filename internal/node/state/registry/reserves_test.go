@@ -16,7 +16,7 @@ func withRestored(t *testing.T, count int, part float64) *Registry {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
-	r := New(1, hlc.New(1), store)
+	r := New(1, hlc.New(hlc.Host{}, 1), store)
 	for i := range count {
 		r.RestoreReserve(fmt.Sprint("old", i), part)
 	}

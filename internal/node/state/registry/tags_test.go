@@ -15,7 +15,7 @@ func TestDigestIsThatOfProtocol50(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	r := New(1, hlc.New(1), store)
+	r := New(1, hlc.New(hlc.Host{}, 1), store)
 	for _, x := range []cache.Tag{{Hash: 7, Version: 3}, {Hash: 8, Version: 4}, {Hash: 7, Version: 5}} {
 		r.Merge(protocol.Scope{Cache: cache.AnyCache, Tag: x.Hash}, protocol.Generation{Count: x.Version})
 	}

@@ -24,7 +24,7 @@ func TestQueuedWriteDoesNotWaitForAMemberThatIsGone(t *testing.T) {
 		}
 	}
 
-	clock := hlc.New(uint64(self))
+	clock := hlc.New(hlc.Host{}, uint64(self))
 	store, err := cache.New(cache.Config{Budget: 16 << 20, Clock: clock.Uptime})
 	if err != nil {
 		t.Fatal(err)
