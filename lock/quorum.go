@@ -3,6 +3,7 @@ package lock
 import (
 	"time"
 
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node"
 )
 
@@ -19,10 +20,6 @@ func (l *Locker) leaseLeft(before uint64) time.Duration {
 func (k *Lock) watchQuorum() {
 	for k.Context().Err() == nil {
 		replaced := node.Of(k.claim.node).Members.View().Replaced
-		select {
-		case <-time.After(min(k.claim.leaseLeft(k.lapses), time.Second)): // the lease may not know of that view yet
-		case <-replaced:
-		case <-k.ctx.Done():
-		}
+		tasks.Doze(k.ctx, min(k.claim.leaseLeft(k.lapses), time.Second), replaced) // the lease may not know of that view yet
 	}
 }

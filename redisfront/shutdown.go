@@ -7,6 +7,8 @@ import (
 	"net"
 	"os"
 	"time"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 const (
@@ -74,11 +76,7 @@ func (s *Server) leave(ctx context.Context) {
 		s.agreement.close()
 		close(done)
 	}()
-	select {
-	case <-done:
-	case <-time.After(leaveWait):
-	case <-ctx.Done():
-	}
+	tasks.Doze(ctx, leaveWait, done)
 }
 
 // answerRest answers a pipeline that is read in part. Otherwise its client would send all of it again.

@@ -122,12 +122,17 @@ func Retry(ctx context.Context, first, longest time.Duration, try func() bool) {
 
 // Sleep waits for d, or until ctx ends.
 func Sleep(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
+	if d > 0 {
+		Doze(ctx, d, nil)
 	}
+}
+
+// Doze is a Sleep that also ends when wake is closed, or has a signal.
+func Doze(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
+	case <-wake:
 	case <-t.C:
 	case <-ctx.Done():
 	}

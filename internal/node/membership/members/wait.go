@@ -23,11 +23,7 @@ func (m *Members) Until(ctx context.Context, f func() bool) {
 
 // Pause waits until something about the members or the slots has changed, for d at most. Among many nodes it may wait longer.
 func (m *Members) Pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-m.changed:
-	case <-time.After(max(d, min(m.View().scaled(d), LongestPollPause))):
-	case <-ctx.Done():
-	}
+	tasks.Doze(ctx, max(d, min(m.View().scaled(d), LongestPollPause)), m.changed)
 }
 
 // NoteProgress wakes the goroutine that is in Pause.
