@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 const (
@@ -18,7 +20,7 @@ const (
 type census struct {
 	wait time.Duration // censusWait; tests on a busy machine need more
 
-	mu     chanMutex // is held during a count, and guards the result of the last one
+	mu     tasks.Mutex // is held during a count, and guards the result of the last one
 	ended  time.Time
 	fields []any
 	known  bool

@@ -146,6 +146,16 @@ func Signal(c chan<- struct{}) {
 	}
 }
 
+// Mutex is a lock whose holder may wait for time to pass. Virtual time stands still while a goroutine waits for a
+// sync.Mutex, but not while it waits for this one. Use NewMutex.
+type Mutex chan struct{}
+
+// NewMutex returns a Mutex that is unlocked.
+func NewMutex() Mutex { return make(Mutex, 1) }
+
+func (m Mutex) Lock()   { m <- struct{}{} }
+func (m Mutex) Unlock() { <-m }
+
 // IsClosed reports whether c is closed. If c has a signal instead, it takes that and returns true.
 func IsClosed(c <-chan struct{}) bool {
 	select {
