@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -75,6 +76,11 @@ func (l *leader) next(v *members.View) (waves.Order, []protocol.Member) {
 
 // poll sends an order to the nodes. It does not wait for joiners outside the wave, which may have been left out for being slow.
 func (l *leader) poll(ctx context.Context, v *members.View, nodes []protocol.Member, order waves.Order) (yes map[protocol.Member]bool) {
+	l.mu.Lock()
+	timeout := cmp.Or(l.planner.ClosesIn(l.cfg.Clock.Uptime()), members.TellFor)
+	l.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	var needed []protocol.Member
 	for _, id := range nodes {
 		if v.Has(id) || order.Has(id) {

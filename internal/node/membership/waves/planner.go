@@ -60,6 +60,14 @@ type wave struct {
 
 func (w *wave) closed(now time.Duration) bool { return len(w.wereReady) > 0 && now >= w.closesAt }
 
+// ClosesIn returns how much longer the wave waits for stragglers, and so for their answers. It is 0 unless it does.
+func (p *Planner) ClosesIn(now time.Duration) time.Duration {
+	if p.wave == nil {
+		return 0
+	}
+	return max(p.wave.closesAt-now, 0)
+}
+
 // Enlist notes that a node wants to make a step.
 func (p *Planner) Enlist(now time.Duration, step Step) {
 	i := slices.IndexFunc(p.waiting, func(m *mover) bool { return m.ID == step.ID })
