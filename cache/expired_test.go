@@ -5,12 +5,6 @@ import (
 	"time"
 )
 
-// openWithoutSweeper returns a store in which only the writes can find what has expired.
-func openWithoutSweeper(t *testing.T, budget int64, maxValue int) (*Store, *handClock) {
-	noTicks := func(time.Duration) (<-chan time.Time, func()) { return nil, func() {} }
-	return open(t, Config{Budget: budget, MaxValue: maxValue, NewTicker: noTicks})
-}
-
 // The budget is a fifth larger than the live entries.
 func TestExpiredEntriesGoBeforeLiveOnes(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -30,7 +24,7 @@ func TestExpiredEntriesGoBeforeLiveOnes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			budget := (int64(c.sessions)*costOf(0, c.sessionBytes) + int64(c.pages)*costOf(0, c.pageBytes)) * 6 / 5
-			s, clock := openWithoutSweeper(t, budget, max(c.sessionBytes, c.pageBytes))
+			s, clock := open(t, Config{Budget: budget, MaxValue: max(c.sessionBytes, c.pageBytes)})
 			var count uint64
 			next := func() Ref {
 				count++
@@ -57,7 +51,7 @@ func TestExpiredEntriesGoBeforeLiveOnes(t *testing.T) {
 // An overwrite may move an entry's end either way.
 func TestFullStoreFreesExactlyWhatHasExpired(t *testing.T) {
 	const entries = 4000
-	s, clock := openWithoutSweeper(t, entries*costOf(0, 0), 1)
+	s, clock := open(t, Config{Budget: entries * costOf(0, 0), MaxValue: 1})
 	ends := []time.Duration{0, time.Second, time.Hour}
 	for i := range uint64(entries) {
 		put(t, s, Ref{Hash: mix(i)}, Entry{Version: 1, Expires: ends[i%3]})
@@ -80,7 +74,7 @@ func TestFullStoreFreesExactlyWhatHasExpired(t *testing.T) {
 func TestOnePutFreesOnlyAPartOfTheHeadroom(t *testing.T) {
 	const small, large = 10_000, 64
 	value := make([]byte, 1<<20)
-	s, clock := openWithoutSweeper(t, small*costOf(0, 0)+large*costOf(0, len(value)), len(value))
+	s, clock := open(t, Config{Budget: small*costOf(0, 0) + large*costOf(0, len(value)), MaxValue: len(value)})
 	for i := range uint64(large) {
 		put(t, s, Ref{Hash: mix(i)}, Entry{Version: 1, Value: value})
 	}
