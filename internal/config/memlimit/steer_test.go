@@ -59,7 +59,7 @@ func TestShrunkContainerLeavesRoom(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	const live = 320 * mib
 	entries := make([]byte, live)
-	runtime.GC()
+	debug.FreeOSMemory() // collects; what earlier tests have freed would count against the limit until it is released
 	newCollector(1024*mib, none).setContainer(live)
 	if room := heapGoal() - live; room < live/40 || room > live/16 {
 		t.Errorf("the heap may grow by %d KiB, want about %d", room>>10, live/tightShare>>10)
