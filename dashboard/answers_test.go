@@ -37,7 +37,7 @@ func TestDoesTheCacheHelp(t *testing.T) {
 	for want, caches := range map[string]rows{
 		"off No reads yet":                    {"users": {Entries: 5, Counts: counts{allCalls: 5}}},
 		"off 10.0% of reads needed no query":  {"refreshed": {Counts: counts{found: 100, loaded: 90}}},
-		"good 60.0% of reads needed no query": {"older": {Counts: counts{found: 60, missed: 40, loaded: 45, loadFailed: 5}}},
+		"good 60.0% of reads needed no query": {"failing": {Counts: counts{found: 60, missed: 40, missedWithLoader: 40, loaded: 45, loadFailed: 5}}},
 		"off Too few reads to tell":           {"users": {Counts: counts{found: 99}}},
 		"off 20.0% of reads are hits":         {"users": {Counts: counts{found: 20, missed: 80}}},
 		"good 75.0% of reads are hits":        {"users": {Counts: counts{missed: 25}}, "names": {Local: true, Counts: counts{found: 75}}},
@@ -158,29 +158,4 @@ func TestPageOfANewUser(t *testing.T) {
 	if problems, _ := b.Seen(); len(problems) > 0 {
 		t.Errorf("the browser complains: %q", problems)
 	}
-}
-
-// Behind a load balancer, a node of an older release may answer the page of a newer one.
-func TestPageWithTheStateOfAnOlderRelease(t *testing.T) {
-	slow.Long(t)
-	slow.Programs(t)
-	node := clustertest.Start(t, 1)[0]
-	d := New(node, Options{})
-	withoutNewFields := strings.NewReplacer(`"benefit"`, `"x"`, `"capacity"`, `"x"`, `"address"`, `"x"`, `"unused"`, `"x"`)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/state" {
-			d.ServeHTTP(w, r)
-			return
-		}
-		answer := httptest.NewRecorder()
-		d.ServeHTTP(answer, r)
-		_, _ = withoutNewFields.WriteString(w, answer.Body.String())
-	}))
-	defer server.Close()
-	b := browser.Start(t)
-	b.Open(server.URL + "/")
-	awaitText(b, "#contact", "live")
-	awaitText(b, "#benefit", "older version")
-	awaitText(b, "#capacity", "older version")
-	awaitText(b, "#nodes", node.Name()+"this page")
 }

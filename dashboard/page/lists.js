@@ -38,7 +38,7 @@ function showEvents(s) {
 }
 
 function showVerdict(section, v) {
-  section.hidden = !v?.title || v.unused === true // an older node does not send every verdict
+  section.hidden = !v.title || v.unused === true
   if (section.hidden) return
   section.className = 'verdict ' + v.level
   text(section.querySelector('h2'), v.title)
