@@ -9,10 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/formats/ring"
-	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/tests/tools/hang"
 )
 
@@ -92,29 +89,6 @@ func TestSimFullBackupLosesTheValidate(t *testing.T) {
 				h.Errorf("the backup has lost %s", key)
 			}
 		}
-	})
-}
-
-// A backup of v0.11.0 sends its write with an offer. The owner still replicates it there, above the offer's version.
-func TestSimOwnerAcceptsNoOffer(t *testing.T) {
-	hang.WithBackups(t, nil, func(h *hang.Shop, _ int) {
-		key := h.HeldBy(1, 2, 1)[0]
-		h.Set(key, "old")
-		backup, slot := node.Of(h.Nodes[2].Node).Inside(), ring.SlotOf(ring.NewHasher("sessions").Hash(key))
-		const aSecondAhead = 1000 << 20
-		offer := protocol.Offer{Version: backup.Clock.Present() + aSecondAhead + 1}
-		backup.Slots.Look(slot, func(s *protocol.Slot) { offer.Term = s.Term() })
-
-		request := codec.AppendWrite(nil, "sessions", key, &protocol.WriteCall{Value: []byte("new"), Offer: offer})
-		reply, err := backup.Members.View().Owner(slot).Peer.Call(context.Background(), codec.KindSet, request, time.Second)
-		if err != nil {
-			h.T.Fatal(err)
-		}
-		var a protocol.Answer
-		if _, err := codec.DecodeAnswer(reply, &a); err != nil || a.Status != protocol.Written || a.Version <= offer.Version {
-			h.T.Fatalf("the answer is %v with the version %d and the error %v, want written above %d", a.Status, a.Version, err, offer.Version)
-		}
-		expectSource(h, 2, key, "new from backup") // this node has kept nothing, so a Replicate has brought the value
 	})
 }
 

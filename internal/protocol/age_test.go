@@ -9,10 +9,10 @@ import (
 
 // A copy may have missed the next write of a key. Its Touch must not get the version of that write.
 func TestTouchedVersionIsNoOtherWrites(t *testing.T) {
-	const base, lastOffer = 1 << 40, 4
+	const base, lastOfBackups = 1 << 40, 4
 	for version := uint64(base); version < base+VersionStep; version++ {
 		next := touched(version)
-		if next <= version || next%VersionStep <= lastOffer || ByLoader(next) != ByLoader(version) || !SameAge(version, next) || SameAge(next, version) {
+		if next <= version || next%VersionStep <= lastOfBackups || ByLoader(next) != ByLoader(version) || !SameAge(version, next) || SameAge(next, version) {
 			t.Errorf("a Touch of version %d gets %d", version, next)
 		}
 	}

@@ -15,7 +15,6 @@ type op struct {
 	removed  bool   // its answer says that it has removed a value (report_test.go)
 	spared   bool   // it began after every write that removes values had returned (tags_test.go)
 	sum      uint8  // of an Add: the Adds in its answer (adds_test.go)
-	offer    Offer  // of its last attempt (offer_test.go)
 }
 
 type opState uint8
@@ -65,23 +64,19 @@ func (r *runner) sendWrite(w *world, x, id uint8, once bool) {
 	case o.target == x || once:
 		r.serveWrite(w, o.target, id, writeCall(id), o.repeated)
 	default:
-		if r.sc.config.offers {
-			r.offer(w, x, id)
-		}
 		r.send(w, packet{from: x, to: o.target, kind: aWrite, w: id, all: o.repeated})
 	}
 }
 
 // serveWrite gives a write to y.
 func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
-	basis, offer := w.ops[id].basis, w.ops[id].offer // a write has one of them at most
-	arg := uint32(call) | uint32(basis)<<12 | offer.packed()<<12
+	basis := w.ops[id].basis
+	arg := uint32(call) | uint32(basis)<<12
 	if repeated {
 		arg |= 1 << 31
 	}
 	r.local(w, y, writes, arg, func(n *node) {
 		c := r.writeCall(id, call, basis, repeated)
-		c.Offer = offer
 		n.slot.Write(c, now, &r.out)
 	})
 }
@@ -240,9 +235,6 @@ func (r *runner) hearWrite(w *world, id uint8, status Status, known uint8) {
 		r.forbid(w, id)
 	case NotMine, NotExecuted:
 		o.state = idle
-		if !r.withdraw(w, o) {
-			o.state = failed
-		}
 	case Changed, Deleted:
 		if status == Deleted && !r.mayRefuse(w) {
 			w.why = refused

@@ -27,10 +27,7 @@ func (r *runner) forgot(w *world) bool {
 // newNode returns a member that has just started.
 func (r *runner) newNode(x uint8) *node {
 	n := newNode(member(x), r.sc.limits(), r.sc.config.sweepsAtOnce)
-	n.mem.tracks = r.sc.depends() || r.sc.config.offers || r.sc.want.tombstone
-	if r.sc.config.offers {
-		n.clock.step = 4 // there are two backups at most
-	}
+	n.mem.tracks = r.sc.depends() || r.sc.want.tombstone
 	if r.sc.touches() {
 		n.clock.step, n.shared.MarksLoads = r.sc.stepOfClocks(), true
 	}

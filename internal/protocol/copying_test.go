@@ -42,13 +42,13 @@ func failoverCases() []scenario {
 			faults:      budget{deadlines: 1},
 		}),
 		withBackupReads(scenario{
-			name:        "failover, an offer, crash of the new owner, A is back",
+			name:        "failover, a set, crash of the new owner, A is back",
 			tables:      []tableSpec{ownAB, bcBC, acAC},
 			tableOrder:  [4][]int{{0, 2}, {0, 1}, {0, 1, 2}},
 			switchAfter: [4][]need{{hasCrashed}, nil, {nothing, hasCrashed}},
 			start:       initial{written: true},
 			calls:       workload{writes: ops{doSet, doSet}, writers: inB},
-			config:      settings{noNearCopies: true, offers: true, fence: 2},
+			config:      settings{noNearCopies: true, fence: 2},
 			members:     churn{crash: inB},
 			apart:       partition{secondSide: inBC, meetAgain: inAC},
 		}),
@@ -97,9 +97,6 @@ func (r *runner) checkListing(w *world, x uint8) {
 	s := &w.nodes[x].slot
 	if s.Keeper() == 0 || !r.mayAnswer(w, x) || r.enc.adds {
 		return
-	}
-	if w.nodes[x].hasOffer() {
-		return // an older backup names no keeper then
 	}
 	listed := uint8(0)
 	for _, m := range s.table.Members {

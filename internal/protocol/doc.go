@@ -81,7 +81,6 @@
 //   - combine.go: Plain writes that wait for one key become one.
 //   - reader.go, miss.go: The backups answer reads too, under a lease that writes wait out.
 //   - pending.go: A backup holds a new value back until the owner says that all have it.
-//   - offer.go: An older backup keeps the value of its own write. The owner replicates it all the same.
 //   - condition.go: A write may depend on what its caller has read, or on how long ago the key was
 //     deleted. The owner checks that just before the write takes its version.
 //   - deleted.go: The owner tells a deletion that it knows from one that it cannot rule out.

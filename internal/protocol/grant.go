@@ -86,9 +86,6 @@ func (s *giver) onTake(from Member, m *Message, now time.Duration, out *Out) {
 	}
 	s.writer.noteGranted()
 	s.backup.awaitTake(now)
-	if sh.Readers != nil { // the take may commit the offer of an older backup (offer.go)
-		s.borrower.dropNear()
-	}
 	out.send(from, g)
 }
 

@@ -17,7 +17,7 @@ import (
 // The remainder says who has made the version:
 //
 //	0       the owner, for a caller's write
-//	1 to 5  the first to the fifth backup, for an offer of an older member (offer.go)
+//	1 to 5  a backup of v0.11.0 or earlier, for its own write; only stored values still have these
 //	6       the owner, for a Touch that keeps the value's age (age.go)
 //	7       the owner, for a loader's value, also after a Touch
 //
@@ -25,7 +25,7 @@ import (
 const (
 	// VersionStep is the distance between two versions of a Clock, at least.
 	VersionStep = 8
-	// touchRemainder is added to the version of a touched value, unless that has loaderRemainder. No Set, Delete or offer has
+	// touchRemainder is added to the version of a touched value, unless that has loaderRemainder. No Set or Delete has
 	// it, so a Touch cannot take the version of a write that its copy has missed.
 	touchRemainder = VersionStep - 2
 	// loaderRemainder is added to the version of a loader's value.

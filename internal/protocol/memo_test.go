@@ -92,7 +92,7 @@ type runner struct {
 func newRunner(sc *scenario) *runner { return newRunnerIn(sc, newStore()) }
 
 func newRunnerIn(sc *scenario, st *store) *runner {
-	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.config.keepsDeleted, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds(), offers: sc.config.offers, pauses: sc.apart.silent != 0}, memo: make(map[uint64]*effect)}
+	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.config.keepsDeleted, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds(), pauses: sc.apart.silent != 0}, memo: make(map[uint64]*effect)}
 }
 
 // effect is the result of a step at a node.
@@ -127,8 +127,6 @@ const (
 	clears
 	falls
 	loaded
-	offers
-	withdraws
 	hears
 )
 
@@ -153,7 +151,6 @@ func (r *runner) work(n *node, x uint8, f func(n *node)) *effect {
 	r.out.Reset()
 	r.extra, r.hit = r.extra[:0], false
 	f(c)
-	askAboutOffers(&r.out)
 	eff := &effect{
 		again: len(r.out.Again) > 0, moved: c.slot.borrower.epoch != n.slot.borrower.epoch, took: c.slot.Active() && !n.slot.Active(), hit: r.hit,
 	}

@@ -394,7 +394,7 @@ func (g *generations) List() []ScopeGeneration {
 // no two nodes make the same version. Told is the highest version that others have
 // announced, and made is the version of this step.
 //
-// Only a scenario with offers or Touches needs a step between its versions.
+// Only a scenario with Touches needs a step between its versions.
 type logical struct{ last, self, told, made, step uint64 }
 
 func (c *logical) Next(floor uint64) (uint64, bool) {

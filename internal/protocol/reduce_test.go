@@ -34,8 +34,8 @@ import (
 //   - A near copy ends when something waits for its end. For the protocol it makes no
 //     difference, and one more read forbids more values.
 //
-// With a stamp or a careless client, a write may be on its way twice. With an offer, its
-// sender changes. Then the part about writes does not hold. TestReductionsChangeNothing compares with a search that leaves
+// With a stamp or a careless client, a write may be on its way twice. Then the part about writes does not hold.
+// TestReductionsChangeNothing compares with a search that leaves
 // nothing out. TestRulesNeeded shows that the search still finds every mistake.
 
 // reduces reports whether the search leaves events out.
@@ -43,7 +43,7 @@ func (r *runner) reduces() bool { return !r.sc.search.unreduced }
 
 // fuses reports whether a write arrives when it is sent, and its answer too.
 func (r *runner) fuses() bool {
-	return !r.sc.search.unreduced && !r.enc.stamps && !r.sc.broken.retriesAnyWrite && !r.sc.config.offers
+	return !r.sc.search.unreduced && !r.enc.stamps && !r.sc.broken.retriesAnyWrite
 }
 
 // readAll reads every value that is readable without asking the owner.

@@ -33,8 +33,8 @@ func (r *runner) rest(w *world) string {
 	if owner == nil {
 		return ""
 	}
-	if !owner.serves() && (len(owner.slot.writer.open) > 0 || r.sc.config.offers && owner.slot.syncer.sync != nil) {
-		// A backup refused a write when it had another table, or gave up the fetch of its own write. The owner asks again.
+	if !owner.serves() && len(owner.slot.writer.open) > 0 {
+		// A backup refused a write when it had another table. The owner asks again.
 		w = r.repeat(w, at)
 		if owner = w.nodes[at]; owner.serves() {
 			return r.rest(w)

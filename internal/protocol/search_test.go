@@ -37,7 +37,7 @@ import (
 //	reader_test.go     reads at backups, and their leases
 //	near_test.go       the lease that near copies need
 //	pending_test.go    keys that backups hold back, and their misses
-//	offer_test.go      older backups that keep their own writes, and the tombstones of deletes
+//	backup_writes_test.go  backups that write, and the tombstones of deletes
 //	oracle_test.go     what a read must not return
 //	invariants_test.go what holds for each role after every event
 //	memory_test.go     the store, the generations and the clock, for one key

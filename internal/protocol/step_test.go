@@ -53,7 +53,7 @@ const (
 	backupLease
 	backupLeaseEnds
 	backupFenced // x knows that y has lost its quorum
-	turnsUnsure  // x has waited long for a Validate, or for the end of its offer
+	turnsUnsure  // x has waited long for a Validate
 	nearLapses   // the lease for near copies that x has given y is over
 	told         // a version is announced: part of other steps
 	plainLeaseEnds
@@ -84,9 +84,6 @@ func (r *runner) next(w *world) []step {
 			continue
 		}
 		r.add(deliver, p.to, p.from, p)
-		if p.kind == aWrite && r.sc.config.offers && w.lose > 0 {
-			r.add(loseIt, p.to, p.from, p)
-		}
 		if p.kind == aMessage {
 			if w.lose > 0 {
 				r.add(loseIt, p.to, p.from, p)

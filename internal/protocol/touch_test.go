@@ -129,7 +129,6 @@ func touchCases() []scenario {
 		crash("touch + set", ops{doSet, doTouch, doSet}, func(sc *scenario) { sc.want.setSurvives = true }),
 		crash("touch + delete", ops{doSet, doTouch, doDelete}, asItIs),
 		crash("touch + refresh", ops{doSet, doTouch, doRefresh}, refresh),
-		crash("touch + offer", ops{doSet, doTouch, doSet}, func(sc *scenario) { sc.calls.writers, sc.config.backupReads, sc.config.offers = inB, true, true }),
 		split("touch + set", ops{doSet, doTouch, doSet}),
 		split("touch + delete", ops{doSet, doTouch, doDelete}),
 	}

@@ -82,20 +82,14 @@ func (c *storeCluster) see(m Member, backups int, stranger bool, members ...Memb
 	c.do(m, func(s *Slot, out *Out) { s.Switch(table, stranger, c.now, out) })
 }
 
-// offer returns what an older backup of an owner adds to its write.
-func (c *storeCluster) offer(owner Member) Offer {
-	n := c.nodes[owner]
-	return Offer{Term: n.slot.history.term, Version: n.clock.last + 1}
-}
-
-// 2 confirms a write of its older backup 4, and drops 4. Another write delays the next term, and then 2 loses the
+// 2 confirms a write of its backup 4, and drops 4. Another write delays the next term, and then 2 loses the
 // slot. 4's copy still counts, and 2 and 3 have evicted the write. So 4 must have it.
 func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	const write, read = 1, 2
 	c := newStoreCluster(t)
 	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
-	set := func(call Call, ref cache.Ref, value string, offer Offer) {
-		w := WriteCall{Call: call, Ref: ref, Value: []byte(value), Offer: offer, Deadline: never}
+	set := func(call Call, ref cache.Ref, value string) {
+		w := WriteCall{Call: call, Ref: ref, Value: []byte(value), Deadline: never}
 		c.do(2, func(s *Slot, out *Out) { s.Write(w, c.now, out) })
 	}
 	for m := Member(2); m <= 4; m++ {
@@ -103,12 +97,12 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	}
 	c.settle()
 	c.nodes[2].slot.lender.oldLeasesEnd = 0
-	set(0, key, "old", Offer{})
+	set(0, key, "old")
 	c.settle()
 
-	set(write, key, "new", c.offer(2))
+	set(write, key, "new")
 	c.settle()
-	set(0, other, "other", Offer{})
+	set(0, other, "other")
 	c.see(2, 2, false, 2, 3)
 	c.messages = nil
 	for m := Member(2); m <= 3; m++ {
@@ -127,7 +121,7 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	}
 }
 
-// Owner 2 confirms a Delete that came with an offer, as a backup of an older version sends it. Node 2 then removes its
+// Owner 2 confirms a Delete. It then removes its
 // backup 3 from the table, is paused before the next term begins, and drops its own copy. The copy on node 3 has the
 // same term and takes its place, so it must contain the deletion.
 func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
@@ -146,7 +140,7 @@ func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
 	write(WriteCall{Ref: key, Value: []byte("old")})
 	c.settle()
 
-	write(WriteCall{Call: deletion, Ref: key, Op: OpDelete, Offer: c.offer(2)})
+	write(WriteCall{Call: deletion, Ref: key, Op: OpDelete})
 	c.settle()
 	write(WriteCall{Ref: other, Value: []byte("other")})
 	c.see(2, 2, false, 2, 4)

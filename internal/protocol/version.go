@@ -8,11 +8,7 @@ import (
 
 // prepare combines a write with those behind it, and gives it its version and its entry. It fails if the clock has no version.
 func (s *writer) prepare(k *key, w *write, now time.Duration) bool {
-	old := s.before(w)
-	if w.kind == repair && old.Version != 0 && !s.history.hidesValue(&old) {
-		w.kind, w.entry = loadResult, old // the backups get the entry as it is
-		return true
-	}
+	old, _ := s.shared.Memory.PeekWithoutValue(w.call.Ref, cache.Owned)
 	count, buries := s.combinable(k)
 	version, ok := s.version(w, &old, buries, now)
 	if !ok {
@@ -66,16 +62,6 @@ func (s *writer) execute(k *key, w *write, old *cache.Entry, version uint64, now
 		}
 	}
 	w.entry = s.history.entryOf(c, old, version, generation, now)
-}
-
-// before returns the entry that a write replaces. Only a repair needs its value, which is a copy if the entry is cold.
-func (s *writer) before(w *write) (old cache.Entry) {
-	if w.kind == repair {
-		old, _ = s.shared.Memory.Peek(w.call.Ref, cache.Owned)
-	} else {
-		old, _ = s.shared.Memory.PeekWithoutValue(w.call.Ref, cache.Owned)
-	}
-	return old
 }
 
 func hasValue(e *cache.Entry) bool { return e.Version != 0 && !e.Tombstone }

@@ -187,9 +187,6 @@ func (r *runner) hash(w *world) uint64 {
 		e.bit(o.spared)
 		e.b = append(e.b, o.known, o.on, o.later, o.sum)
 		r.encodeBasis(o.basis)
-		if e.offers && o.state == waiting {
-			e.num(uint64(o.offer.packed()))
-		}
 	}
 	for i := range c.sides {
 		s := &c.sides[i]

@@ -20,7 +20,7 @@ func tooOldTrials() []trial {
 		{name: "too old for a new node", args: []string{"-request-timeout", "8s"}, everyRelease: true, nodes: 2, play: newNodesFail},
 		{name: "too old as a member", play: oldNodeNeverServes()},
 		{name: "too old as a client", needs: clientNodes, play: oldNodeNeverServes("-client")},
-		{name: "too old amid an upgrade", later: true, play: oldNodeAmidUpgrade},
+		{name: "too old amid an upgrade", needs: protocol11, later: true, play: oldNodeAmidUpgrade},
 		{name: "too old, but crashed", nodes: 3, later: true, play: upgradeAfterCrashes},
 	}
 	for i := range all {
@@ -69,7 +69,7 @@ func oldNodeNeverServes(args ...string) func(context.Context, *lab) {
 // oldNodeAmidUpgrade starts the release while a member still accepts it. That member cannot be mended, and makes
 // writes fail, so calls rest.
 func oldNodeAmidUpgrade(ctx context.Context, l *lab) {
-	l.addEach(ctx, l.steppingStone(), l.next, l.next)
+	l.addEach(ctx, l.steppingStone(oldestProtocol), l.next, l.next)
 	w := l.begin(ctx, loginsAt(call.SCS))
 	w.start(ctx)
 	defer w.stop()
@@ -78,21 +78,25 @@ func oldNodeAmidUpgrade(ctx context.Context, l *lab) {
 	l.awaitOldNodeFails(ctx, w)
 }
 
-// upgradeAfterCrashes kills the release's nodes during the first of two upgrades. Members remember a crashed node
+// upgradeAfterCrashes kills the release's nodes during the first of several upgrades. Members remember a crashed node
 // for a day, and that must not keep this version out.
 func upgradeAfterCrashes(ctx context.Context, l *lab) {
 	w := l.begin(ctx, newLedgers)
 	defer w.stop()
+	first := l.steppingStone(protocol11)
 	for range len(l.nodes) {
 		l.nodes[0].Name += "-again" // so that the new node does not count as the return of the crashed one
-		l.replaceOldest(ctx, w, byKill, l.steppingStone())
+		l.replaceOldest(ctx, w, byKill, first)
+	}
+	if !first.has(oldestProtocol) {
+		l.rollAndCheck(ctx, w, inOrder, l.steppingStone(oldestProtocol))
 	}
 	l.rollAndCheck(ctx, w, inOrder, l.next)
 }
 
-// steppingStone returns a release that shares a cluster with the trial's release and with this version.
-func (l *lab) steppingStone() build {
-	i := slices.IndexFunc(l.later, func(b build) bool { return b.has(oldestProtocol) })
+// steppingStone returns the first release after the trial's that speaks a protocol.
+func (l *lab) steppingStone(protocol feature) build {
+	i := slices.IndexFunc(l.later, func(b build) bool { return b.has(protocol) })
 	if i < 0 {
 		fleet.Must(errors.New("-from has no release that shares a cluster with both versions"))
 	}

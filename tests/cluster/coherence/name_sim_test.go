@@ -37,12 +37,9 @@ func wantNewName(s *harness.Simulation, err error) {
 }
 
 func TestSimNameHasOneKindOfCache(t *testing.T) {
-	for name, kinds := range map[string]struct {
-		old, next opener
-		olderSays string // a member of protocol 5.11
-	}{
-		"local becomes shared": {openLocalRows, openSharedRows, `{"shared":false,"shape":"string"}`},
-		"shared becomes local": {openSharedRows, openLocalRows, `{"shared":true,"shape":""}`},
+	for name, kinds := range map[string]struct{ old, next opener }{
+		"local becomes shared": {openLocalRows, openSharedRows},
+		"shared becomes local": {openSharedRows, openLocalRows},
 	} {
 		play := func(story string, tell func(s *harness.Simulation, a, b, c *harness.SimNode)) {
 			t.Run(name+"/"+story, func(t *testing.T) {
@@ -58,11 +55,6 @@ func TestSimNameHasOneKindOfCache(t *testing.T) {
 			wantNewName(s, kinds.next(s.StartClient("client", s.Addrs())))
 			wantOpen(s, kinds.old(c))
 			wantOpen(s, kinds.old(b))
-		})
-		play("beside the last release", func(s *harness.Simulation, a, b, c *harness.SimNode) {
-			a.Handle("\x00kind", func(context.Context, string) ([]byte, error) { return []byte(kinds.olderSays), nil })
-			wantNewName(s, kinds.next(b))
-			wantOpen(s, kinds.old(c))
 		})
 		play("both at once", func(s *harness.Simulation, a, b, _ *harness.SimNode) {
 			first := make(chan error)

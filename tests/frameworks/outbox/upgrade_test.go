@@ -69,6 +69,7 @@ func TestOldTablesOpen(t *testing.T) {
 		{"v0.8.0", "614dbeec", true},
 		{"v0.9.0", "338b518b", false},
 		{"v0.10.0", "904861ce", false},
+		{"v0.13.0", "75d93770", false},
 	} {
 		t.Run(old.version, func(t *testing.T) {
 			program := buildReleased(t, released.Release{Version: old.version, Commit: old.commit})

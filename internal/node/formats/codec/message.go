@@ -74,13 +74,8 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.term(&m.Term)
 		c.known(&m.Ref)
 		c.version(&m.Version)
-	case protocol.Validate:
+	case protocol.Validate, protocol.Unsure:
 		c.term(&m.Term)
-	case protocol.Unsure:
-		c.term(&m.Term)
-		if m.Nonce == 0 {
-			c.known(&m.Ref)
-		}
 	default:
 		c.Decoder = Decoder{} // nothing is wrong with it
 		return false

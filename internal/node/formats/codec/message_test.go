@@ -80,7 +80,6 @@ func testMessages() []protocol.Message {
 		{Kind: protocol.Replicated, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref, Version: 9},
 		{Kind: protocol.Validate, Slot: 5, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},
 		{Kind: protocol.Unsure, Slot: 5, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},
-		{Kind: protocol.Unsure, Slot: ring.SlotOf(ref.Hash), Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref},
 		{Kind: protocol.Forget, Nonce: 4, Scope: protocol.Scope{Cache: 1}, Generation: gen},
 		{Kind: protocol.NotLoading, Slot: ring.SlotOf(ref.Hash), Nonce: 3, Ref: ref},
 		{Kind: protocol.StillLoading, Slot: ring.SlotOf(ref.Hash), Nonce: 4, Ref: ref},

@@ -11,7 +11,7 @@ const MaxTallied = 1024
 // Tally asks a member how many keys some caches have in its slots.
 type Tally struct {
 	Caches [][]byte
-	Exact  bool // free all entries that have ended first; members of protocol 5.11 ignore it
+	Exact  bool // free all entries that have ended first
 }
 
 func (x *Tally) fields(c *coder) {

@@ -13,13 +13,11 @@ import (
 )
 
 // shows names for each mistake a cluster, a schedule, and the invariant that it breaks there. Some schedules are longer than those of TestSearch.
-// A mistake with an "older" cluster is in a rule that only protocol 5.11 or a negative patience may need.
 var shows = []struct{ mistake, cluster, schedule, violation string }{
-	{"absent-member-is-heir", "three, older", "pp.32 ..p32", oldValue},
+	{"absent-member-is-heir", "three, split DNS", "pp.32 ..p32", oldValue},
 	{"absent-members-cannot-report", "five", "xxp..9 xx.p.9", needlessDrop},
-	{"any-member-is-companion", "three and a joiner, older", "c..c32", missedSplit},
+	{"any-member-is-companion", "three and a joiner, split DNS", "c..c32", missedSplit},
 	{"awaited-member-does-not-count", "three", "p..10 .s.10", "the quorum is less than half"},
-	{"awaiting-ends-while-late", "three, older", "p..10 .s.32", staleRead},
 	{"awaiting-never-restarts", "four", ".pp.18 p...5", falseMiss},
 	{"awaits-ended-process", "two", ".p10 .x3", needlessWait},
 	{"bypassed-node-never-holds", "five", "s....9 .ss..14", staleRead},
@@ -28,42 +26,35 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"drops-instead-of-holding", "five", "p....9 .pp..12", needlessDrop},
 	{"drops-without-witnesses", "three", "pp.10", hastyDrop},
 	{"earlier-loss-counts", "three", "x..1 xpp10", needlessDrop},
-	{"half-ends-a-lapse", "four, dialed late, older", "pc..8", staleRead},
-	{"half-drops-after-a-lapse", "four, dialed late, older", "sc..8 ..sc8", staleRead},
 	{"half-cannot-have-served", "three", "p..10 .xp32", oldValue},
 	{"heirs-beyond-backups", "five", "p....9 .xx..9", oldValue},
 	{"ignores-new-holders", "three and a wave", "p....10 ...pp10", staleRead},
 	{"keeps-offered-table", "three and a wave", "c....10 ...pp10", staleRead},
-	{"ignores-heirs", "three", "xp.10", needlessDrop},
-	{"ignores-returned-member", "five, older", "....p10 ...p.24 p...p18", oldValue},
-	{"lapse-outlasts-patience", "four, lagging, older", "p...8 .ww.32", endlessWait},
-	{"lapse-waits-only-once", "four, lagging, older", "w...32 cp..8", staleRead},
+	{"ignores-heirs", "three", "p..10 .x.4", needlessDrop},
 	{"late-member-is-witness", "three", "p..3 ps.1 p..4", hastyDrop},
 	{"late-node-is-witness", "two", "p.1 sp7", hastyDrop},
-	{"later-answer-counts", "three, older", "pp.32 ...1 ..p32", oldValue},
+	{"later-answer-counts", "three, split DNS", "pp.32 ...1 ..p32", oldValue},
 	{"minority-has-no-heirs", "five", "p....7 pppp.5 ....x3", needlessDrop},
-	{"minority-is-heir", "three, older", "pc.32 ..p32", oldValue},
+	{"minority-is-heir", "three, split DNS", "pc.32 ..p32", oldValue},
 	{"minority-may-have-served", "five", "xxppp9", needlessDrop},
-	{"minority-waits-for-ever", "three, older", "pp.32 ..p32", oldValue},
+	{"minority-waits-for-ever", "three, split DNS", "pp.32 ..p32", oldValue},
 	{"never-drops", "three", "p..10 .xp32", oldValue},
 	{"never-drops-quickly", "two", ".p18", slowFailover},
 	{"never-holds", "three", "pp.32 ..p32", "the slots get a table during an inquiry"},
-	{"newcomer-votes-at-once", "three and a joiner, older", "p.p.7 .p.p19", oldValue},
+	{"newcomer-votes-at-once", "three and a joiner, by hearsay", "c..c10", staleRead},
 	{"only-droppers-take-again", "three", "p..4 pxs32", noAgreement},
-	{"patience-counts-from-own-pause", "three, older", "pp.3 p..5 pp.14 ..x1", oldValue},
-	{"patience-never-ends", "three, older", "pp.32", endlessWait},
+	{"patience-never-ends", "three, split DNS", "pp.32", endlessWait},
 	{"patience-never-restarts", "three", "pp.1 ...1 pp.32", hastyDrop},
 	{"patience-runs-while-late", "three", "spp32", hastyDrop},
-	{"resumed-half-is-enough", "three and a joiner, older", "c..c7 .p.c10 p...2", hastyDrop},
 	{"resumed-nodes-wait-for-each-other", "three", ".p.18 p.p14 ..p13 p..14", noAgreement},
-	{"returned-member-has-no-vote", "four, older", "pp..9 ..c.4 ...p14 ..xc7", hastyDrop},
+	{"returned-member-has-no-vote", "three cut", "cc.1 ...19 c..32 c.c8", twoSides},
 	{"returned-member-is-witness", "three", "c..10 .c.4 ..c4", hastyDrop},
 	{"returned-member-stays-missing", "three and a joiner, by hearsay", "p..-10 p...10", "an admitted member is missing"},
 	{"serves-in-minority", "three", "s..10", "the quorum is less than half"},
 	{"unsteady-member-is-witness", "three", "pc.4 p..4", hastyDrop},
 
 	{"waiting-frees-seat", "three", "c..32", twoSides},
-	{"each-half-breaks-tie", "two", "p.7 .c32", twoSides},
+	{"each-half-breaks-tie", "two", "p.18 .c18", twoSides},
 	{"nobody-breaks-tie", "two", ".p18", slowFailover},
 	{"half-is-no-heir", "three pause", "p..10 ...1 px.10", needlessDrop},
 	{"hang-up-is-silence", "two pods", "v.10", slowFailover},
@@ -93,7 +84,6 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 
 	{"closed-port-is-a-crash", "three, two leave, by word", "lc.9", staleRead},
 	{"goodbye-lowers-quorum", "three, two leave, early", "lc.9", staleRead},
-	{"joiner-asks-nobody", "two are replaced, by word, older", "p.j8 p..8", falseMiss},
 	{"never-looks-up", "three are replaced, by word", "llc.9", falseMiss},
 	{"last-while-awaiting", "two, both leave, by word", "p.1 ..1 lp9", needlessDrop},
 	{"quorum-falls-under-old-table", "three are replaced, by word", "lc..9 o..p3", staleRead},
@@ -101,9 +91,7 @@ var shows = []struct{ mistake, cluster, schedule, violation string }{
 	{"trusts-any-goodbye", "three, one gives up, early", "p..9 .qq1", oldValue},
 	{"handover-has-no-heir", "three are replaced, by word", "pll.9", needlessDrop},
 	{"goodbye-travels-one-hop", "three are replaced, by word", "pl.-9 pol.3", needlessDrop},
-	{"misses-joiner-after-pause", "two are replaced, by word, older", "l.j8 op.8 opp8", staleRead},
 	{"believes-reported-loss", "three are replaced, by word", "p...3 pp.l9", needlessDrop},
-	{"awaits-member-that-has-left", "two are replaced, by word, older", "p.-8 p.j1 l.p8", needlessWait},
 	{"forgets-silent-heir", "three are replaced, late", "llc.9 oo.p9", falseMiss},
 }
 
@@ -135,9 +123,7 @@ func TestRulesNeededForRosters(t *testing.T) {
 	for _, s := range shows {
 		t.Run(s.mistake, func(t *testing.T) {
 			all := allSearches()
-			name, older := strings.CutSuffix(s.cluster, ", older")
-			b := &all[slices.IndexFunc(all, func(b bounds) bool { return b.name == name })]
-			b.older = older
+			b := &all[slices.IndexFunc(all, func(b bounds) bool { return b.name == s.cluster })]
 			if wrong := b.replay(s.schedule); wrong != "" {
 				t.Fatalf("without the mistake, in %q: %s", s.schedule, wrong)
 			}

@@ -40,15 +40,15 @@ var deploys = []bounds{
 	{name: "five, two leave", founders: 5, backups: 1, conditions: ".pcl", leaves: 2, phases: 2, lengths: []int{8}},
 }
 
-// besideOlder names the searches that also run with the rules of older.go.
-var besideOlder = []string{"two", "three", "three and a joiner", "four, dialed late", "four, lagging"}
+// withSplitDNS names the searches that also run where each side of a partition has its own DNS.
+var withSplitDNS = []string{"two", "three", "three and a joiner"}
 
 // allSearches lists each deploy once for each farewell.
 func allSearches() []bounds {
 	list := slices.Clone(searches)
 	for _, b := range searches {
-		if slices.Contains(besideOlder, b.name) {
-			b.name, b.older = b.name+", older", true
+		if slices.Contains(withSplitDNS, b.name) {
+			b.name, b.lookups, b.splitDNS = b.name+", split DNS", true, true
 			list = append(list, b)
 		}
 	}

@@ -36,23 +36,24 @@ func (w *world) noticeHangUps(i int) {
 	}
 }
 
-// lookUp tells a node what Join lists. Both sides of a partition get the same list.
+// lookUp tells a node what Join lists. Without splitDNS, both sides of a partition get the same list.
 func (w *world) lookUp(i int) {
 	listing := gossip.Listing{Now: map[string]bool{}, Lately: map[string]bool{}, Whole: true}
 	for j := range (w.living() | w.silentHosts).all() {
 		addr := w.nodes[j].Self().Gossip
 		listing.Lately[addr] = true
-		if j != i && (!w.silentHosts.has(j) || w.now < w.endedAt[j]+listedBeats*beat) {
+		isHidden := w.splitDNS && !w.linked(i).has(j)
+		if j != i && !isHidden && (!w.silentHosts.has(j) || w.now < w.endedAt[j]+listedBeats*beat) {
 			listing.Now[addr] = true
 		}
 	}
 	w.nodes[i].Quorum.Listed(listing)
 }
 
-// checkOneSide excepts a firewall that rejects connections, the rules of older members, and a side that joiners may have
+// checkOneSide excepts a firewall that rejects connections, a split DNS, and a side that joiners may have
 // brought to its full size after the patience.
 func (w *world) checkOneSide() {
-	if w.refusedAlive || w.older || w.shiftsInDeploy() {
+	if w.refusedAlive || w.splitDNS || w.shiftsInDeploy() {
 		return
 	}
 	var serving nodeSet
@@ -92,7 +93,7 @@ func (w *world) isQuorumOf(nodes, voters nodeSet) bool {
 	if 2*nodes.size() != voters.size() {
 		return 2*nodes.size() > voters.size()
 	}
-	return w.older || nodes.has(bits.TrailingZeros8(uint8(voters)))
+	return nodes.has(bits.TrailingZeros8(uint8(voters)))
 }
 
 // unnoticedEnds returns the nodes that have ended in silence, and have not hung up on all of these.

@@ -56,7 +56,7 @@ type bounds struct {
 	backups, fence    int
 	wave              bool // the joiners form one, also if some never come
 	hearsay           bool // a node hears of a member from the others before it dials that member
-	older             bool // the nodes speak protocol 5.11, so each half may serve
+	splitDNS          bool // with lookups: Join lists only the nodes in reach, so a minority serves after the patience
 	lookups           bool // Join lists the nodes that run, and an ended one for a while
 	lateDials         bool // after a partition, signs of life arrive some beats before a dial finds a dropped member
 	dayAfter          int  // unless it is 0, a day passes in each phase after so many beats

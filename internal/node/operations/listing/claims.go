@@ -74,7 +74,7 @@ func (ls *Lister) findOtherUse(name string, use Use) (found error) {
 		if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
 			ls.cfg.Log.Warn("cluster: a member has not said whether it uses a cache's name for the other kind of cache", "cache", name, "member", m.Name)
 		}
-		other := answer.use()
+		other := answer.Use
 		if err != nil || other == unused || other == use {
 			return
 		}
@@ -85,20 +85,6 @@ func (ls *Lister) findOtherUse(name string, use Use) (found error) {
 		cancel()
 	})
 	return found
-}
-
-// use returns what the member uses the name for. A member of protocol 5.11 does not say whether it has opened a shared
-// cache, or only holds entries of one.
-func (a kindAnswer) use() Use {
-	switch {
-	case a.Use != "":
-		return a.Use
-	case a.Shape != "":
-		return Local
-	case a.IsShared:
-		return Shared
-	}
-	return unused
 }
 
 func (cs *claims) begin(name string, use Use) (wasOpen bool, err error) {

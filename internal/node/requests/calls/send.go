@@ -272,9 +272,6 @@ func (e *Engine) beginRemoteWrite(ctx context.Context, o *Op, w *protocol.WriteC
 	if t.awaitsOwner(o) {
 		return errOwnerSilent
 	}
-	if err := fitSince(w, t.owner.Peer); err != nil {
-		return err
-	}
 	e.stamp(o, w, true)
 	buf := e.buffers.TakeFor(len(w.Value))
 	defer e.buffers.GiveFor(len(w.Value), buf)
