@@ -70,6 +70,7 @@ var cacheCounters = []struct {
 	{name: overloaded, rise: riseOf(overloads), share: 0.01, whole: riseOf(writesAndRemoteReads)},
 	{name: loadsFail, rise: riseOf(func(c *cacheStats) uint64 { return c.LoadFailures }), share: 0.1, whole: riseOf(loads)},
 	{name: deletesUnconfirmed, rise: riseOf(func(c *cacheStats) uint64 { return c.Unconfirmed })},
+	{name: reserveFull, rise: riseOf(func(c *cacheStats) uint64 { return c.Full })},
 	{name: valuesDiffer, rise: riseOf(func(c *cacheStats) uint64 { return c.Differed })},
 	{name: valuesNotStored, rise: riseOf(func(c *cacheStats) uint64 { return c.NotStored })},
 	{name: valuesNotDecoded, rise: riseOf(func(c *cacheStats) uint64 { return c.Undecodable })},

@@ -76,6 +76,7 @@ func TestEveryCounterIsTold(t *testing.T) {
 		"amber 2 invalidated tags forgotten":      ofCache(cacheStats{TagsForgotten: 2}),
 		"amber 2 reads of a mismatched value":     ofCache(cacheStats{Mismatched: 2}),
 		"amber 20 values not stored":              ofCache(cacheStats{NotStored: 20, FailedWrites: 20}),
+		"amber The reserve of c is full":          ofCache(cacheStats{Full: 2}),
 		"amber 2 values not decoded":              ofCache(cacheStats{Undecodable: 2}),
 		"amber 9 calls failed":                    ofCache(cacheStats{FailedWrites: 9, OverloadedWrites: 9}),
 		"red 20 calls failed":                     ofCache(cacheStats{FailedReads: 20}),
