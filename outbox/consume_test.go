@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,5 +48,42 @@ func TestSimTagRuleOnACacheWithoutTags(t *testing.T) {
 			}
 		}
 		w.expect("the log names the cause", w.log.Count("have no tags") > 0, true)
+	})
+}
+
+// coupon is a key whose text is in upper case.
+type coupon struct{ code string }
+
+func (c coupon) MarshalText() ([]byte, error) { return []byte(strings.ToUpper(c.code)), nil }
+
+func (c *coupon) UnmarshalText(text []byte) error {
+	c.code = string(text)
+	return nil
+}
+
+func TestSimKeyWhoseTextDiffersFromItsColumn(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		ctx, r := w.T.Context(), w.open(w.Join("n0"))
+		load := func(_ context.Context, key coupon) (int, error) { return w.db.row(key.code), nil }
+		coupons, err := local.New(r.Node, "coupons", local.Options[coupon, int]{Load: load})
+		w.expect("local.New", err, nil)
+		r.db.self.Caches = []string{"coupons"}
+		r.follower, err = start(ctx, r.Node, r.db, r.db.self.Follower, []Cache{coupons.ByText()}, w.log.Logger())
+		w.expect("start", err, nil)
+		w.Settled()
+		for column, clears := range map[string]int{"AB12": 0, "cd34": 1} {
+			_, err := coupons.Get(ctx, coupon{column})
+			w.expect("Get", err, nil)
+			before := r.follower.Stats()
+			w.db.locked(func() {
+				w.db.rows[column]++
+				w.db.add("coupons", kindKey, column)
+			})
+			time.Sleep(2 * time.Second)
+			got, _ := coupons.Get(ctx, coupon{column})
+			w.expect(column+": row and clears", []any{got, r.follower.Stats().Clears - before.Clears}, []any{w.db.row(column), clears})
+		}
+		w.expect("the log names the cause", w.log.Count("MarshalText") > 0, true)
+		w.expect("the log has the key", w.log.Count("cd34"), 0)
 	})
 }
