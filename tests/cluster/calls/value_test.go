@@ -112,6 +112,34 @@ func TestRenamedFieldIsAMissThatUpdateKeeps(t *testing.T) {
 	}
 }
 
+// One deploy has removed Fax, and a later one adds Phone. Nobody has written the value in between.
+func TestFieldThatIsAddedAfterARemoval(t *testing.T) {
+	type first struct{ Name, Fax string }
+	type plain struct{ Name, Phone string }
+	type omitting struct {
+		Name  string
+		Phone string `json:",omitzero"`
+	}
+	harness.Virtual(t, func(t *harness.Bubble) {
+		ctx, nodes := t.Context(), harness.StartNodes(t, 3, nil)
+		if err := harness.Open(t, nodes[0], "users", cluster.Options[first]{}).Set(ctx, "ada", first{"Ada", "1"}); err != nil {
+			t.Fatal(err)
+		}
+		_, err := harness.Open(t, nodes[1], "users", cluster.Options[plain]{}).Update(ctx, "ada", func(old plain, _ bool) (plain, error) { return old, nil })
+		if err == nil || !strings.Contains(err.Error(), "omitzero") {
+			t.Errorf("got %v, want an error that names omitzero", err)
+		}
+		c := harness.Open(t, nodes[2], "users", cluster.Options[omitting]{})
+		if got, err := c.Get(ctx, "ada"); got != (omitting{Name: "Ada"}) || err != nil {
+			t.Errorf("with omitzero, Get returns %v, %v", got, err)
+		}
+		got, err := c.Update(ctx, "ada", func(old omitting, _ bool) (omitting, error) { return omitting{old.Name, "2"}, nil })
+		if got != (omitting{"Ada", "2"}) || err != nil {
+			t.Errorf("with omitzero, Update returns %v, %v", got, err)
+		}
+	})
+}
+
 func TestMismatchIsLoadedAnew(t *testing.T) { harness.Virtual(t, testMismatchIsLoadedAnew) }
 
 func testMismatchIsLoadedAnew(t *harness.Bubble) {
