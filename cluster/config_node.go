@@ -45,7 +45,7 @@ func (c Config) forNode() node.Config {
 		Memory:         c.Memory,
 		MaxValue:       c.MaxValue,
 		NearTTL:        c.NearTTL,
-		RequestTimeout: cmp.Or(c.RequestTimeout, DefaultRequestTimeout),
+		RequestTimeout: cmp.Or(c.RequestTimeout, shortRequestTimeout),
 		LimitsCalls:    c.RequestTimeout != 0,
 		JoinWait:       c.JoinWait,
 		Failover:       c.Failover,

@@ -97,8 +97,7 @@ func ExampleNode_BeginChange() {
 	var price atomic.Int64 // the database
 	price.Store(10)
 	prices, err := cluster.NewLoadingCache(node, "prices", cluster.Options[int64]{
-		Load:          func(context.Context, string) (int64, error) { return price.Load(), nil },
-		ChangeTimeout: 10 * time.Second,
+		Load: func(context.Context, string) (int64, error) { return price.Load(), nil },
 	})
 	if err != nil {
 		log.Panic(err)

@@ -152,7 +152,7 @@ func TestPauseFailsCallsOnlyWithProductionsTimeout(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			nodes := clustertest.Start(t, 3, func(c *cluster.Config) {
 				if isShort {
-					c.RequestTimeout = cluster.DefaultRequestTimeout
+					c.RequestTimeout = time.Second
 				}
 			})
 			c := open(t, nodes[0], cluster.Options[string]{})

@@ -73,7 +73,7 @@ func TestSilentMemberIsAGapAndFailsCounts(t *testing.T) {
 			}
 		})
 		var sub *pubsub.Subscription
-		if d := took(func() { sub = subscribe(t, nodes[0], "late") }); d != cluster.DefaultRequestTimeout {
+		if d := took(func() { sub = subscribe(t, nodes[0], "late") }); d != harness.RequestTimeout {
 			t.Errorf("Subscribe took %v", d)
 		}
 		counting.Wait()
@@ -186,7 +186,7 @@ func TestNodeWithoutQuorumDoesNotPublish(t *testing.T) {
 		publish(t, nodes[2], "news", "", 0)
 		s.Isolate(nodes[2])
 		time.Sleep(20 * time.Second)
-		if d := took(func() { expect(t, subscribe(t, nodes[2], "news"), doubt) }); d > cluster.DefaultRequestTimeout {
+		if d := took(func() { expect(t, subscribe(t, nodes[2], "news"), doubt) }); d > harness.RequestTimeout {
 			t.Errorf("Subscribe took %v", d)
 		}
 		if _, err := bus(nodes[2]).Publish(context.Background(), "news", ""); !errors.Is(err, cluster.ErrUnavailable) {

@@ -59,7 +59,7 @@ func TestSimMissBelowFence(t *testing.T) {
 // A read that began just before the quorum ended is still on its way.
 func TestSimFencedReadFollowsNoOtherRead(t *testing.T) {
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
-		s.Near = cluster.DefaultNearTTL
+		s.Near = harness.NearTTL
 		s.Change = func(c *cluster.Config) { c.Fence = 2 }
 		nodes := s.Cluster(3)
 		s.Settled()

@@ -94,7 +94,7 @@ func (f *flood) run(s *harness.Simulation, count int, stuck []string, names bool
 			for i := w; i < count; i += workers {
 				begin := time.Now()
 				err := call(context.Background(), i)
-				if took := time.Since(begin); took > cluster.DefaultRequestTimeout+2*slots.TickEvery {
+				if took := time.Since(begin); took > harness.RequestTimeout+2*slots.TickEvery {
 					s.Errorf("call %d took %v: %v", i, took, err)
 				}
 				f.calls.Add(1)
@@ -150,7 +150,7 @@ func TestSimUnresponsiveMember(t *testing.T) {
 					harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 						s.Change = func(c *cluster.Config) { c.Backups, c.Memory = backups, floodMemory }
 						first := s.Join("n1")
-						harness.Patient(first.C, cluster.DefaultRequestTimeout) // it limits Deletes too
+						harness.Patient(first.C, harness.RequestTimeout) // it limits Deletes too
 						h, p := s.Host(), atomic.Int32{}
 						stuck := s.StartOn(h, "n2", s.Addrs(), func(c *cluster.Config) {
 							harness.WrapConns(c, func(nc net.Conn) net.Conn { return &stuckConn{Conn: nc, how: &p} })
@@ -205,7 +205,7 @@ func TestSimDeletesOnIsolatedNode(t *testing.T) {
 		}
 		nodes := s.Cluster(3)
 		s.Fill(1000)
-		harness.Patient(nodes[0].C, cluster.DefaultRequestTimeout) // it limits Deletes too
+		harness.Patient(nodes[0].C, harness.RequestTimeout) // it limits Deletes too
 		for _, n := range nodes[1:] {
 			s.Net.Split([]string{nodes[0].Host.Name()}, []string{n.Host.Name()}, simnet.BlackHole)
 		}
@@ -261,7 +261,7 @@ func TestSimTooManyCallersAreRefused(t *testing.T) {
 				switch {
 				case errors.Is(err, cluster.ErrOverloaded) && took == 0:
 					refused.Add(1)
-				case errors.Is(err, cluster.ErrUnavailable) && took <= cluster.DefaultRequestTimeout+2*slots.TickEvery:
+				case errors.Is(err, cluster.ErrUnavailable) && took <= harness.RequestTimeout+2*slots.TickEvery:
 					unanswered.Add(1)
 				default:
 					t.Errorf("after %v: %v", took, err)

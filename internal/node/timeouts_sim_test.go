@@ -31,7 +31,7 @@ func TestSimDeleteWithSilentHolder(t *testing.T) {
 		}
 		s.Isolate(holder)
 		begin := time.Now()
-		limited, cancel := context.WithTimeout(ctx, cluster.DefaultRequestTimeout)
+		limited, cancel := context.WithTimeout(ctx, harness.RequestTimeout)
 		defer cancel()
 		err := other.C.Delete(limited, key)
 		took := time.Since(begin)
@@ -39,8 +39,8 @@ func TestSimDeleteWithSilentHolder(t *testing.T) {
 		if !errors.As(err, &partial) || len(partial.Members) != 1 || partial.Members[0] != holder.Name() {
 			t.Errorf("the delete ended with %v, not with a PartialError of %s", err, holder.Name())
 		}
-		if took > cluster.DefaultRequestTimeout || took < cluster.DefaultRequestTimeout*9/10 {
-			t.Errorf("it ended after %v, the timeout is %v", took, cluster.DefaultRequestTimeout)
+		if took > harness.RequestTimeout || took < harness.RequestTimeout*9/10 {
+			t.Errorf("it ended after %v, the timeout is %v", took, harness.RequestTimeout)
 		}
 		for {
 			_, err := other.C.Get(ctx, key)

@@ -284,7 +284,7 @@ var faults = map[string]func(*site){
 	},
 }
 
-func shortNearCopies(c *cluster.Config) { c.NearTTL = cluster.DefaultNearTTL }
+func shortNearCopies(c *cluster.Config) { c.NearTTL = harness.NearTTL }
 
 func changeIsOneRequest(s *site) {
 	token := s.loginAt("ada")

@@ -48,15 +48,13 @@ func newCatalog(node *cluster.Node, address string) (*catalog, error) {
 }
 
 func (c *catalog) openCaches() error {
-	const changeTimeout = 10 * time.Second // see setPrice
 	var productsErr, listsErr, mediansErr error
-	c.products, productsErr = local.New(c.node, "products", local.Options[int64, Product]{LoadMany: c.loadProducts, ChangeTimeout: changeTimeout})
+	c.products, productsErr = local.New(c.node, "products", local.Options[int64, Product]{LoadMany: c.loadProducts})
 	c.lists, listsErr = local.New(c.node, "lists", local.Options[listKey, []int64]{
-		Load:          c.loadList,
-		ChangeTimeout: changeTimeout,
-		KeyTags:       func(key listKey) []string { return []string{"category:" + key.Category} },
+		Load:    c.loadList,
+		KeyTags: func(key listKey) []string { return []string{"category:" + key.Category} },
 	})
-	c.medians, mediansErr = cluster.NewLoadingCache(c.node, "medians", cluster.Options[float64]{Load: c.loadMedian, ChangeTimeout: changeTimeout})
+	c.medians, mediansErr = cluster.NewLoadingCache(c.node, "medians", cluster.Options[float64]{Load: c.loadMedian})
 	return errors.Join(productsErr, listsErr, mediansErr)
 }
 

@@ -19,7 +19,7 @@ import (
 // cleared, keys are deleted and expire, and owners change.
 func TestSimLoadingCacheNeverMisses(t *testing.T) {
 	slow.Long(t)
-	for _, near := range []time.Duration{-1, cluster.DefaultNearTTL} {
+	for _, near := range []time.Duration{-1, harness.NearTTL} {
 		t.Run(fmt.Sprint(near), func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near = near

@@ -46,7 +46,7 @@ func TestSimSilentOwner(t *testing.T) {
 				if invalidates := name == "Delete" || name == "Deletes" || name == "Clear"; invalidates && own == 0 {
 					continue // it waits for the failover
 				}
-				ctx, cancel, limit := context.Background(), func() {}, cluster.DefaultRequestTimeout
+				ctx, cancel, limit := context.Background(), func() {}, harness.RequestTimeout
 				if own > 0 {
 					ctx, cancel = context.WithTimeout(ctx, own)
 					limit = own

@@ -117,7 +117,7 @@ func TestSimNearCatalogue(t *testing.T) {
 func TestSimNearSessionsCostNoMore(t *testing.T) {
 	slow.Test(t)
 	sessions := traffic{replicas: 6, keys: 250, writeOneIn: 4, every: 100 * time.Millisecond, warmUp: 40 * time.Second}
-	_, plain := sessions.run(t, cluster.DefaultNearTTL)
+	_, plain := sessions.run(t, harness.NearTTL)
 	if _, messages := sessions.run(t, 0); messages > 1.01*plain {
 		t.Errorf("%.3f messages a call, and %.3f without extensions", messages, plain)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -163,12 +164,14 @@ func TestChangeRefusesTagsThatNameNothing(t *testing.T) {
 			"loader":    {load: load, isRefused: true},
 			"GetOrLoad": {loads: true, isRefused: true},
 			"tagged":    {load: load, tags: tags},
-			"writer":    {}, // other programs may load it, with tags
+			"writer":    {},
 		} {
 			shared, errShared := cluster.NewLoadingCache(n, "shared "+name, cluster.Options[int]{Load: row.load, KeyTags: row.tags})
 			own, errOwn := local.New(n, "local "+name, local.Options[string, int]{Load: row.load, KeyTags: row.tags})
 			must(t, errShared, errOwn)
 			for _, c := range []targets{shared, own} {
+				// Other programs may load a writer's local cache, with tags. A shared one also has the tags of Set.
+				isRefused := row.isRefused || name == "writer" && c == targets(shared)
 				if row.loads {
 					must(t, errorOf(c.GetOrLoad(ctx, "k", func(context.Context) (int, error) { return 1, nil })))
 				}
@@ -178,14 +181,14 @@ func TestChangeRefusesTagsThatNameNothing(t *testing.T) {
 					return nil
 				}
 				err := n.Change(ctx, commit, c.ForTags("t"), c.ForKeys(), other.ForKeys("k"))
-				if errors.Is(err, cluster.ErrCommitNotRun) != row.isRefused || (commits == 0) != row.isRefused {
+				if errors.Is(err, cluster.ErrCommitNotRun) != isRefused || (commits == 0) != isRefused {
 					t.Errorf("%T, %s: a change of only tags returns %v after %d commits", c, name, err, commits)
 				}
 				must(t, n.Change(ctx, commit, c.ForTags("t"), c.ForKeys("k")), n.Change(ctx, commit, c.ForAll(), c.ForTags("t")))
 				change, err := n.BeginChange(ctx, c.ForKeys("k"))
 				must(t, err)
 				must(t, change.Commit(ctx, commit, c.ForTags("t")))
-				if err := c.InvalidateTags(ctx, "t"); (err != nil) != row.isRefused {
+				if err := c.InvalidateTags(ctx, "t"); (err != nil) != isRefused {
 					t.Errorf("%T, %s: InvalidateTags returns %v", c, name, err)
 				}
 				must(t, c.InvalidateTags(ctx))
@@ -205,6 +208,30 @@ func TestTagsOfSetAreInvalidatedInALoadingCache(t *testing.T) {
 			}
 			if got, err := c.Get(ctx, "k"); got != 1 {
 				t.Errorf("%s: Get returns %d, %v", name, got, err)
+			}
+		}
+	})
+}
+
+func TestTagsOfSetNeedOptionsTagsBeforeAnyGetOrLoad(t *testing.T) {
+	onNode(t, func(t *harness.Bubble, n *cluster.Node) {
+		ctx, commit := t.Context(), func(context.Context) error { return nil }
+		for name, tags := range map[string]func(string, int) []string{"refused": nil, "accepted": func(string, int) []string { return nil }} {
+			c, err := cluster.NewLoadingCache(n, name, cluster.Options[int]{Tags: tags})
+			must(t, err)
+			for _, when := range []string{"before", "after"} {
+				must(t, c.Set(ctx, "k", 2, cluster.Tags("t")))
+				err := n.Change(ctx, commit, c.ForTags("t"))
+				if tags != nil {
+					must(t, err)
+				} else if !errors.Is(err, cluster.ErrCommitNotRun) || !strings.Contains(err.Error(), "let Options.Tags return nil") {
+					t.Errorf("%s the first load, Change returns %v", when, err)
+				}
+				got, err := c.GetOrLoad(ctx, "k", func(context.Context) (int, error) { return 1, nil })
+				if isInvalidated := got == 1; err != nil || isInvalidated != (tags != nil) {
+					t.Errorf("%s, %s the first load: got %d, %v", name, when, got, err)
+				}
+				must(t, errorOf(c.GetOrLoad(ctx, "other", func(context.Context) (int, error) { return 1, nil })))
 			}
 		}
 	})

@@ -133,7 +133,7 @@ func reads(s *harness.Simulation, keys map[*harness.SimNode][]string) time.Durat
 				for {
 					called := time.Now()
 					_, err := from.Keep.Read(context.Background(), key) // a backup would answer a Get
-					if took := time.Since(called); took > cluster.DefaultRequestTimeout {
+					if took := time.Since(called); took > harness.RequestTimeout {
 						s.Errorf("a call took %v", took)
 					}
 					if err == nil || errors.Is(err, cluster.ErrNotFound) {

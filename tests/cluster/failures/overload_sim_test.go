@@ -135,7 +135,7 @@ func TestSimSlowNodesRefuseNothing(t *testing.T) {
 			}
 			nodes := s.Cluster(3)
 			s.BackedUp(1)
-			time.Sleep(cluster.DefaultNearTTL)
+			time.Sleep(harness.NearTTL)
 			write := writingValues(s, nodes, size)
 			offerCalls(20, 0, time.Second, write) // dials the lanes
 			turn.Store(int64(100 * time.Millisecond))

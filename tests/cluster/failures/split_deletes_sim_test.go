@@ -49,7 +49,7 @@ func TestSimSplitWritesAtTheSameTime(t *testing.T) {
 		}
 		s.Kill(nodes[3])
 		s.Agreed()
-		time.Sleep(cluster.DefaultNearTTL)
+		time.Sleep(harness.NearTTL)
 		for i := range keys {
 			if v, err := nodes[0].Keep.Get(context.Background(), harness.Kept(i)); string(v) != before[i] {
 				s.Errorf("%s was %s, and is %s from its backup: %v", harness.Kept(i), before[i], v, err)

@@ -49,7 +49,7 @@ func TestSimPatientAskWaitsForASlowFunction(t *testing.T) {
 	}{
 		{"slow", 5 * time.Second, 5 * time.Second, false, nil},
 		{"too slow", 2 * cluster.DefaultLoadTimeout, cluster.DefaultLoadTimeout, false, cluster.ErrUnavailable},
-		{"paused", 5 * time.Second, cluster.DefaultRequestTimeout, true, cluster.ErrUnavailable},
+		{"paused", 5 * time.Second, harness.RequestTimeout, true, cluster.ErrUnavailable},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {

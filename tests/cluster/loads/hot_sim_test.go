@@ -149,7 +149,7 @@ func TestSimNewClusterLoadsEachValueOnce(t *testing.T) {
 	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const count = 120
-		s.Near = cluster.DefaultNearTTL
+		s.Near = harness.NearTTL
 		s.Change = func(c *cluster.Config) { c.Memory = cluster.DefaultMemory }
 		g := &gallery{Simulation: s, nodes: s.Cluster(3), size: 100_000, takes: 100 * time.Millisecond}
 		g.images = harness.OpenEach(s.T, harness.OnlyNodes(g.nodes), "images", cluster.Options[[]byte]{Load: g.load})

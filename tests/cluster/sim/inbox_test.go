@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
@@ -100,7 +99,7 @@ func (in *inbox) noteMessage(s *story, got pubsub.Message, published []*message)
 		return
 	}
 	in.claim(s, inOwnOrder, always, harness.Span{From: m.From, To: s.now()}, m, !in.isOvertaken(m, stream{m.by, m.channel}))
-	confirmed := in.call.To-in.call.From < cluster.DefaultRequestTimeout
+	confirmed := in.call.To-in.call.From < harness.RequestTimeout
 	if in.isOvertaken(m, stream{by: m.by}) && confirmed {
 		in.claim(s, inOwnOrder, served, in.call, m, false)
 	}

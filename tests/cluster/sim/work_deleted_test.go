@@ -45,7 +45,7 @@ func (x *deleted) callers() []caller {
 }
 
 func (x *deleted) call(s *story) {
-	c := s.logged(s.pick(), "deleted", cluster.DefaultRequestTimeout)
+	c := s.logged(s.pick(), "deleted", harness.RequestTimeout)
 	defer c.cancel()
 	s.log.RandomCall(c.ctx, c.p.Name(), x.on(c.p).long, s.key(), s.id, s.r, c.end)
 }
@@ -112,7 +112,7 @@ func revivedBefore(read harness.CallRecord, records []harness.CallRecord) (harne
 	set := records[at]
 	over := set.Ret
 	if set.Pending { // the owner may not begin with it after its deadline
-		over = set.Call + cluster.DefaultRequestTimeout + harness.Slack
+		over = set.Call + harness.RequestTimeout + harness.Slack
 	}
 	for _, d := range slices.Backward(records) {
 		var keeps time.Duration

@@ -74,7 +74,7 @@ func (x *entries) add(s *story) {
 
 func (x *entries) count(s *story) {
 	p, key := s.pick(), s.key()
-	c := s.logged(p, "counts", cluster.DefaultRequestTimeout)
+	c := s.logged(p, "counts", harness.RequestTimeout)
 	defer c.cancel()
 	d := c.record(harness.CallAdd)
 	d.Delta = s.log.NextAdd(key)

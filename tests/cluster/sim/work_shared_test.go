@@ -63,7 +63,7 @@ func hasNode(p *process) bool {
 
 func (x *shared) mix(s *story) {
 	p := s.pickAmong(hasNode)
-	c := s.logged(p, "mixed", cluster.DefaultRequestTimeout)
+	c := s.logged(p, "mixed", harness.RequestTimeout)
 	defer c.cancel()
 	fenced := p.parts.Authority.FencedOff()
 	s.log.RandomCall(c.ctx, p.Name(), x.on(p).mixed, s.key(), s.id, s.r, func(key string, d harness.CallRecord, err error) {
@@ -134,7 +134,7 @@ func (x *shared) writeSteady(s *story) {
 
 func (x *shared) write(s *story, key string) {
 	p := s.pick()
-	c := s.logged(p, "steady", cluster.DefaultRequestTimeout)
+	c := s.logged(p, "steady", harness.RequestTimeout)
 	defer c.cancel()
 	if s.oneIn(4) {
 		d := c.record(harness.CallDelete)
@@ -151,7 +151,7 @@ func (x *shared) write(s *story, key string) {
 
 func (x *shared) readSteady(s *story) {
 	p, keys := s.pickAmong(hasNode), slices.Compact([]string{steadyKey(s), steadyKey(s)})
-	c := s.logged(p, "steady", cluster.DefaultRequestTimeout)
+	c := s.logged(p, "steady", harness.RequestTimeout)
 	defer c.cancel()
 	d := c.record(harness.CallGet)
 	values, err := x.on(p).steady.GetMany(c.ctx, keys)

@@ -35,7 +35,7 @@ func (x *updates) call(s *story) {
 		return
 	}
 	p := s.pick()
-	c := s.logged(p, "updated", cluster.DefaultRequestTimeout)
+	c := s.logged(p, "updated", harness.RequestTimeout)
 	defer c.cancel()
 	switch what {
 	case 5:
@@ -145,7 +145,7 @@ func (x *updates) check(s *story) {
 	for range min(len(keys), 20) {
 		s, key := s.since(s.now()), oneOf(s.r, keys...)
 		x.rewrite(s, key)
-		c := s.logged(s.pick(), "updated", cluster.DefaultRequestTimeout)
+		c := s.logged(s.pick(), "updated", harness.RequestTimeout)
 		c.get(x.on(c.p), key)
 		c.cancel()
 	}

@@ -38,9 +38,8 @@ func startWithLongFailover(t *testing.T) []*cluster.Node {
 func TestTimesOfBeginChangeOutlastAFailover(t *testing.T) {
 	for _, file := range []string{"docs/database.md", "cluster/example_change_test.go"} {
 		deadline := secondsIn(t, file, `(\d+)\*time.Second\) //.*shorter than ChangeTimeout`)
-		timeout := secondsIn(t, file, `[cC]hangeTimeout(?::| =) (\d+) \* time.Second`)
-		if deadline >= timeout {
-			t.Errorf("%s: the deadline is %v, and ChangeTimeout %v", file, deadline, timeout)
+		if deadline == 0 || deadline >= local.DefaultChangeTimeout {
+			t.Errorf("%s: the deadline is %v, and ChangeTimeout %v", file, deadline, local.DefaultChangeTimeout)
 		}
 		synctest.Test(t, func(t *testing.T) {
 			nodes := startWithLongFailover(t)
@@ -49,9 +48,9 @@ func TestTimesOfBeginChangeOutlastAFailover(t *testing.T) {
 			var sums *cluster.Cache[int]
 			for _, node := range nodes {
 				var err error
-				rows, err = local.New(node, "rows", local.Options[string, int]{Load: load, ChangeTimeout: timeout})
+				rows, err = local.New(node, "rows", local.Options[string, int]{Load: load})
 				must(t, err)
-				sums, err = cluster.NewLoadingCache(node, "sums", cluster.Options[int]{Load: load, ChangeTimeout: timeout})
+				sums, err = cluster.NewLoadingCache(node, "sums", cluster.Options[int]{Load: load})
 				must(t, err)
 				forKeys(func(id string) {
 					_, _ = rows.Get(t.Context(), id)

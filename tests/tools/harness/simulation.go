@@ -64,6 +64,13 @@ type SimNode struct {
 
 const SimPort = ":7946"
 
+const (
+	// RequestTimeout is that of a simulated node. Other nodes give it to requests that do not wait for a failover.
+	RequestTimeout = time.Second
+	// NearTTL is how long a near copy lasts by default, once it is no longer extended.
+	NearTTL = 5 * time.Second
+)
+
 // simRings are shared by all nodes. Otherwise each would spend much of its time on rings that others have.
 var simRings = new(ring.Recent)
 
@@ -186,7 +193,7 @@ func (s *Simulation) Host() *simnet.Host {
 func (s *Simulation) Config(name string, h *simnet.Host, p *simnet.Process, join []string) cluster.Config {
 	cfg := cluster.Config{
 		Name: name, Bind: h.Addr() + SimPort, Join: join, NearTTL: s.Near, Secret: s.Secret, Memory: 64 << 20, Logger: testLogger(name),
-		RequestTimeout: cluster.DefaultRequestTimeout, // so that a fault shows as a failed call; see Patient
+		RequestTimeout: RequestTimeout, // so that a fault shows as a failed call; see Patient
 	}
 	if s.Full {
 		cfg.Memory, cfg.MaxValue = FullMemory, 32<<10

@@ -87,7 +87,7 @@ func BackupsRead(t testing.TB, nodes ...*cluster.Node) {
 // PlainLease returns how long a near copy lasts with that Config.NearTTL, once it is no longer extended.
 func PlainLease(nearTTL time.Duration) time.Duration {
 	if nearTTL == 0 {
-		return cluster.DefaultNearTTL
+		return NearTTL
 	}
 	return max(nearTTL, 0)
 }

@@ -21,7 +21,7 @@ import (
 // down, that value is served without a wait.
 func TestSimFresh(t *testing.T) {
 	slow.Long(t)
-	for _, near := range []time.Duration{-1, cluster.DefaultNearTTL} {
+	for _, near := range []time.Duration{-1, harness.NearTTL} {
 		t.Run(fmt.Sprint(near), func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near = near

@@ -111,7 +111,7 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
-				s.Near = cluster.DefaultNearTTL
+				s.Near = harness.NearTTL
 				l := newLoading(s, 5, takes, cluster.Options[string]{TTL: ttl})
 				s.Settled()
 				first := l.nodes[0]

@@ -62,10 +62,10 @@ func TestSimUpdateIsFair(t *testing.T) {
 		near    time.Duration
 		far     time.Duration // the latency of the third node
 	}{
-		{21, cluster.DefaultNearTTL, 0},
+		{21, harness.NearTTL, 0},
 		{21, -1, 0},
-		{1, cluster.DefaultNearTTL, 0},
-		{21, cluster.DefaultNearTTL, 5 * time.Millisecond},
+		{1, harness.NearTTL, 0},
+		{21, harness.NearTTL, 5 * time.Millisecond},
 	} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
