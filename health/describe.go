@@ -117,11 +117,24 @@ func describeLoss(x *facts, drops group, c *Condition) {
 	}
 }
 
+// cannotDelist is the cause of a noQuorum on a node whose lookups cannot give a member up.
+const cannotDelist = "cannot delist"
+
 // describeQuorum names the members that a quorum needs, which one that was dropped earlier may not be.
 func describeQuorum(_ *facts, g group, c *Condition) {
-	if needed := g.subjects(); len(needed) > 0 {
-		c.Next = checkOn + words.Few(needed) + ". " + replaceMember
+	remedy := "remove it from the DNS name in Join or from Discover, or replace it."
+	if slices.ContainsFunc(g, func(s sighting) bool { return s.Cause == cannotDelist }) {
+		remedy = "start new replicas until the cluster has its former size."
 	}
+	needed := "the missing members"
+	if subjects := g.subjects(); len(subjects) > 0 {
+		needed = words.Few(subjects)
+	}
+	c.Next = checkOn + needed + ". If one is gone for good, " + remedy
+}
+
+func describeTooSlow(_ *facts, _ group, c *Condition) {
+	c.Next = "Stop " + words.Few(c.Nodes) + ", " + raiseFailover
 }
 
 func describeEvictions(_ *facts, g group, c *Condition) {

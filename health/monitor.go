@@ -151,6 +151,8 @@ func (m *Monitor) read(event cluster.Event) *facts {
 		for _, id := range membership.Query(m.parts.Members, (*roster.Roster).Silent) {
 			r.overdue = append(r.overdue, m.parts.Members.NameOf(id))
 		}
+		r.tooSlow = m.parts.Members.TooSlowNames()
+		r.canDelist = r.InMinority && m.parts.Gossip.Listing().CanDelist
 		r.isolation = node.Of(m.node).Isolation()
 	}
 	m.updateContacts(members, event)

@@ -3,6 +3,8 @@ package protocol
 import (
 	"slices"
 	"testing"
+
+	"github.com/peercache/peercache/cache"
 )
 
 // failoverCases have a new owner whose new backup lacks the slot.
@@ -179,6 +181,16 @@ func TestUnfinishedWriteIsCopiedFirstAndShownThen(t *testing.T) {
 	forward(Sync, b, c, out)
 	if b.slot.Active() || len(out.Urgent) != 1 {
 		t.Errorf("the slot is served: %v, and the urgent fetches are %v", b.slot.Active(), out.Urgent)
+	}
+}
+
+func TestDeferredWriteHurriesItsSlot(t *testing.T) {
+	b, c, out := takingOver(t, false)
+	b.slot.writer.deferredWrites = []deferredWrite{{write{call: set(writeCall(1), 1, noEnd), entry: cache.Entry{Version: 5}}, true}}
+	b.slot.Tick(now, out)
+	forward(Sync, b, c, out)
+	if len(out.Urgent) != 1 {
+		t.Errorf("the urgent fetches are %v, want that of the new backup", out.Urgent)
 	}
 }
 

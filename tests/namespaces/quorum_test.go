@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -15,12 +16,17 @@ type pod struct {
 	host *namespace
 }
 
+var podAddrs = []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
+
+func startPod(host *namespace, addr string) pod {
+	return pod{host.start(map[string]any{"Name": addr, "Join": podAddrs, "RequestTimeout": 0}, usualPorts(addr)), host}
+}
+
 // startPods starts three nodes with default settings. Join always lists all three, so no lookup tells of their end.
 func startPods(t *testing.T, program string) (pods []pod) {
-	l, join := newLAN(t, program), []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
-	for _, addr := range join {
-		h := l.host(addr + "/24")
-		pods = append(pods, pod{h.start(map[string]any{"Join": join, "RequestTimeout": 0}, usualPorts(addr)), h})
+	l := newLAN(t, program)
+	for _, addr := range podAddrs {
+		pods = append(pods, startPod(l.host(addr+"/24"), addr))
 	}
 	awaitOwners(t, pods...)
 	for _, p := range pods {
@@ -69,6 +75,26 @@ func TestNamespacesQuorum(t *testing.T) {
 		awaitOwners(t, pods[2])
 		pods[2].awaitSuccess("set")
 		pods[2].awaitSuccess("get")
+	})
+	t.Run("a restart beside a dead host", func(t *testing.T) {
+		t.Parallel()
+		pods := startPods(t, program)
+		pods[0].host.bridge.ip("link set " + pods[0].host.port + " nomaster") // the tie-breaker
+		pods[0].remove()
+		restartAt := time.After(8 * time.Second)
+		pods[1].awaitSuccess("set")
+		<-restartAt
+		if err := pods[2].process.Kill(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := pods[2].process.Wait(); err != nil { // frees the ports
+			t.Fatal(err)
+		}
+		pods[2] = startPod(pods[2].host, podAddrs[2])
+		for _, p := range pods[1:] {
+			p.awaitSuccess("get")
+			p.awaitSuccess("set")
+		}
 	})
 	t.Run("partition", func(t *testing.T) {
 		t.Parallel()

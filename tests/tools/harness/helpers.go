@@ -124,10 +124,17 @@ type Names struct {
 	Fail error // what every look-up ends with, if not nil
 }
 
-func (n *Names) Set(a netip.Addr) {
+func (n *Names) Set(a ...netip.Addr) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.addr, n.Fail = []netip.Addr{a}, nil
+	n.addr, n.Fail = a, nil
+}
+
+// SetFail sets Fail while nodes may look the name up.
+func (n *Names) SetFail(err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.Fail = err
 }
 
 func (n *Names) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {

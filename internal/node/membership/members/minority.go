@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/membership/roster"
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
 
@@ -52,6 +53,14 @@ func (m *Members) SilentNames() (names []string) {
 		names = append(names, m.NameOf(id))
 	}
 	slices.Sort(names)
+	return names
+}
+
+// TooSlowNames returns the names of the members whose round trips are too long for a lease.
+func (m *Members) TooSlowNames() (names []string) {
+	for _, id := range Query(m, func(r *roster.Roster) []protocol.Member { return r.Quorum.TooSlow(m.cfg.Clock.Uptime()) }) {
+		names = append(names, m.NameOf(id))
+	}
 	return names
 }
 
