@@ -16,7 +16,8 @@ var severities = map[Level]string{Red: "critical", Amber: "warning", Unknown: "w
 func alertRules() string {
 	var b strings.Builder
 	for _, r := range table {
-		if r.pastOnly || r.level == Busy || r.level == Green || r.name == outboxBehind || r.name == outboxIncomplete { // the last two are written by hand
+		isWrittenByHand := r.name == outboxBehind || r.name == outboxIncomplete || r.name == jobFailing
+		if r.pastOnly || r.level == Busy || r.level == Green || isWrittenByHand {
 			continue
 		}
 		alert := "Peercache"

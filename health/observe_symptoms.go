@@ -13,7 +13,7 @@ import (
 // unreadReasons are the reasons for closing the connection of a client that did not read.
 var unreadReasons = []string{"unread_messages", "unread_replies", "fell_behind"}
 
-// observeSymptoms notes what the node's Redis listeners, its outbox and its sampler have seen.
+// observeSymptoms notes what the node's Redis listeners, its outbox, its jobs and its sampler have seen.
 func (o *observer) observeSymptoms(r *reading) {
 	s := &r.symptoms
 	if count := excess(s.StaleReads, o.staleReads); count > 0 {
@@ -25,6 +25,11 @@ func (o *observer) observeSymptoms(r *reading) {
 	}
 	for _, t := range s.OutboxTables {
 		o.hold(finding{Name: outboxIncomplete, Subject: t.Name, Detail: t.Detail})
+	}
+	for _, job := range s.Jobs {
+		if trouble := job.Trouble(); trouble != "" {
+			o.hold(finding{Name: jobFailing, Subject: job.Name, Detail: fmt.Sprintf("The job %q %s.", job.Name, trouble)})
+		}
 	}
 	if s.PatternsConflict {
 		o.hold(finding{Name: patternsDiffer, Detail: s.PatternsDiffer + "."})

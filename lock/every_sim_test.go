@@ -117,7 +117,7 @@ func TestSimJobIsTakenOver(t *testing.T) {
 	}
 }
 
-// The owner of the record loses power just before the job ends.
+// The owner of a record loses power just before the job's second run ends.
 func TestSimJobIsRecordedThroughAFailover(t *testing.T) {
 	slow.Test(t)
 	crashes := 0
@@ -125,11 +125,13 @@ func TestSimJobIsRecordedThroughAFailover(t *testing.T) {
 		harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 			r := newReports(s, 30*time.Second, time.Second)
 			first := time.Now().Truncate(r.period)
-			if runner, owner := <-r.begun, ownerOf(s, "job-done:report"); runner != owner {
+			<-r.begun
+			key := []string{doneKey, begunKey}[seed%2] + "report"
+			if runner, owner := <-r.begun, ownerOf(s, key); runner != owner {
 				time.Sleep(r.takes - time.Millisecond)
 				s.Crash(true, owner)
 				crashes++
-				r.wantEach(first, 2)
+				r.wantEach(first, 3)
 			}
 		})
 	}

@@ -84,3 +84,50 @@ func ExampleLocker_Every() {
 	fmt.Println("the report's hour starts at minute", (<-hours).Minute())
 	// Output: the report's hour starts at minute 0
 }
+
+// Every replica schedules the job, and one of them runs it each night at 3:00 in Berlin.
+func ExampleLocker_Schedule() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil { // stops the job
+			log.Print(err)
+		}
+	}()
+	locks, err := lock.New(node, lock.Options{})
+	if err != nil {
+		log.Panic(err)
+	}
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		log.Panic(err)
+	}
+
+	err = locks.Schedule(ctx, "invoices", lock.Daily{Hour: 3, Zone: berlin}, func(_ context.Context, due time.Time) error {
+		log.Print("writing the invoices of ", due.In(berlin).Format(time.DateOnly))
+		return nil
+	})
+	fmt.Println(err)
+	// Output: <nil>
+}
+
+// On March 28, the clocks in Berlin jump from 2:00 to 3:00.
+func ExampleDaily() {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		log.Fatal(err)
+	}
+	schedule := lock.Daily{Hour: 2, Minute: 30, Zone: berlin}
+	at := time.Date(2027, time.March, 27, 0, 0, 0, 0, berlin)
+	for range 3 {
+		at = schedule.Next(at)
+		fmt.Println(at.Format("Jan 2, 15:04 MST"))
+	}
+	// Output:
+	// Mar 27, 02:30 CET
+	// Mar 28, 03:30 CEST
+	// Mar 29, 02:30 CEST
+}

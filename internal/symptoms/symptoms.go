@@ -1,4 +1,4 @@
-// Package symptoms carries what a node's Redis listeners, its outbox and its sampler notice to package health, which judges it.
+// Package symptoms carries what a node's Redis listeners, its outbox, its jobs and its sampler notice to package health, which judges it.
 // So that package depends on none of them. A Report has no key, value or channel.
 package symptoms
 
@@ -26,6 +26,33 @@ type Report struct {
 
 	OutboxBehind string // why a follower's caches may be behind the database
 	OutboxTables []Table
+
+	Jobs []Job
+}
+
+// Job is a job that is scheduled on the node. It has no error's text, which may have a secret.
+type Job struct {
+	Name               string
+	Succeeded, GivenUp time.Time // the last such event on any replica, or zero
+	Now                time.Time // by the clock of those two
+	IsLate             bool      // it has run here for longer than its period
+	IsStuck            bool      // this node cannot get its lock, its records or its next time
+	HasFailed          bool      // since its last success
+}
+
+// Trouble returns the rest of a sentence that begins with the job, or "" if all is well.
+func (j *Job) Trouble() string {
+	switch {
+	case j.IsLate:
+		return "runs for longer than its period"
+	case j.IsStuck:
+		return "cannot be started or recorded"
+	case j.HasFailed:
+		return "has failed, and has not succeeded since"
+	case j.GivenUp.After(j.Succeeded) || j.Now.Sub(j.GivenUp) < time.Hour: // the next run may succeed at once
+		return "had a run that was given up after three takeovers"
+	}
+	return ""
 }
 
 // Table is a table of the database that an outbox cannot follow fully.
