@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/symptoms"
 )
 
 // state is what the page shows.
@@ -30,6 +31,7 @@ type state struct {
 	Zones      verdict                `json:"zones"` // empty if no node has a zone
 	Freshness  verdict                `json:"freshness"`
 	Verify     verdict                `json:"verify"`
+	Jobs       verdict                `json:"jobs"`
 	OnlyLocal  bool                   `json:"only_local,omitempty"` // no shared cache is in use
 	Wrong      []staleRead            `json:"wrong"`
 	Nodes      []nodeState            `json:"nodes"`
@@ -93,6 +95,7 @@ func (d *dashboard) state(since float64) *state {
 			s.Series[name] = append(s.Series[name], slices.Clone(p[:arrived]))
 		}
 	}
+	s.Jobs = judgeJobs(symptoms.Of(d.node).Report().Jobs, v)
 	s.Hot = d.hot(here)
 	s.Caches = caches(here)
 	s.judge(v, now, c.members, here)

@@ -50,7 +50,7 @@ func (j *job) read(ctx context.Context) (done time.Time, r lastRun, err error) {
 	if !done.IsZero() && !done.After(j.now()) {
 		j.last = done
 	}
-	_ = json.Unmarshal([]byte(j.stored), &r) // a new job has none
+	_ = json.Unmarshal([]byte(j.stored), &r)
 	if !done.Before(r.Due) { // v0.14.0 has succeeded since
 		r.Failed = time.Time{}
 	}

@@ -113,3 +113,15 @@ tests:
         exp_samples: &behind [{ labels: '{alertname="PeercacheOutboxBehind", job="shop"}', value: 1 }]
       - { expr: *firing, eval_time: 5m, exp_samples: [] }
       - { expr: *firing, eval_time: 7m, exp_samples: *behind }
+
+  - name: PeercacheJobFailing names the job, and ignores a failure that a retry mends
+    interval: 1m
+    input_series:
+      - { series: 'peercache_job_failing{job="shop", instance="a", name="report"}', values: "1 0 1 1 1" }
+      - { series: 'peercache_job_failing{job="shop", instance="a", name="cleanup"}', values: "0x4" }
+      - { series: 'peercache_condition{job="shop", instance="a", condition="job_failing"}', values: "1 stale 1 1 1" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 2m, exp_samples: [] }
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{alertname="PeercacheJobFailing", name="report"}', value: 1 }]

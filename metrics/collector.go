@@ -19,6 +19,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/symptoms"
 )
 
 // Collector collects the metrics of one node. They have no keys and no values.
@@ -65,6 +66,7 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	c.collectNode(&s, out)
 	collectLocal(&s.Local, out)
 	collectPeers(s.Peers, out)
+	collectJobs(symptoms.Of(c.node).Report().Jobs, out)
 	ctx, cancel := context.WithTimeout(context.Background(), verdictWait)
 	defer cancel()
 	collectVerdict(c.monitor.Verdict(ctx), out)

@@ -47,6 +47,7 @@ function showVerdict(section, v) {
 
 function showVerdicts(s) {
   showVerdict($('#freshness'), s.freshness)
+  showVerdict($('#jobs'), s.jobs)
   showVerdict($('#verify'), s.verify)
   showVerdict($('#safety'), s.safety)
   showVerdict($('#zones'), s.zones)
