@@ -78,8 +78,8 @@ func (j *job) takeTurn(scheduled context.Context) (wake time.Time, err error) {
 	if r.Running {
 		return wake, j.takeOver(ctx, scheduled, done, r)
 	}
-	// If the records show nothing of the wait for the lock, what was due before that wait is still due.
-	// Its run may have been cut off with a record that is lost, or on v0.14.0, which writes none.
+	// Unless a run has ended meanwhile, keep the time from before the wait for the lock. The holder may have been
+	// cut off without a record, because that is lost, or because v0.14.0 writes none.
 	if j.last.After(known) || r.Failed.After(now) {
 		now = j.now()
 	}
