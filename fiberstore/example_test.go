@@ -1,7 +1,9 @@
 package fiberstore_test
 
 import (
+	"bytes"
 	"context"
+	"encoding/gob"
 	"errors"
 	"fmt"
 	"log"
@@ -21,15 +23,20 @@ func Example() {
 			log.Print(err)
 		}
 	}()
-	storage, err := fiberstore.New(node, fiberstore.Options{})
+	storage, err := fiberstore.New(node, fiberstore.Options{UserKey: "user"})
 	if err != nil {
 		log.Panic(err)
 	}
 
-	// With session.Config{Storage: storage}, Fiber makes these calls.
-	login := storage.Set("id", []byte("Ada"), time.Hour)
+	var session bytes.Buffer
+	if err := gob.NewEncoder(&session).Encode(map[any]any{"user": "Ada"}); err != nil {
+		log.Panic(err)
+	}
+
+	// With session.Config{Storage: storage}, Fiber makes these calls. At a login, Regenerate has drawn a new ID.
+	login := storage.Set("id", session.Bytes(), time.Hour)
 	logout := storage.Delete("id")
-	slowRequest := storage.Set("id", []byte("Ada"), time.Hour)
+	slowRequest := storage.Set("id", session.Bytes(), time.Hour)
 	data, err := storage.Get("id")
 	fmt.Println("logged in:", data != nil, errors.Join(login, logout, err))
 	fmt.Println("refused:", errors.Is(slowRequest, cluster.ErrDeleted))

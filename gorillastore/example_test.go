@@ -26,6 +26,7 @@ func Example() {
 	if err != nil {
 		log.Panic(err)
 	}
+	store.UserKey = "user"
 
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		session, err := store.Get(r, "login")

@@ -37,6 +37,9 @@ func ExampleStore_EndOtherSessions() {
 		if session, err = store.Get(r, "login"); err != nil {
 			log.Panic(err)
 		}
+		if err := store.Renew(r, session); err != nil { // as at every login
+			log.Panic(err)
+		}
 		session.Values["user"], session.Values["device"] = "ada", device
 		if err := session.Save(r, httptest.NewRecorder()); err != nil {
 			log.Panic(err)

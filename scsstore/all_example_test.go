@@ -24,12 +24,15 @@ func ExampleStore_AllCtx() {
 		}
 	}()
 	manager := scs.New()
-	if manager.Store, err = scsstore.New(node, scsstore.Options{}); err != nil {
+	if manager.Store, err = scsstore.New(node, scsstore.Options{UserKey: "user"}); err != nil {
 		log.Panic(err)
 	}
 	for _, user := range []string{"Ada", "Bob", "Ada"} {
 		session, err := manager.Load(ctx, "")
 		if err != nil {
+			log.Panic(err)
+		}
+		if err := manager.RenewToken(session); err != nil { // as at every login
 			log.Panic(err)
 		}
 		manager.Put(session, "user", user)

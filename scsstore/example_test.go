@@ -24,7 +24,7 @@ func Example() {
 			log.Print(err)
 		}
 	}()
-	store, err := scsstore.New(node, scsstore.Options{})
+	store, err := scsstore.New(node, scsstore.Options{UserKey: "user"})
 	if err != nil {
 		log.Panic(err)
 	}

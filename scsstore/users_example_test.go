@@ -35,6 +35,9 @@ func ExampleStore_EndOtherSessions() {
 		if request, err = manager.Load(ctx, ""); err != nil {
 			log.Panic(err)
 		}
+		if err := manager.RenewToken(request); err != nil { // as at every login
+			log.Panic(err)
+		}
 		manager.Put(request, "user", "ada")
 		manager.Put(request, "device", device)
 		if _, _, err := manager.Commit(request); err != nil {

@@ -19,7 +19,7 @@ import (
 )
 
 func newSessions(node *cluster.Node) (*scs.SessionManager, error) {
-	store, err := scsstore.New(node, scsstore.Options{})
+	store, err := scsstore.New(node, scsstore.Options{UserKey: "user"})
 	if err != nil {
 		return nil, err
 	}

@@ -58,6 +58,9 @@ func (c *Core) Go(f func(context.Context)) bool { return c.parts.Errands.Go(c.pa
 // IsUnproved reports whether a write was refused after a failover, although its first attempt may have taken effect.
 func IsUnproved(err error) bool { return errors.Is(err, calls.ErrUnproved) }
 
+// CountSaveDropped adds to CacheStats.SavesDropped.
+func (c *Core) CountSaveDropped() { c.known().Counts.SavesDropped.Add(1) }
+
 // CountPostponed adds to CacheStats.Postponed.
 func (c *Core) CountPostponed() { c.known().Counts.Postponed.Add(1) }
 

@@ -28,12 +28,13 @@ func TestSecondReadUndoesNoLogout(t *testing.T) {
 	ada, bob, nobody := values{"user": "ada"}, values{"user": "bob"}, values{"user": ""}
 	adaShops := values{"user": "ada", "cart": 1}
 	cases := map[string]struct{ first, second, last, slow, want values }{
-		"removed":                {ada, values{}, values{}, adaShops, values{"cart": 1}},
-		"overwritten":            {ada, nobody, nobody, adaShops, values{"user": "", "cart": 1}},
-		"another login":          {ada, bob, bob, adaShops, values{"user": "bob", "cart": 1}},
-		"changed, then removed":  {ada, bob, values{}, adaShops, values{"cart": 1}},
-		"saves the second read":  {values{}, ada, values{}, adaShops, values{"cart": 1}},
-		"clears the second read": {values{}, ada, ada, values{}, values{}},
+		"removed":                {ada, values{}, values{}, adaShops, values{}},
+		"overwritten":            {ada, nobody, nobody, adaShops, nobody},
+		"another login":          {ada, bob, bob, ada, bob},
+		"changed, then removed":  {ada, bob, values{}, adaShops, values{}},
+		"saves the second read":  {values{}, ada, values{}, adaShops, values{}},
+		"a visitor's page view":  {values{}, ada, ada, values{}, ada},
+		"clears the second read": {ada, adaShops, adaShops, values{}, values{}},
 	}
 	harness.Virtual(t, func(t *harness.Bubble) {
 		s, err := New(harness.StartNodes(t, 1, nil)[0], Options{})
