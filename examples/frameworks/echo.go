@@ -11,6 +11,7 @@ import (
 )
 
 func echoRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *echo.Echo {
+	store.UserKey = "user" // so that no overlapping save undoes a login or a logout
 	e := echo.New()
 	e.Use(session.Middleware(store))
 	e.POST("/login", func(c echo.Context) error { // check the password first

@@ -8,6 +8,10 @@ import (
 	"github.com/peercache/peercache/fiberstore"
 )
 
+func openFiberStorage(node *cluster.Node) (*fiberstore.Storage, error) {
+	return fiberstore.New(node, fiberstore.Options{UserKey: "user"}) // so that no overlapping save undoes a login or a logout
+}
+
 func fiberRoutes(storage *fiberstore.Storage, profiles *cluster.Cache[string]) *fiber.App {
 	app := fiber.New()
 	app.Use(session.New(session.Config{Storage: storage, CookieHTTPOnly: true}))

@@ -214,3 +214,58 @@ func TestFiberKeepsALogoutWithTheIDInTheQuery(t *testing.T) {
 		t.Error("the session is back after its logout")
 	}
 }
+
+// Destroy leaves an ID in the header Authorization, so a login that follows cannot be told from a slow request.
+func TestFiberLosesNoLoginWithTheIDInAuthorization(t *testing.T) {
+	storage, err := fiberstore.New(clustertest.Start(t, 1)[0], fiberstore.Options{UserKey: "user"})
+	must(t, err)
+	destroy := func(s *session.Session) error { return s.Destroy() }
+	for _, scheme := range []string{"Bearer", ""} {
+		for _, c := range []struct {
+			name     string
+			end      func(*session.Session) error
+			logsIn   bool
+			isStored bool
+			want     error
+		}{
+			{name: "a login with Destroy", end: destroy, logsIn: true, want: cluster.ErrDeleted},
+			{name: "a login with Regenerate", end: (*session.Session).Regenerate, logsIn: true, isStored: true},
+			{name: "a logout", end: destroy},
+			{name: "a slow request", end: func(s *session.Session) error { return storage.Delete("session:" + s.ID()) }},
+		} {
+			app, store := fiber.New(), session.NewStore(session.Config{Storage: storage, Extractor: extractors.FromAuthHeader(scheme)})
+			ids, saved := make(chan string, 2), make(chan error, 2)
+			app.Get("/", func(request fiber.Ctx) error {
+				s, err := store.Get(request)
+				if err != nil {
+					return err
+				}
+				defer s.Release()
+				isFirst := s.Fresh()
+				if !isFirst {
+					err = c.end(s)
+				}
+				if isFirst || c.logsIn {
+					s.Set("user", "ada")
+				}
+				ids <- strings.Clone(s.ID())
+				saved <- errors.Join(err, s.Save())
+				return nil
+			})
+			var id string
+			for _, want := range []error{nil, c.want} {
+				r := httptest.NewRequest("GET", "/", nil)
+				r.Header.Set("Authorization", strings.TrimSpace(scheme+" "+id))
+				_, err := app.Test(r, fiber.TestConfig{Timeout: harness.Slowest})
+				must(t, err)
+				id = <-ids
+				if err := <-saved; !errors.Is(err, want) {
+					t.Errorf("scheme %q: %s returns %v, want %v", scheme, c.name, err, want)
+				}
+			}
+			if stored, _ := storage.Get("session:" + id); (stored != nil) != c.isStored {
+				t.Errorf("scheme %q: after %s, the session is stored: %t", scheme, c.name, stored != nil)
+			}
+		}
+	}
+}

@@ -162,7 +162,7 @@ func runPrefork() error {
 	if err != nil {
 		return err
 	}
-	storage, err := fiberstore.New(node, fiberstore.Options{})
+	storage, err := openFiberStorage(node)
 	if err != nil {
 		return err
 	}

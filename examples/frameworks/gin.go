@@ -23,6 +23,7 @@ func ginRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *gin.
 		}
 		return err == nil
 	}
+	store.UserKey = "user" // so that no overlapping save undoes a login or a logout
 	r := gin.New()
 	r.Use(sessions.Sessions("login", ginStore{store}), func(c *gin.Context) {
 		_, err := store.Get(c.Request, "login") // gin-contrib only logs this error

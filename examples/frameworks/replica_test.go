@@ -26,7 +26,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/fiberstore"
 	"github.com/peercache/peercache/gorillastore"
 )
 
@@ -137,7 +136,7 @@ func onEcho(node *cluster.Node, profiles *cluster.Cache[string]) (server, error)
 }
 
 func onFiber(node *cluster.Node, profiles *cluster.Cache[string]) (server, error) {
-	storage, err := fiberstore.New(node, fiberstore.Options{})
+	storage, err := openFiberStorage(node)
 	app := fiberRoutes(storage, profiles)
 	app.Post("/forget", func(c fiber.Ctx) error {
 		session.FromContext(c).Delete("user")
@@ -153,7 +152,7 @@ func onFiber(node *cluster.Node, profiles *cluster.Cache[string]) (server, error
 
 // onFiber2 is the manual's service for the older Fiber, whose sessions are no middleware.
 func onFiber2(node *cluster.Node, profiles *cluster.Cache[string]) (server, error) {
-	storage, err := fiberstore.New(node, fiberstore.Options{})
+	storage, err := openFiberStorage(node)
 	app, store := fiber2.New(), session2.New(session2.Config{Storage: storage})
 	handle := func(path string, handler func(*fiber2.Ctx, *session2.Session) error) {
 		app.All(path, func(c *fiber2.Ctx) error {
@@ -165,6 +164,9 @@ func onFiber2(node *cluster.Node, profiles *cluster.Cache[string]) (server, erro
 		})
 	}
 	handle("/login", func(c *fiber2.Ctx, s *session2.Session) error {
+		if err := s.Regenerate(); err != nil {
+			return err
+		}
 		s.Set("user", c.FormValue("user"))
 		return s.Save()
 	})

@@ -13,6 +13,9 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -45,8 +48,8 @@ type site struct {
 	turn    int
 }
 
-func (s *site) start(join string) *replica {
-	r := &replica{cmd: exec.Command(os.Args[0])}
+func (s *site) start(program, join string) *replica {
+	r := &replica{cmd: exec.Command(program)}
 	r.cmd.Env = append(os.Environ(), joinVariable+"="+join, gateVariable+"="+s.gate.URL, "GORACE=halt_on_error=1 atexit_sleep_ms=0")
 	r.cmd.Stderr = os.Stderr
 	output, err := r.cmd.StdoutPipe()
@@ -151,6 +154,11 @@ func (b *browser) view() string {
 	return profile
 }
 
+func (b *browser) change() {
+	b.atGate.Store(b.user, func() {})
+	b.call(b.pick(nil), "POST", "/slow", http.StatusOK)
+}
+
 // logOut logs out while a slow request on another replica holds the session.
 func (b *browser) logOut(path string) {
 	slow := b.pick(nil)
@@ -193,11 +201,49 @@ func (v *visitors) visit(ctx context.Context, s *site, group int) {
 	for _, b := range gone {
 		b.wantLoggedOut()
 	}
+	for _, b := range staying { // sessions from before the deploy can still be changed and ended
+		b.change()
+		b.view()
+		b.logOut(v.logout)
+	}
 	s.t.Logf("%s %s: %d logouts", v.service, v.logout, len(gone))
 }
 
-// No request fails, no answer is another user's, nobody is logged out, and no logout is undone.
-func TestServicesThroughDeployAndHang(t *testing.T) {
+func TestServicesThroughDeployAndHang(t *testing.T) { testDeployAndHang(t, os.Args[0]) }
+
+// The users who stay have logged in on the last release, so its sessions must remain valid.
+func TestServicesThroughUpgradeAndHang(t *testing.T) { testDeployAndHang(t, buildLastRelease(t)) }
+
+// buildLastRelease returns this test program as it was released. It has the same build flags, and so shares
+// the compiled frameworks.
+func buildLastRelease(t *testing.T) string {
+	makefile, err := os.ReadFile("../../Makefile")
+	must(t, err)
+	commit := string(regexp.MustCompile(`(?m)^RELEASED \?=.* (\w+)$`).FindSubmatch(makefile)[1])
+	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
+		t.Skip("this clone lacks the commit " + commit)
+	}
+	dir := t.TempDir()
+	program, archive := filepath.Join(dir, "replica"), filepath.Join(dir, "tar")
+	build := []string{"go", "-C", filepath.Join(dir, "examples/frameworks"), "test", "-c", "-vet=off", "-ldflags=-w", "-o", program}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			if setting.Key == "-race" || setting.Key == "-tags" {
+				build = append(build, setting.Key+"="+setting.Value)
+			}
+		}
+	}
+	for _, args := range [][]string{{"git", "-C", "../..", "archive", "-o", archive, commit}, {"tar", "-C", dir, "-xf", archive}, build} {
+		if output, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%q: %v\n%s", args, err, output)
+		}
+	}
+	return program
+}
+
+// testDeployAndHang replaces the replicas of a program with this one, and then pauses a replica. No request fails,
+// no answer is another user's, nobody is logged out, and no logout is undone.
+func testDeployAndHang(t *testing.T, program string) {
 	s := &site{t: t, client: &http.Client{Timeout: harness.Slowest, Transport: &http.Transport{MaxIdleConnsPerHost: 8}}}
 	defer s.client.CloseIdleConnections()
 	s.gate = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -208,9 +254,9 @@ func TestServicesThroughDeployAndHang(t *testing.T) {
 		}
 	}))
 	defer s.gate.Close()
-	replicas := []*replica{s.start("")}
+	replicas := []*replica{s.start(program, "")}
 	for range 2 {
-		replicas = append(replicas, s.start(replicas[0].addresses["node"]))
+		replicas = append(replicas, s.start(program, replicas[0].addresses["node"]))
 	}
 
 	groups := []*visitors{
@@ -239,7 +285,7 @@ func TestServicesThroughDeployAndHang(t *testing.T) {
 
 	t.Log("a deploy begins")
 	for i, old := range replicas {
-		replicas[i] = s.start(old.addresses["node"])
+		replicas[i] = s.start(os.Args[0], old.addresses["node"])
 		s.drain(old)
 		must(t, old.input.Close())
 		must(t, old.cmd.Wait())

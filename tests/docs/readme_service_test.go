@@ -43,7 +43,13 @@ func sendReport(_ context.Context, hour time.Time) error {
 
 func routes(node *cluster.Node, names *local.Cache[int64, string], sessions *scs.SessionManager) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("/login", func(_ http.ResponseWriter, r *http.Request) { sessions.Put(r.Context(), "user", int64(42)) })
+	mux.HandleFunc("/login", func(w http.ResponseWriter, r *http.Request) {
+		if err := sessions.RenewToken(r.Context()); err != nil {
+			fmt.Fprint(w, err)
+			return
+		}
+		sessions.Put(r.Context(), "user", int64(42))
+	})
 	mux.HandleFunc("/logout", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, sessions.Store.(*scsstore.Store).EndSessions(r.Context(), "42"))
 	})
