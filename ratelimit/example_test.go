@@ -47,3 +47,96 @@ func Example() {
 	// 200
 	// 429
 }
+
+// A readiness probe goes beside the limiter. The key comes from a header that the proxy in front sets.
+func ExampleLimiter_Middleware() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
+	limiter, err := ratelimit.New(node, "api", ratelimit.Options{Limit: 1, Per: time.Minute})
+	if err != nil {
+		log.Panic(err)
+	}
+	client := func(r *http.Request) string { return ratelimit.IPKey(r.Header.Get("X-Real-IP")) }
+
+	mux := http.NewServeMux()
+	mux.Handle("/", limiter.Middleware(client)(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+	mux.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if err := node.Ready(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+
+	for i, path := range []string{"/", "/", "/readyz"} {
+		request, response := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
+		request.Header.Set("X-Real-IP", fmt.Sprint("2001:db8::", i)) // one client
+		mux.ServeHTTP(response, request)
+		fmt.Println(path, response.Code)
+	}
+	// Output:
+	// / 200
+	// / 429
+	// /readyz 200
+}
+
+func ExampleLimiter_AllowN() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
+	tokens, err := ratelimit.New(node, "tokens", ratelimit.Options{Limit: 1000, Per: time.Hour})
+	if err != nil {
+		log.Panic(err)
+	}
+
+	for _, cost := range []int{600, 600, 100} {
+		result, err := tokens.AllowN(ctx, "ada", cost)
+		fmt.Println(result.Allowed, result.Remaining, err)
+	}
+	// Output:
+	// true 400 <nil>
+	// false 400 <nil>
+	// true 300 <nil>
+}
+
+func ExampleLimiter_Reset() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
+	logins, err := ratelimit.New(node, "logins", ratelimit.Options{Limit: 3, Per: time.Hour})
+	if err != nil {
+		log.Panic(err)
+	}
+
+	for _, password := range []string{"wrong", "right", "wrong"} {
+		result, err := logins.Allow(ctx, "ada") // before the check, so that concurrent guesses count too
+		if result.Allowed && password == "right" {
+			err = logins.Reset(ctx, "ada")
+		}
+		fmt.Println(result.Remaining, err)
+	}
+	// Output:
+	// 2 <nil>
+	// 1 <nil>
+	// 2 <nil>
+}

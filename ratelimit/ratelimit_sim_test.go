@@ -230,19 +230,17 @@ func scanBeside(t *testing.T, limit int) {
 		o := Options{Limit: limit, Per: 2 * time.Second, Reserve: 1.0 / 1024}
 		c := newCrowd(s, o, nodes)
 		time.Sleep(o.Per / 2)
-		scan, refused := open(s.T, nodes[0].Node, o), 0
+		scan := open(s.T, nodes[0].Node, o)
 		for i, end := 0, time.Now().Add(5*o.Per); time.Now().Before(end); i++ {
 			r, err := scan.Allow(s.T.Context(), fmt.Sprint("address ", i))
-			if errors.Is(err, cluster.ErrFull) && !r.Allowed {
-				refused++
-			} else if err != nil {
-				s.T.Fatal(err)
+			if !r.Allowed && !errors.Is(err, cluster.ErrFull) { // the buckets are tiny too
+				s.T.Fatal(r, err)
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
 		c.check()
-		if refused < 100 || len(c.errs) > 0 {
-			s.Errorf("%d new keys were refused, and known keys got %v", refused, c.errs)
+		if full := scan.store.entries.Stats().Full; full < 100 || len(c.errs) > 0 {
+			s.Errorf("%d new keys found no room, and known keys got %v", full, c.errs)
 		}
 		if r, err := scan.Allow(s.T.Context(), "later"); !r.Allowed {
 			s.Errorf("after the scan, a new key gets %v", err)

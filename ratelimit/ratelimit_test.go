@@ -26,10 +26,12 @@ func open(t testing.TB, n *cluster.Node, o Options) *Limiter {
 
 func TestBadOptions(t *testing.T) {
 	for want, o := range map[string]Options{
-		"Limit is 0":   {Per: time.Minute},
-		"Per is 60ns":  {Limit: 1, Per: 60},
-		"Per is 9000h": {Limit: 1, Per: 9000 * time.Hour},
-		"needs a node": {Limit: 1, Per: time.Minute},
+		"Limit is 0":       {Per: time.Minute},
+		"Per is 60ns":      {Limit: 1, Per: 60},
+		"Per is 9000h":     {Limit: 1, Per: 9000 * time.Hour},
+		"Timeout is 100ns": {Limit: 1, Per: time.Minute, Timeout: 100},
+		"Timeout is -1s":   {Limit: 1, Per: time.Minute, Timeout: -time.Second},
+		"needs a node":     {Limit: 1, Per: time.Minute},
 	} {
 		if _, err := New(nil, "api", o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("New returns %v; want %q", err, want)
@@ -74,7 +76,7 @@ func TestRefusalsAreForgottenButStillHold(t *testing.T) {
 }
 
 func reads(l *Limiter) uint64 {
-	stats := l.entries.Stats()
+	stats := l.store.entries.Stats()
 	return stats.HitsOwned + stats.HitsNear + stats.HitsPeer + stats.Misses
 }
 

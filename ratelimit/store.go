@@ -1,0 +1,96 @@
+package ratelimit
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+)
+
+// store keeps the logs of one limiter in the cluster: in an entry for each key, or else in a bucket.
+type store struct {
+	prefix  string // of its keys in both caches
+	entries *cluster.Cache[[]byte]
+	// buckets only reads. The handle that writes takes a reserve, so it is opened when it is first needed.
+	buckets         *cluster.Cache[[]byte]
+	writableBuckets func() (*cluster.Cache[[]byte], error)
+}
+
+func openStore(n *cluster.Node, cache, prefix string, reserve float64) (*store, error) {
+	entries, err := cluster.NewCache(n, cache, cluster.Options[[]byte]{NeverEvict: true, Reserve: reserve})
+	if err != nil {
+		return nil, err
+	}
+	node.Behind(entries).Core().HasOverflow()
+	s := &store{prefix: prefix, entries: entries}
+	s.buckets, err = cluster.NewCache(n, cache+"-overflow", cluster.Options[[]byte]{})
+	s.writableBuckets = sync.OnceValues(func() (*cluster.Cache[[]byte], error) {
+		return cluster.NewCache(n, cache+"-overflow", cluster.Options[[]byte]{NeverEvict: true, Reserve: min(2*reserve, 1.0/8)})
+	})
+	return s, err
+}
+
+// admit decides on a demand where the key's log is, and stores the result.
+func (s *store) admit(ctx context.Context, id digest, d demand) (v verdict, err error) {
+	hasEntry := false
+	err = s.entries.Edit(ctx, s.entryKey(id), func(e *cluster.Entry[[]byte]) (write bool, err error) {
+		hasEntry = e.Found
+		v, err = d.admit(e, time.Now())
+		return v.changed, err
+	})
+	switch full := errors.Is(err, cluster.ErrFull); {
+	case full && hasEntry: // a higher limit has made the entry grow, and in a bucket the key would start afresh
+		s.countFailure(err)
+	case full:
+		return s.editBucket(ctx, id, d)
+	case err == nil && d.calls == 0 && (d.resets || !hasEntry): // no write has shown whether the key is in a bucket
+		return s.readBucketFirst(ctx, id, d)
+	}
+	return v, err
+}
+
+// readBucketFirst is editBucket, but takes no reserve unless it must write.
+func (s *store) readBucketFirst(ctx context.Context, id digest, d demand) (v verdict, err error) {
+	err = s.buckets.Edit(ctx, s.bucketKey(id), func(e *cluster.Entry[[]byte]) (write bool, err error) {
+		v, err = d.admitInBucket(e, id[:markSize], time.Now())
+		return false, err
+	})
+	if err == nil && v.changed {
+		return s.editBucket(ctx, id, d)
+	}
+	return v, err
+}
+
+func (s *store) editBucket(ctx context.Context, id digest, d demand) (v verdict, err error) {
+	writable, err := s.writableBuckets()
+	if err != nil {
+		s.countFailure(err)
+		return v, fmt.Errorf("%w, and there are no buckets: %w", cluster.ErrFull, err)
+	}
+	err = writable.Edit(ctx, s.bucketKey(id), func(e *cluster.Entry[[]byte]) (write bool, err error) {
+		v, err = d.admitInBucket(e, id[:markSize], time.Now())
+		return v.changed, err
+	})
+	if errors.Is(err, errBucketFull) {
+		s.countFailure(err)
+	}
+	return v, err
+}
+
+// countFailure counts an error that no cache has counted.
+func (s *store) countFailure(err error) { node.Behind(s.entries).Core().CountFailed(err) }
+
+func (s *store) entryKey(id digest) string {
+	return s.prefix + base64.RawURLEncoding.EncodeToString(id[:])
+}
+
+func (s *store) bucketKey(id digest) string {
+	return s.prefix + strconv.Itoa(int(binary.BigEndian.Uint16(id[markSize:])%buckets))
+}
