@@ -153,6 +153,7 @@ func TestReadmeService(t *testing.T) {
 			expect("/name", "")
 		}
 		expect("/name", "too many requests\n")
+		expect("/readyz", "")
 		if err := errors.Join(p.cmd.Process.Signal(syscall.SIGTERM), p.cmd.Wait()); err != nil {
 			t.Error(err)
 		}
