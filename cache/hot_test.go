@@ -19,6 +19,23 @@ func withColdForms(t *testing.T) *Store {
 	return s
 }
 
+func TestOnlyHotValuesAreDecodedOften(t *testing.T) {
+	s, _ := open(t, Config{})
+	s.Close() // no sweeper ticks
+	r := numbered(1, 0)
+	put(t, s, r, Entry{Version: 1, Value: []byte("v")})
+	if s.IsDecodedOften(r, 1) {
+		t.Error("the first read of a value makes it hot in an empty store")
+	}
+	if !s.IsDecodedOften(r, 1) || s.IsDecodedOften(r, 2) {
+		t.Error("want a second read to make that version hot, and no other")
+	}
+	s.ticks.Add(2)
+	if s.IsDecodedOften(r, 1) {
+		t.Error("a value is still hot after two ticks")
+	}
+}
+
 func TestOnlyHotValuesGetAForm(t *testing.T) {
 	s, r := withColdForms(t), numbered(1, 16)
 	if s.WantsDecoded(r, 1) {

@@ -133,7 +133,7 @@ func wantOwnCopies[V any](t *harness.Bubble, nodes []*cluster.Node, codec cluste
 		})
 	}
 	callers.Wait()
-	for _, c := range slices.Repeat(caches, 3) {
+	for _, c := range slices.Repeat(caches, hotAfter/4) { // the first reads decode, and the last ones copy
 		v, err := c.Get(ctx, "k")
 		use("Get", v, err)
 		v, err = c.GetOrLoad(ctx, "k", load)
