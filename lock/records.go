@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -47,10 +48,12 @@ func (j *job) read(ctx context.Context) (done time.Time, r lastRun, err error) {
 		values = append(values, item.Value)
 	}
 	done, j.stored = parseDone(values[0]), cmp.Or(values[1], j.stored)
-	if !done.IsZero() && !done.After(j.now()) {
+	_ = json.Unmarshal([]byte(j.stored), &r)
+	if done.IsZero() { // it may have expired while no replica ran the job, or after the clocks were set back
+		j.last = slices.MinFunc([]time.Time{j.last, cmp.Or(r.Due, j.last), j.now()}, time.Time.Compare)
+	} else if !done.After(j.now()) {
 		j.last = done
 	}
-	_ = json.Unmarshal([]byte(j.stored), &r)
 	if !done.Before(r.Due) { // v0.14.0 has succeeded since
 		r.Failed = time.Time{}
 	}

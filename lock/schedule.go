@@ -33,7 +33,7 @@ type Schedule interface {
 // tries again after pauses that double from 1 s, until the next time is due. The log and package health report such trouble.
 //
 // So a job can run twice for one time. That happens after an attempt that did not finish, or whose success is not recorded
-// in time. It also happens if the record is lost, or if two hold the lock (see the package's comment).
+// in time. It also happens if the record is lost, the clocks are set back, or two hold the lock (see the package's comment).
 // A job such as a payment must therefore store its time under a unique key, in its own database transaction.
 func (l *Locker) Schedule(ctx context.Context, name string, schedule Schedule, run func(ctx context.Context, due time.Time) error) error {
 	return l.start(ctx, &job{name: name, schedule: schedule, run: run, last: l.now()})

@@ -154,6 +154,46 @@ func TestSimDataDirKeepsAJobThroughARestart(t *testing.T) {
 	}
 }
 
+// The record of what is done expires after two periods, which is before the node starts again.
+func TestSimScheduleCatchesUpAfterALongStop(t *testing.T) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
+		dir := s.T.TempDir()
+		s.Change = func(c *cluster.Config) { c.DataDir = dir }
+		x := &trial{s: s, first: time.Now(), period: 10 * time.Second, work: firstTakes(0)}
+		for _, start := range []time.Duration{0, 1001 * time.Second} {
+			x.sleepUntil(start)
+			n := s.Join("laptop")
+			x.scheduleWith(periods(x.period), n)
+			time.Sleep(15 * time.Second)
+			s.Leave(n)
+		}
+		x.wantFinished(1, 100, 101)
+	})
+}
+
+// The job has run by a clock that was a year ahead. That may hold it up only until its record has expired.
+func TestSimJobGoesOnAfterTheClockIsSetBack(t *testing.T) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
+		n := s.Join("laptop")
+		var runs atomic.Int32
+		err := open(s.T, n.Node, 0).Every(context.Background(), "report", 10*time.Second, func(context.Context, time.Time) error {
+			runs.Add(1)
+			return nil
+		})
+		if err != nil {
+			s.T.Fatal(err)
+		}
+		time.Sleep(15 * time.Second)
+		n.Host.JumpClock(-365 * 24 * time.Hour)
+		time.Sleep(3 * time.Minute)
+		before := runs.Load()
+		time.Sleep(30 * time.Second)
+		if got := runs.Load() - before; got != 3 {
+			s.Errorf("the job has run %d times in three periods", got)
+		}
+	})
+}
+
 // A timer stands still during a suspension, which is the same to it as a jump of the only node's clock.
 func TestSimDailyJobFollowsTheClock(t *testing.T) {
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
