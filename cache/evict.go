@@ -145,13 +145,6 @@ func (s *shard) fits(kind Kind, bytes int64) error {
 	return fmt.Errorf("%w: a %s entry needs %d bytes, and owned entries and tombstones have %d of %d", ErrFull, kind, bytes, budget-room, budget)
 }
 
-// CountEviction counts an owned entry of a cache that the caller has given up, because the store had no room for it.
-func (s *Store) CountEviction(cacheNumber uint32) {
-	if cacheNumber < MaxCaches {
-		s.caches.of(cacheNumber).evictions.Add(1)
-	}
-}
-
 // evict removes a record to make room. If it was owned, its cache's floor rises, unless the
 // record has ended and no member can have an older version.
 func (s *shard) evict(r *record) {
@@ -167,7 +160,7 @@ func (s *shard) evict(r *record) {
 	}
 	s.forget(s.slot(r.hash), r.kind(), r.mark(), true)
 	if !r.negative() {
-		s.kinds[r.kind()].evicted(r, endOfGhost(r, s.now()))
+		s.addGhost(r)
 	}
 	s.kinds[r.kind()].Evictions++
 	s.remove(r)

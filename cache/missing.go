@@ -34,15 +34,33 @@ func (s *Store) Missing(cacheNumber uint32) int {
 }
 
 // CountMissing counts an entry that the store should hold and had no room for, unless it has ended or is no value.
-func (s *Store) CountMissing(ref Ref, e Entry) {
+func (s *Store) CountMissing(ref Ref, e Entry) { s.countUnfit(ref, e, (*shard).countMissing) }
+
+// CountEviction is CountMissing for an entry that no other store will keep. It counts in its cache's Usage, and
+// LostToEviction knows it.
+func (s *Store) CountEviction(ref Ref, e Entry) { s.countUnfit(ref, e, (*shard).countEviction) }
+
+// NoteEvicted makes LostToEviction know an entry that another store has given up. It counts nothing.
+func (s *Store) NoteEvicted(ref Ref, e Entry) { s.countUnfit(ref, e, (*shard).addGhost) }
+
+func (s *Store) countUnfit(ref Ref, e Entry, count func(*shard, *record)) {
 	if e.Tombstone || ref.Cache >= MaxCaches {
 		return
 	}
 	sh := s.lock(ref.Hash)
 	defer sh.unlock()
-	e.Value = nil
-	sh.countMissing(newRecord(&ref, &e))
+	e.Kind, e.Value = Owned, nil
+	count(sh, newRecord(&ref, &e))
 }
+
+func (s *shard) countEviction(r *record) {
+	if s.ended(r) == live {
+		s.store.caches.of(r.cache()).evictions.Add(1)
+		s.addGhost(r)
+	}
+}
+
+func (s *shard) addGhost(r *record) { s.kinds[r.kind()].evicted(r, endOfGhost(r, s.now())) }
 
 func (s *shard) countMissing(r *record) {
 	sl, c := s.slot(r.hash), s.store.caches.of(r.cache())

@@ -86,22 +86,40 @@ func (s *history) has(want cache.Digest) bool {
 // fit, or have ended. Each of them raises its cache's floor. The giver's own floor covers what it has not listed.
 func (s *history) promote(want cache.Digest, listed []Item, now time.Duration) {
 	mem := s.shared.Memory
+	replaced := mem.AppendWithoutValues(nil, s.num, cache.OwnedOnly)
 	mem.DropSlot(s.num, cache.OwnedOnly)
 	mem.Promote(s.num)
+	if s.taker.take == nil {
+		s.noteGivenUp(replaced)
+	}
 	got := mem.Digest(s.num, cache.OwnedOnly)
 	if got == want {
 		return
+	}
+	count := mem.CountMissing
+	if s.taker.take != nil { // what a new owner lacks is lost when the old copies are freed
+		count = mem.CountEviction
 	}
 	for i := range listed {
 		it := &listed[i]
 		if e, _ := mem.PeekWithoutValue(it.Ref, cache.Owned); e.Version < it.Version {
 			s.raiseFloor(it.Ref.Cache, it.Version)
-			mem.CountMissing(it.Ref, it.entry(cache.Owned, now))
+			count(it.Ref, it.entry(cache.Owned, now))
 		}
 	}
 	s.mayLackUpTo(s.shared.Clock.Now())
 	if s.taker.take != nil && got.Count < want.Count && s.shared.Lacks != nil {
 		s.shared.Lacks(want.Count - got.Count)
+	}
+}
+
+// noteGivenUp remembers which entries of a backup's replaced copy the owner has had no room for. See ReadCopy.
+func (s *history) noteGivenUp(replaced []cache.Item) {
+	for i := range replaced {
+		it := &replaced[i]
+		if e, _ := s.shared.Memory.PeekWithoutValue(it.Ref, cache.Owned); e.Version < it.Entry.Version {
+			s.shared.Memory.NoteEvicted(it.Ref, it.Entry)
+		}
 	}
 }
 

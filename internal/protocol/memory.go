@@ -24,6 +24,9 @@ type Memory interface {
 	Evictions(slot int) uint64
 	Gaps(slot int) uint64
 	CountMissing(ref cache.Ref, e cache.Entry)
+	CountEviction(ref cache.Ref, e cache.Entry)
+	NoteEvicted(ref cache.Ref, e cache.Entry)
+	LostToEviction(ref cache.Ref) bool
 	ResetMissing(slot int)
 	Deletions(ref cache.Ref, tags []uint64, lost uint64) cache.Deletions
 	InvalidatedIn(cacheNumber uint32, tags []uint64, version uint64) bool

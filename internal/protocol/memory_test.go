@@ -264,13 +264,16 @@ func (m *memory) crowdOut() {
 	m.deletions, m.deleted[cache.Owned] = max(m.deletions, m.deleted[cache.Owned]), 0
 }
 
-func (m *memory) Forgotten(int) uint64                { return max(m.forgotten, m.floor, m.otherFloor) }
-func (m *memory) DropSlot(_ int, kinds cache.Kinds)   { m.remove(kinds) }
-func (m *memory) CountMissing(cache.Ref, cache.Entry) {}
-func (m *memory) ResetMissing(int)                    {}
-func (m *memory) Gaps(int) uint64                     { return 0 }
-func (m *memory) Evictions(int) uint64                { return m.evictions }
-func (m *memory) RaiseFloor(_ int, version uint64)    { m.floor = max(m.floor, version) }
+func (m *memory) Forgotten(int) uint64                 { return max(m.forgotten, m.floor, m.otherFloor) }
+func (m *memory) DropSlot(_ int, kinds cache.Kinds)    { m.remove(kinds) }
+func (m *memory) CountMissing(cache.Ref, cache.Entry)  {}
+func (m *memory) CountEviction(cache.Ref, cache.Entry) {}
+func (m *memory) NoteEvicted(cache.Ref, cache.Entry)   {}
+func (m *memory) LostToEviction(cache.Ref) bool        { return false }
+func (m *memory) ResetMissing(int)                     {}
+func (m *memory) Gaps(int) uint64                      { return 0 }
+func (m *memory) Evictions(int) uint64                 { return m.evictions }
+func (m *memory) RaiseFloor(_ int, version uint64)     { m.floor = max(m.floor, version) }
 
 // otherCache has no entry in the search. It only evicts.
 const otherCache = 2

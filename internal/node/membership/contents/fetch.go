@@ -39,8 +39,8 @@ func (c *Contents) fetch(ctx context.Context, f protocol.Fetch) {
 }
 
 func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
-	wanted, takesOver := false, false
-	c.cfg.Slots.Look(f.Slot, func(s *protocol.Slot) { wanted, takesOver = s.Wants(f), !f.All && s.Owner() != f.From })
+	wanted := false
+	c.cfg.Slots.Look(f.Slot, func(s *protocol.Slot) { wanted = s.Wants(f) })
 	from := c.cfg.Peers.Get(f.From)
 	if from == nil || !wanted {
 		return nil
@@ -63,9 +63,6 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 		}
 		c.cfg.Slots.Visit(f.Slot, func(s *protocol.Slot, out *protocol.Out) {
 			wanted = s.Fetched(f, &piece, c.cfg.Now(), out)
-			if wanted && piece.Last && takesOver {
-				c.countUnfit(coming)
-			}
 		})
 		if piece.Last || !wanted {
 			return nil

@@ -6,8 +6,8 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A new owner may have no room for the entries that it fetches. What does not fit is lost when the old copies are freed,
-// so it counts as evicted.
+// A new owner may have no room for the entries that it fetches. So its slot is told which ones it should have, and
+// counts the rest as evicted.
 
 // arrivals are the entries that a slot should have when its fetch is over, without their values.
 type arrivals map[codec.EntryID]cache.Item
@@ -32,19 +32,4 @@ func (c *Contents) addPiece(a arrivals, p *protocol.Piece) {
 func (a arrivals) add(it cache.Item) {
 	it.Entry.Value = nil
 	a[codec.IDOf(it.Ref.Hash, it.Entry.Version, it.Entry.Tombstone)] = it
-}
-
-// countUnfit counts the values that the slot lacks, unless they have ended. The slot's lock is held.
-func (c *Contents) countUnfit(a arrivals) {
-	for _, it := range a {
-		if _, has := c.cfg.Store.PeekWithoutValue(it.Ref, cache.Owned); has || it.Entry.Tombstone {
-			continue
-		}
-		e, number := &it.Entry, it.Ref.Cache
-		expired := e.Expires != 0 && e.Expires <= c.cfg.Now()
-		cleared := e.Generation < c.cfg.Caches.Of(number).Count || c.cfg.Store.InvalidatedIn(number, e.Tags, e.Version)
-		if !expired && !cleared {
-			c.cfg.Store.CountEviction(number)
-		}
-	}
 }
