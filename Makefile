@@ -56,6 +56,7 @@ test-vendure: vendure-build ## the plugin's lint and tests, and a real shop; nee
 test-clients: ## other people's Redis clients use two nodes, and random commands are compared with redis-server
 	cd clients/compat && if command -v npm >/dev/null; then $(NPM_INSTALL); fi
 	cd clients/compat && $(GO) test -vet=all -count=1 -timeout 20m -parallel 3 -v . $(ARGS)
+	cd clients/compat/oldgoredis && $(GO) test -vet=all -count=1 .
 
 test-dist: ## make dist for this machine's platform, and its packages in use; needs Linux, and what test-clients needs
 	tests/dist/run.sh
@@ -94,7 +95,7 @@ lint: ## needs gofumpt, staticcheck and govulncheck
 	$(GO) vet ./...
 	$(MISTAKES) vet ./cluster ./internal/node/... ./tests/cluster/... ./internal/protocol ./internal/wire ./dashboard
 	staticcheck ./...
-	for module in bench examples/shop examples/frameworks clients/compat tests/frameworks tests/frameworks/others; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
+	for module in bench examples/shop examples/frameworks clients/compat clients/compat/oldgoredis tests/frameworks tests/frameworks/others; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
 	govulncheck ./...
 
 dist: vendure-build ## archives, Debian packages, images and npm packages in dist, for all PLATFORMS or a list like "linux-x64"
