@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -26,13 +27,11 @@ type certificate struct {
 	skipped int                 // blocks of the file that are damaged, until that is logged
 }
 
-// keepASCII drops all that PEM cannot have. A decoder would not do, because a chain is often made of several files,
-// each in its own encoding.
-func keepASCII(r rune) rune {
-	if r == 0 || r > unicode.MaxASCII {
-		return -1
-	}
-	return r
+// cleanPEM drops all that PEM cannot have, and lets each block begin on a new line. A decoder would not do,
+// because a chain is often made of several files, each in its own encoding.
+func cleanPEM(file []byte) []byte {
+	text := slices.DeleteFunc(file, func(b byte) bool { return b == 0 || b > unicode.MaxASCII })
+	return bytes.ReplaceAll(text, []byte("----------BEGIN "), []byte("-----\n-----BEGIN "))
 }
 
 const beginCertificate = "-----BEGIN CERTIFICATE-----"
@@ -43,7 +42,7 @@ func (c *certificate) load() (changed bool, err error) {
 	var texts [2]string
 	for i, f := range [][2]string{{certFlag, c.certFile}, {keyFlag, c.keyFile}} {
 		b, failed := settings.ReadSmall(f[1])
-		texts[i] = strings.Map(keepASCII, string(b))
+		texts[i] = string(cleanPEM(b))
 		if failed != nil {
 			err = fmt.Errorf("-%s: %w", f[0], failed)
 		}
@@ -55,7 +54,7 @@ func (c *certificate) load() (changed bool, err error) {
 	if c.last = state; err != nil {
 		return true, err
 	}
-	pair, err := tls.X509KeyPair(separateBlocks(texts[0]), separateBlocks(texts[1]))
+	pair, err := tls.X509KeyPair([]byte(texts[0]), []byte(texts[1]))
 	if err != nil {
 		return true, fmt.Errorf("-%s %s and -%s %s: %w", certFlag, c.certFile, keyFlag, c.keyFile, err)
 	}
@@ -68,11 +67,6 @@ func (c *certificate) load() (changed bool, err error) {
 		}
 	}
 	return true, nil
-}
-
-// separateBlocks ends the last line of a block, if the next block begins in that line.
-func separateBlocks(text string) []byte {
-	return []byte(strings.ReplaceAll(text, "----------BEGIN ", "-----\n-----BEGIN "))
 }
 
 // expiresSoon is how long before its end a certificate gets a warning. One with a short life is renewed

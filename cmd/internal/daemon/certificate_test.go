@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"log/slog"
@@ -34,18 +35,21 @@ func selfSigned(t *testing.T) (cert, key string) {
 	return asPEM("CERTIFICATE", certDER), asPEM("PRIVATE KEY", keyDER)
 }
 
+func inUTF16(ascii string) string {
+	return "\xff\xfe" + strings.Join(strings.Split(ascii, ""), "\x00") + "\x00"
+}
+
 func TestChainOfSeveralFiles(t *testing.T) {
 	leaf, key := selfSigned(t)
 	issuer, _ := selfSigned(t)
-	utf16 := func(ascii string) string { return "\xff\xfe" + strings.Join(strings.Split(ascii, ""), "\x00") + "\x00" }
 	for name, c := range map[string]struct {
 		text         string
 		length, logs int
 	}{
 		"plain":             {leaf + issuer + key, 2, 0},
 		"byte order marks":  {"\uFEFF" + leaf + "\uFEFF" + issuer + "\uFEFF" + key, 2, 0},
-		"UTF-16":            {utf16(leaf) + utf16(issuer) + utf16(key), 2, 0},
-		"a part in UTF-16":  {leaf + utf16(issuer) + key, 2, 0},
+		"UTF-16":            {inUTF16(leaf) + inUTF16(issuer) + inUTF16(key), 2, 0},
+		"a part in UTF-16":  {leaf + inUTF16(issuer) + key, 2, 0},
 		"without line ends": {strings.TrimSpace(leaf) + "\uFEFF" + strings.TrimSpace(issuer) + key, 2, 0},
 		"damaged":           {leaf + strings.Replace(issuer, "\n", "\n?", 1) + key, 1, 1},
 	} {
@@ -61,6 +65,27 @@ func TestChainOfSeveralFiles(t *testing.T) {
 		}
 		if got := len(cert.current.Load().Certificate); got != c.length || strings.Count(log.String(), "left out") != c.logs {
 			t.Errorf("%s: %d certificates, want %d; log: %s", name, got, c.length, &log)
+		}
+	}
+}
+
+func TestImportReadsCertificatesAsTheNodeDoes(t *testing.T) {
+	leaf, key := selfSigned(t)
+	other, _ := selfSigned(t)
+	authorities := x509.NewCertPool()
+	authorities.AppendCertsFromPEM([]byte(leaf + other))
+	for name, encode := range map[string]func(string) string{
+		"byte order marks":  func(text string) string { return "\uFEFF" + text },
+		"UTF-16":            inUTF16,
+		"without line ends": strings.TrimSpace,
+	} {
+		chain := writeFile(t, encode(leaf)+encode(other))
+		c := copyConfig{certFile: chain, keyFile: writeFile(t, encode(key)), caFile: chain}
+		c.redis.TLS = new(tls.Config)
+		if err := c.completeTLS(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		} else if length := len(c.redis.TLS.Certificates[0].Certificate); length != 2 || !c.redis.TLS.RootCAs.Equal(authorities) {
+			t.Errorf("%s: the chain has %d of 2 certificates, or an authority is dropped", name, length)
 		}
 	}
 }

@@ -99,6 +99,15 @@ func (c *copyConfig) complete(url string, env func(string) string) (err error) {
 	return nil
 }
 
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	chain, chainErr := settings.ReadSmall(certFile)
+	key, keyErr := settings.ReadSmall(keyFile)
+	if err := cmp.Or(chainErr, keyErr); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cleanPEM(chain), cleanPEM(key))
+}
+
 func (c *copyConfig) completeTLS() error {
 	c.redis.TLS.ServerName = c.serverName
 	c.redis.TLS.InsecureSkipVerify = c.insecure
@@ -106,7 +115,7 @@ func (c *copyConfig) completeTLS() error {
 	case (c.certFile == "") != (c.keyFile == ""):
 		return errors.New("only one of -tls-cert and -tls-key is given: want both, also if they are one file")
 	case c.certFile != "":
-		cert, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
+		cert, err := loadKeyPair(c.certFile, c.keyFile)
 		if err != nil {
 			return fmt.Errorf("-tls-cert and -tls-key: %s", settings.WithoutPassword(err.Error()))
 		}
@@ -117,7 +126,7 @@ func (c *copyConfig) completeTLS() error {
 		if err != nil {
 			return fmt.Errorf("-tls-ca: %s", settings.WithoutPassword(err.Error()))
 		}
-		if c.redis.TLS.RootCAs = x509.NewCertPool(); !c.redis.TLS.RootCAs.AppendCertsFromPEM([]byte(typed.Decode(string(pem)))) {
+		if c.redis.TLS.RootCAs = x509.NewCertPool(); !c.redis.TLS.RootCAs.AppendCertsFromPEM(cleanPEM(pem)) {
 			return errors.New("-tls-ca: the file has no certificate: want PEM text")
 		}
 	}
