@@ -12,7 +12,7 @@ import (
 	"github.com/peercache/peercache/dashboard"
 )
 
-// The page is at http://127.0.0.1:8080/peercache/.
+// The page is at http://localhost:7948/peercache/. It has a port of its own, to which no proxy leads.
 func ExampleNew() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -25,9 +25,10 @@ func ExampleNew() {
 			log.Print(err)
 		}
 	}()
-	http.Handle("/peercache/", dashboard.New(node, dashboard.Options{Sampler: true}))
+	mux := http.NewServeMux()
+	mux.Handle("/peercache/", dashboard.New(node, dashboard.Options{Sampler: true}))
 	go func() {
-		log.Print(http.ListenAndServe("127.0.0.1:8080", nil))
+		log.Print(http.ListenAndServe("localhost:7948", mux))
 		stop()
 	}()
 	<-ctx.Done()

@@ -118,7 +118,7 @@ func TestContributingCode(t *testing.T) {
 func withImports(source string) string {
 	imports := ""
 	for _, path := range []string{
-		"context", "crypto/sha256", "database/sql", "encoding/base64", "errors", "expvar", "fmt", "log", "log/slog", "net/http", "os", "os/signal", "syscall", "slices", "testing", "strings", "time",
+		"context", "crypto/sha256", "database/sql", "encoding/base64", "errors", "expvar", "fmt", "log", "log/slog", "net", "net/http", "os", "os/signal", "syscall", "slices", "testing", "strings", "time",
 		"github.com/peercache/peercache/cluster", "github.com/peercache/peercache/clustertest",
 		"github.com/peercache/peercache/metrics", "github.com/peercache/peercache/tracing", "go.opentelemetry.io/otel",
 		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
