@@ -3,12 +3,14 @@ package dashboard
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -205,5 +207,54 @@ func deleteByKeyboard(t *testing.T, b *browser.Browser, n *fleet.Node) {
 	}
 	if s := status(get); s != http.StatusNotFound {
 		t.Errorf("reading the deleted key: %d", s)
+	}
+}
+
+// Two of three processes are paused. Their entries come back, so the page must not send the operator to restart them.
+func TestBrowserWithPausedNodes(t *testing.T) {
+	slow.Long(t)
+	slow.Programs(t)
+	b := browser.Start(t)
+	nodes := startFleet(t)
+	c := fleet.NewClient()
+	defer c.Close()
+	const keys = 300
+	pathOf := func(key int) string { return fmt.Sprint("/v1/caches/users/", key) }
+	away := -1 // a key that only n2 and n3 have
+	for key := range keys {
+		_, putErr := c.Want(t.Context(), http.StatusNoContent, nodes[0], http.MethodPut, pathOf(key), []byte("v"))
+		owner, ownerErr := c.Owner(t.Context(), nodes[0], "users", fmt.Sprint(key))
+		backups, backupsErr := c.Backups(t.Context(), nodes[0], "users", fmt.Sprint(key))
+		if err := errors.Join(putErr, ownerErr, backupsErr); err != nil {
+			t.Fatal(err)
+		}
+		if owner != "n1" && !slices.Contains(backups, "n1") {
+			away = key
+		}
+	}
+	b.Open(nodes[0].URL + "/")
+	awaitText(b, "#safety", "Every entry has a backup")
+	setPaused := func(paused bool) {
+		if err := errors.Join(nodes[1].SetPaused(paused), nodes[2].SetPaused(paused)); err != nil {
+			t.Skip(err)
+		}
+	}
+	setPaused(true)
+	defer setPaused(false)
+
+	awaitText(b, "#headline", "About a third "+unreachable+" n2 and n3")
+	var text string
+	b.Eval(`document.querySelector('#headline').innerText`, &text)
+	checkUnreachable(t, text)
+	b.Await(time.Minute, rowOf("n2")+`.includes('dropped')`)
+	findKey(b, "users", fmt.Sprint(away))
+	awaitText(b, ".result", "not known: the key may be on a node that does not answer")
+
+	setPaused(false)
+	awaitText(b, "#headline", "were missing for a while")
+	for key := range keys {
+		if _, err := c.Want(t.Context(), http.StatusOK, nodes[0], http.MethodGet, pathOf(key), nil); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -60,6 +59,9 @@ func (d *dashboard) find(ctx context.Context, t target) (*place, error) {
 	if !known && len(p.Silent) == 0 {
 		return nil, &problem{http.StatusNotFound, "no node has a cache of that name"}
 	}
+	if d.node.Stats().InMinority || hasLoss(d.monitor.Verdict(ctx)) { // otherwise the members have all that a dropped one has
+		p.Silent = append(p.Silent, d.droppedForSilence()...)
+	}
 	slices.Sort(p.Silent)
 	slices.SortFunc(p.Copies, func(a, b copyOf) int { return cmp.Compare(a.Node, b.Node) })
 	return p, nil
@@ -101,14 +103,6 @@ func (d *dashboard) shown(cache, key string) string {
 		return words.Printable(key)
 	}
 	return words.Printable(start) + "…"
-}
-
-// shownName returns a cache's name as it is written, or quoted if it has controls. Different names give different results.
-func shownName(cache string) string {
-	if words.Printable(cache) != cache || strings.HasPrefix(cache, `"`) {
-		return strconv.Quote(cache)
-	}
-	return cache
 }
 
 // showsKeysOf reports whether the keys of a cache may be shown in full.

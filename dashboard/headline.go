@@ -97,15 +97,36 @@ func (r *recent) benefit(isComplete bool) verdict {
 	return v
 }
 
-// capacity says whether the caches are big enough. Evictions alone do not say no, because their keys may never be read again.
+// capacity says whether the caches are big enough.
 func (s *state) capacity(r *recent) verdict {
+	memory := s.judgeMemory(r)
+	full := r.largest(func(c row) uint64 { return c.Counts[reserveFull] })
+	if len(full) == 0 {
+		return memory
+	}
+	v := verdict{Level: "warn", Title: "The Reserve of " + listCaches(full) + " has been full"}
+	v.Text = words.Plural(r.total(reserveFull), "write") + " found no room " + r.span() + ". A cache with NeverEvict holds only its Options.Reserve, so raise that."
+	if memory.Level == "warn" {
+		v.Text += " " + memory.Title + ". " + memory.Text
+	}
+	return v
+}
+
+// judgeMemory says whether the nodes have enough Memory. Evictions alone do not say no, because their keys may never be read again.
+func (s *state) judgeMemory(r *recent) verdict {
+	v := s.judgeEvictions(r)
+	if len(r.evicting) > 0 {
+		caches := r.largest(func(c row) uint64 { return c.Counts[evicted] })
+		caches = slices.DeleteFunc(caches, func(name string) bool { return r.caches[name].Local })
+		v.Text += " Entries of " + listCaches(caches) + " were evicted on " + words.Few(r.evicting) + "."
+		return v
+	}
 	var fullest nodeState
 	for _, n := range s.Nodes {
 		if n.Why == "" && n.share() >= fullest.share() {
 			fullest = n
 		}
 	}
-	v := s.judgeEvictions(r)
 	if fullest.largest != "" {
 		share := fullest.share()
 		v.Text += " The fullest node, " + fullest.Name + ", uses " + percent(&share) + " of its Memory, and its largest cache is " + fullest.largest + "."
@@ -113,23 +134,32 @@ func (s *state) capacity(r *recent) verdict {
 	return v
 }
 
+func listCaches(names []string) string {
+	if i := slices.Index(names, ""); i >= 0 {
+		names[i] = otherCaches
+	}
+	return words.Few(names)
+}
+
 func (s *state) judgeEvictions(r *recent) verdict {
-	if advice := sizingAdvice(s.Table); advice != "" {
-		return verdict{Level: "warn", Title: "Memory is too small", Text: advice}
+	isFull := slices.ContainsFunc(s.Nodes, func(n nodeState) bool { return n.isFull() }) // a silent node has its last figures
+	is, helps := "was", "would have helped"
+	if isFull {
+		is, helps = "is", "would help"
+	}
+	tooSmall := "Memory " + is + " too small"
+	if reason := sizingAdvice(s.Table); reason != "" {
+		return verdict{Level: "warn", Title: tooSmall, Text: "More Memory (-memory) " + helps + ": " + reason}
 	}
 	if n := r.total(evictedProtected); n > 0 {
-		return verdict{Level: "warn", Title: "Memory is too small", Text: "Protected caches had " + words.Plural(n, "eviction") + " " + r.span() + "."}
+		return verdict{Level: "warn", Title: tooSmall, Text: "Protected caches had " + words.Plural(n, "eviction") + " " + r.span() + "."}
 	}
 	if full, n := evictionsIn(s.caches(true)); n > 0 {
 		text := "Size was reached in " + words.Few(full) + ": " + words.Plural(n, "eviction") + " made room. A larger Size may give more hits."
 		return verdict{Level: "off", Title: "A local cache has been full", Text: text}
 	}
-	isFull := slices.ContainsFunc(s.Nodes, func(n nodeState) bool { return n.Why == "" && n.isFull() })
 	if _, n := evictionsIn(s.caches(false)); n > 0 {
-		v := verdict{Level: "off", Title: "Memory was full", Text: words.Plural(n, "eviction") + " made room " + r.span() + "."}
-		if isFull {
-			v.Title = "Memory is full"
-		}
+		v := verdict{Level: "off", Title: "Memory " + is + " full", Text: words.Plural(n, "eviction") + " made room " + r.span() + "."}
 		worst := slices.MaxFunc(s.caches(false), func(a, b cacheState) int { return cmp.Compare(a.MissesEvicted, b.MissesEvicted) })
 		if worst.MissesEvicted > 0 {
 			v.Text += fmt.Sprintf(" In %s, evicted keys caused %s of the misses, which is %s.",

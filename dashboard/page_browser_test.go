@@ -44,6 +44,17 @@ func checkWidth(t *testing.T, b *browser.Browser, name string) {
 	b.Screenshot(filepath.Join(cmp.Or(*screenshots, t.TempDir()), name+".png"))
 }
 
+// keepReading makes keys hot until the test ends.
+func keepReading(t *testing.T, read func(context.Context)) {
+	var reading sync.WaitGroup
+	t.Cleanup(reading.Wait)
+	reading.Go(func() {
+		for ctx := t.Context(); ctx.Err() == nil; time.Sleep(time.Millisecond) {
+			read(ctx)
+		}
+	})
+}
+
 func TestPageShowsNamesAsWritten(t *testing.T) {
 	slow.Long(t)
 	slow.Programs(t)
@@ -63,16 +74,10 @@ func TestPageShowsNamesAsWritten(t *testing.T) {
 	for node.Where(long, fmt.Sprint(key, twin)).Slot != node.Where(long, key).Slot {
 		twin++
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	var reading sync.WaitGroup
-	defer reading.Wait()
-	defer cancel()
-	reading.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-			_, _ = caches[0].Get(ctx, key)
-			_, _ = caches[0].Get(ctx, fmt.Sprint(key, twin))
-			_, _ = caches[5].Get(ctx, "k")
-		}
+	keepReading(t, func(ctx context.Context) {
+		_, _ = caches[0].Get(ctx, key)
+		_, _ = caches[0].Get(ctx, fmt.Sprint(key, twin))
+		_, _ = caches[5].Get(ctx, "k")
 	})
 
 	b, _ := openPage(t, New(node, Options{}))
@@ -128,7 +133,7 @@ func TestPageSaysWhatItCannotDo(t *testing.T) {
 	awaitText(b, "#contact", "live")
 
 	find := func(cache, want string) {
-		b.Eval(fmt.Sprintf(`{ const f = document.querySelector('#find form'); f.parentNode.open = true; f.cache.value = %q; f.key.value = 'k'; f.requestSubmit() }`, cache), nil)
+		findKey(b, cache, "k")
 		awaitText(b, ".result", want)
 	}
 	find("typo", "The key was not looked up: no node has a cache of that name.")
@@ -159,4 +164,63 @@ func TestPageIsRefusedThroughAProxy(t *testing.T) {
 	defer proxy.Close()
 	b.Open(proxy.URL + "/")
 	awaitText(b, "body", "Options.Allow")
+}
+
+func findKey(b *browser.Browser, cache, key string) {
+	b.Eval(fmt.Sprintf(`{ const f = document.querySelector('#find form'); f.parentNode.open = true; f.cache.value = %q; f.key.value = %q; f.requestSubmit() }`, cache, key), nil)
+}
+
+// leftEdges returns the JavaScript for the left edges of the first and the last character of an element.
+func leftEdges(selector string) string {
+	return fmt.Sprintf(`{
+		const walker = document.createTreeWalker(document.querySelector(%q), NodeFilter.SHOW_TEXT), edges = []
+		for (let text; text = walker.nextNode();) for (let i = 0; i < text.length; i++) {
+			const range = new Range()
+			range.setStart(text, i)
+			range.setEnd(text, i + 1)
+			edges.push(range.getBoundingClientRect().left)
+		}
+		[edges[0], edges.at(-1)]
+	}`, selector)
+}
+
+// The last character of each name has no direction of its own. It belongs at the left.
+func TestPageWithRightToLeftNames(t *testing.T) {
+	slow.Long(t)
+	slow.Programs(t)
+	node := clustertest.Start(t, 1)[0]
+	const name, key = "דפים!", "שלום-עולם"
+	c := harness.OpenBytes(t, node, name)
+	if err := c.Set(t.Context(), key, nil); err != nil {
+		t.Fatal(err)
+	}
+	keepReading(t, func(ctx context.Context) {
+		_, _ = c.Get(ctx, key)
+	})
+	b, _ := openPage(t, New(node, Options{AllowDelete: true}))
+	b.Look(1280, false)
+	awaitText(b, "#contact", "live")
+	b.Eval(openDetails, nil)
+	awaitText(b, "#hot", name)
+	var edges [2]float64
+	for _, cell := range []string{"#hot td:nth-child(1)", "#hot td:nth-child(2)"} {
+		if b.Eval(leftEdges(cell), &edges); edges[1] >= edges[0] {
+			t.Errorf("%s begins at %v, and ends at %v", cell, edges[0], edges[1])
+		}
+	}
+
+	findKey(b, name, key)
+	awaitText(b, ".result", "Delete…")
+	b.Eval(`document.querySelector('.result button').focus()`, nil)
+	b.Key("Enter")
+	if b.Eval(leftEdges("#sure code"), &edges); edges[1] <= edges[0] {
+		t.Error("the question has the key at the left of its cache")
+	}
+	b.Key("Tab")
+	b.Key("Enter")
+	awaitText(b, ".result", "Deleted")
+	var isInFind bool
+	if b.Eval(`!!document.activeElement.closest('#find')`, &isInFind); !isInFind {
+		t.Error("the focus has left Find")
+	}
 }

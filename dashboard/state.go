@@ -10,7 +10,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
@@ -46,7 +48,7 @@ type state struct {
 type nodeState struct {
 	figures                // none: the node gives no figures
 	Name    string         `json:"name"`
-	State   string         `json:"state"` // "joining", "alive", "leaving", "failed" or "silent"
+	State   string         `json:"state"` // "joining", "alive", "leaving", "silent", "dropped" (for its silence) or "failed"
 	Why     string         `json:"why,omitempty"`
 	Self    bool           `json:"self"`
 	Address string         `json:"address"` // the one that users configure, in Bind, Advertise and Join
@@ -69,6 +71,7 @@ func (d *dashboard) state(since float64) *state {
 	d.recorder.mu.Lock()
 	s.Events = slices.Clone(d.recorder.events)
 	d.recorder.mu.Unlock()
+	dropped := d.droppedForSilence()
 
 	c := &d.collector
 	c.mu.Lock()
@@ -79,7 +82,9 @@ func (d *dashboard) state(since float64) *state {
 	var here []*member // those whose reports are up to date
 	for _, m := range d.node.Members() {
 		n := nodeState{Name: m.Name, State: m.State, Self: m.Self, Address: m.Gossip, Peer: m.Peer, Zone: m.Zone, Backing: backing[m.Name]}
-		if m.State == "dead" {
+		if slices.Contains(dropped, m.Name) {
+			n.State = "dropped"
+		} else if m.State == "dead" {
 			n.State = "failed"
 		}
 		if r := c.members[m.Name]; r != nil && reports(&m) {
@@ -102,13 +107,32 @@ func (d *dashboard) state(since float64) *state {
 	return s
 }
 
+// droppedForSilence names the dead members that may only be paused or cut off.
+func (d *dashboard) droppedForSilence() (names []string) {
+	why := make(map[string]string)
+	d.recorder.mu.Lock()
+	for _, e := range d.recorder.events {
+		why[e.Name] = e.Why
+	}
+	d.recorder.mu.Unlock()
+	for _, m := range d.node.Members() {
+		if m.State == "dead" && why[m.Name] == roster.Silent {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+func hasLoss(v health.Verdict) bool {
+	isLoss := func(c health.Condition) bool { return c.Name == "entries_lost" }
+	return slices.ContainsFunc(slices.Concat(v.Conditions, v.Earlier), isLoss)
+}
+
 // judge fills in the table of caches and all verdicts.
 func (s *state) judge(v health.Verdict, now time.Time, members map[string]*member, here []*member) {
 	r := gather(now, members, here)
 	s.Table = r.table()
-	isLoss := func(c health.Condition) bool { return c.Name == "entries_lost" }
-	hasLoss := slices.ContainsFunc(slices.Concat(v.Conditions, v.Earlier), isLoss)
-	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0 && !hasLoss // a cache that was lost whole has no row
+	s.OnlyLocal = len(s.Table) > 0 && len(s.caches(false)) == 0 && !hasLoss(v) // a cache that was lost whole has no row
 	s.Verify = r.verification()
 	s.Incomplete = s.incomplete(here)
 	s.Benefit = r.benefit(s.Incomplete == "")
@@ -121,8 +145,8 @@ func (s *state) judge(v health.Verdict, now time.Time, members map[string]*membe
 		}
 		s.Safety = s.safetyOfCopies(r)
 	}
-	if s.Safety.Level == "good" && hasLoss {
-		s.Safety.Text = "That holds for those that are left: others were lost."
+	if s.Safety.Level == "good" && hasLoss(v) {
+		s.Safety.Text = "That holds for those that are left: others are missing."
 	}
 	if s.OnlyLocal && s.Safety.Text != unknownBackups {
 		text := "Each replica loads its own values, so a crash only costs loads."
@@ -230,7 +254,7 @@ func (d *dashboard) hot(members []*member) []hotKey {
 	var list []hotKey
 	for _, k := range ids[:min(len(ids), hotShown)] {
 		w := d.node.Where(k.cache, k.key)
-		list = append(list, hotKey{shownName(k.cache), d.shown(k.cache, k.key), w.Slot, w.Owner, sums[k]})
+		list = append(list, hotKey{words.Name(k.cache), d.shown(k.cache, k.key), w.Slot, w.Owner, sums[k]})
 	}
 	return list
 }

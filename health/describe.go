@@ -17,24 +17,52 @@ const (
 	wentSilent     = "silent"  // it may be paused or cut off
 )
 
-// describeCause names the members that were dropped or silent at the time of the latest sighting.
-func describeCause(x *facts, g group, c *Condition) {
-	age, within := g.age(), 5*time.Second // calls fail before a silent member is dropped, and are counted late
-	if c.Name == string(entriesLost) {
-		within = time.Minute // a loss takes several failures
-		c.Evidence += " That affects all shared caches."
-	}
+// causes returns the members that were dropped or silent at about the time of an incident's latest sighting.
+func (x *facts) causes(incident group, within time.Duration) (dropped, silent group) {
+	age := incident.age()
 	coincides := func(s sighting) bool { return (s.age - age).Abs() < within }
-	dropped := x.findings[nodeMissing].where(func(s sighting) bool {
+	dropped = x.findings[nodeMissing].where(func(s sighting) bool {
 		crashedLater := s.Cause != wentSilent && s.age+together <= age
 		return coincides(s) && !crashedLater && !s.OnWaking && s.Cause != stoppedInOrder
 	})
-	silent := x.findings[memberSilent].where(coincides)
-	if len(dropped) > 0 {
-		c.Title += " when " + x.fates(dropped.subjects())
-	} else if len(silent) > 0 {
-		c.Title += " while " + words.Few(silent.subjects()) + " did not answer"
+	return dropped, x.findings[memberSilent].where(coincides)
+}
+
+// blame returns the end of a title that names the causes.
+func (x *facts) blame(dropped, silent group) string {
+	switch {
+	case len(dropped) > 0:
+		return " when " + x.fates(dropped.subjects())
+	case len(silent) > 0:
+		return " while " + words.Few(silent.subjects()) + " did not answer"
 	}
+	return ""
+}
+
+func describeCause(x *facts, g group, c *Condition) {
+	c.Title += x.blame(x.causes(g, 5*time.Second)) // calls fail before a silent member is dropped, and are counted late
+}
+
+// describeLostEntries speaks of no loss while silent members may still bring all entries back.
+func describeLostEntries(x *facts, g group, c *Condition) {
+	c.Evidence += " That affects all shared caches."
+	dropped, silent := x.causes(g, time.Minute) // a loss takes several failures
+	awaited, _ := x.bySilence(dropped.where(x.mayBringEntries).subjects())
+	if len(awaited) > 0 {
+		c.Next = "Do not restart " + words.Few(awaited) + " after a mere pause or partition, because that loses entries."
+	}
+	if len(awaited) > 0 && len(awaited) == len(dropped.subjects()) {
+		c.Title = strings.TrimSuffix(c.Title, "were lost") + "are unreachable until the return of " + words.Few(awaited)
+		return
+	}
+	c.Title += x.blame(dropped, silent)
+}
+
+// mayBringEntries reports whether a dropped member is neither back nor replaced, or so lately that its entries are not known yet.
+func (x *facts) mayBringEntries(drop sighting) bool {
+	return !slices.ContainsFunc(x.findings[nodeReturned], func(s sighting) bool {
+		return s.Subject == drop.Subject && s.age < drop.age && s.age > wakingFor
+	})
 }
 
 // describeFailedCalls blames no member if loaders may explain all failures, because their errors count as failed calls too.
@@ -92,6 +120,9 @@ func describeMissing(x *facts, g group, c *Condition) {
 	if len(failed) > 0 {
 		c.Title = x.fates(failed.subjects())
 		describeLoss(x, failed, c)
+		if len(x.withoutQuorumStep(c.Nodes)) == 0 {
+			c.Next = "Restore the quorum first."
+		}
 		return
 	}
 	c.Title = "The cluster has started without " + words.Few(c.Nodes)
@@ -102,13 +133,16 @@ func describeMissing(x *facts, g group, c *Condition) {
 func describeLoss(x *facts, drops group, c *Condition) {
 	full := drops.where(func(s sighting) bool { return s.Lacked != "" })
 	if len(full) > 0 {
-		var caches []string
+		var lacked group
 		for _, s := range full {
-			caches = append(caches, strings.Split(s.Lacked, ", ")...)
+			caches := strings.Split(s.Lacked, ", ")
+			for i, cache := range caches {
+				lacked = append(lacked, sighting{finding: finding{Subject: cache, Count: uint64(len(caches) - i)}})
+			}
 		}
-		slices.Sort(caches)
-		c.Title += ", and entries of " + words.Few(slices.Compact(caches)) + " may be lost"
-		c.Evidence += " " + words.Few(full.nodes()) + " had no room for all backups."
+		caches := shownNames(lacked.largestFirst())
+		c.Title += ", and entries of " + words.Few(caches) + " may be lost"
+		c.Evidence += " " + words.Few(full.nodes()) + " had no room for all backups of " + words.All(caches) + "."
 		return
 	}
 	isOld := func(s sighting) bool { return s.age >= earlierFor } // a loss would be forgotten by now
@@ -135,6 +169,16 @@ func describeQuorum(_ *facts, g group, c *Condition) {
 
 func describeTooSlow(_ *facts, _ group, c *Condition) {
 	c.Next = "Stop " + words.Few(c.Nodes) + ", " + raiseFailover
+}
+
+// withoutQuorumStep returns those of some members that the step of noQuorum does not name now.
+func (x *facts) withoutQuorumStep(members []string) []string {
+	holds := func(s sighting) bool { return s.Holds }
+	if slices.ContainsFunc(x.findings[memberTooSlow], holds) { // that hides noQuorum
+		return members
+	}
+	needed := x.findings[noQuorum].where(holds).subjects()
+	return slices.DeleteFunc(slices.Clone(members), func(member string) bool { return slices.Contains(needed, member) })
 }
 
 func describeEvictions(_ *facts, g group, c *Condition) {

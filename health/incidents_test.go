@@ -184,7 +184,7 @@ func TestNodesAgreeAfterAPartition(t *testing.T) {
 		s.Agreed()
 		s.BackedUp(1)
 		s.expect(health.Amber, "values_not_stored")
-		s.matches(fmt.Sprint(health.Watch(s.nodes["a"].Node).Verdict(s.T.Context()).Earlier), "Nothing is served on c.*c ran all the time, and lost contact")
+		s.matches(fmt.Sprint(health.Watch(s.nodes["a"].Node).Verdict(s.T.Context()).Earlier), "nothing is served on c.*c ran all the time, and lost contact")
 	})
 }
 

@@ -39,7 +39,7 @@ type finding struct {
 
 	Members   int    `json:"members,omitempty"`   // nodeMissing: the size of the cluster with that node
 	OnWaking  bool   `json:"on_waking,omitempty"` // nodeMissing: the node that tells of it had just been paused
-	Lacked    string `json:"lacked,omitempty"`    // nodeMissing: the caches of which the node that tells of it lacked copies, separated by ", "
+	Lacked    string `json:"lacked,omitempty"`    // nodeMissing: the caches of which the node that tells of it lacked copies, the most first, separated by ", "
 	Protected bool   `json:"protected,omitempty"` // patternUnmatched: the pattern has a reserve or keep-deleted
 	Cause     string `json:"cause,omitempty"`     // why a file was not used, why a member is missing, or cannotDelist
 	File      string `json:"file,omitempty"`      // its name for -data-override

@@ -87,6 +87,24 @@ func (g group) distinct(field func(sighting) string) (list []string) {
 func (g group) nodes() []string    { return g.distinct(func(s sighting) string { return s.node }) }
 func (g group) subjects() []string { return g.distinct(func(s sighting) string { return s.Subject }) }
 
+// largestFirst returns the subjects, ordered by the sums of their counts.
+func (g group) largestFirst() []string {
+	sums := make(map[string]uint64)
+	for _, s := range g {
+		sums[s.Subject] += s.Count
+	}
+	subjects := g.subjects()
+	slices.SortStableFunc(subjects, func(a, b string) int { return cmp.Compare(sums[b], sums[a]) })
+	return subjects
+}
+
+func shownNames(caches []string) (shown []string) {
+	for _, cache := range caches {
+		shown = append(shown, words.Name(cache))
+	}
+	return shown
+}
+
 // age returns the age of the latest sighting.
 func (g group) age() time.Duration { return slices.MinFunc(g, byAge).age }
 
@@ -159,7 +177,7 @@ func (x *facts) judge() Verdict {
 	if len(x.findings) == 0 {
 		return v
 	}
-	missing := x.missing()
+	missing := x.withoutQuorumStep(x.missing())
 	for i := range table {
 		r := &table[i]
 		g, holds := x.evidenceFor(r)
@@ -217,8 +235,11 @@ func (x *facts) count(counted name, incident group, gap time.Duration) (sum uint
 func (x *facts) condition(r *rule, g group) Condition {
 	c := Condition{Name: string(r.name), Level: r.level, Nodes: g.nodes(), Evidence: r.means}
 	count := max(x.count(r.name, g, r.lasts), x.count(r.countedBy, g, r.lasts))
-	nodes, subjects := words.Few(g.nodes()), words.Few(g.subjects())
-	c.Title = strings.NewReplacer("{nodes}", nodes, "{subjects}", subjects,
+	nodes, subjects := words.Few(g.nodes()), g.subjects()
+	if r.about == aCache {
+		subjects = shownNames(g.largestFirst())
+	}
+	c.Title = strings.NewReplacer("{nodes}", nodes, "{subjects}", words.Few(subjects),
 		"{count}", words.Plural(count, r.noun), "{share}", words.Share(float64(count)/cache.Slots)).Replace(r.title)
 	c.Next = cmp.Or(g.quote(func(s sighting) string { return s.Next }), r.next)
 	if details := g.quote(func(s sighting) string { return s.Detail }); details != "" {
@@ -228,7 +249,10 @@ func (x *facts) condition(r *rule, g group) Condition {
 	switch r.about {
 	case aCache:
 		c.Caches = g.subjects()
-		where = "in " + subjects + " " + where
+		where = "in " + words.Few(subjects) + " " + where
+		if all := words.All(subjects); all != words.Few(subjects) {
+			c.Evidence += " The caches are " + all + "."
+		}
 	case aMember:
 		c.Nodes = g.subjects()
 	}

@@ -84,8 +84,8 @@ var cacheCounters = []struct {
 type counters struct {
 	last, thisWindow, lastWindow cluster.Stats
 	windowBegan                  time.Duration
-	// lackedAt has the caches that have just lacked copies. A failover ends that, perhaps before its event is read.
-	lackedAt map[string]time.Duration
+	// lacked has the caches that have just lacked copies. A failover ends that, perhaps before its event is read.
+	lacked map[string]finding // with At and Count
 }
 
 // applicationCaches yields all caches but those of peercache itself.
@@ -107,16 +107,17 @@ func cacheIn(s *cluster.Stats, cache string) cacheStats {
 }
 
 func (o *observer) observeCounters(r *reading, x *facts) {
-	if o.lackedAt == nil {
-		o.lackedAt = make(map[string]time.Duration)
+	if o.lacked == nil {
+		o.lacked = make(map[string]finding)
 	}
-	maps.DeleteFunc(o.lackedAt, func(_ string, at time.Duration) bool { return o.uptime-at > 2*readEvery })
+	maps.DeleteFunc(o.lacked, func(_ string, f finding) bool { return o.uptime-f.At > 2*readEvery })
 	for cache, c := range r.applicationCaches {
 		if c.CopiesMissing > 0 {
-			o.lackedAt[cache] = o.uptime
+			o.lacked[cache] = finding{At: o.uptime, Count: uint64(c.CopiesMissing)}
 		}
 		if c.Protected && c.CopiesMissing > 0 {
-			o.hold(finding{Name: copiesMissing, Subject: cache, Detail: fmt.Sprintf("%s had no room for about %s entries of %s.", o.Node, words.Number(c.CopiesMissing), cache)})
+			detail := fmt.Sprintf("%s had no room for about %s entries of %s.", o.Node, words.Number(c.CopiesMissing), words.Name(cache))
+			o.hold(finding{Name: copiesMissing, Subject: cache, Count: uint64(c.CopiesMissing), Detail: detail})
 		}
 		base := cacheIn(&o.lastWindow, cache)
 		if standIns := excess(c.LoadsStandIn, base.LoadsStandIn); standIns > 0 && 10*standIns >= excess(c.Loads, base.Loads) {

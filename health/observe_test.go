@@ -132,7 +132,7 @@ func TestOnlyALastingShareOfStandInsCounts(t *testing.T) {
 func TestStateCountsOnlyIfItLasts(t *testing.T) {
 	for want, r := range map[string]reading{
 		"red Not ready: a":                       {notReady: errors.New("cluster: joining")},
-		"red Nothing is served on a":             {Stats: cluster.Stats{InMinority: true}},
+		"red No quorum: nothing is served on a":  {Stats: cluster.Stats{InMinority: true}},
 		"red No connection to b":                 {Stats: cluster.Stats{Traffic: cluster.Traffic{Peers: map[string]cluster.PeerStats{"b": {}}}}},
 		"amber Many writes wait on a":            {Stats: cluster.Stats{Traffic: cluster.Traffic{WritingBytes: 11}, Store: cache.Stats{Budget: 100}}},
 		"amber All of the entries lack a backup": {Stats: cluster.Stats{BackupsWanted: 1, SlotsWithoutBackup: cache.Slots}},

@@ -53,7 +53,7 @@ function prose(e, value) {
 }
 
 const number = n => Math.round(n).toLocaleString('en')
-const percent = part => (part === 1 ? '100' : (Math.floor(part * 1000) / 10).toFixed(1)) + '%'
+const percent = part => (part === 1 ? '100' : (Math.floor(part * 1000 + 1e-9) / 10).toFixed(1)) + '%' // as in table.go
 const milliseconds = n => (n < 1 ? n.toFixed(2) : n < 10 ? n.toFixed(1) : number(n)) + ' ms'
 const clock = ms => new Date(ms).toLocaleTimeString('en-GB')
 

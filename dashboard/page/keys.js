@@ -49,10 +49,11 @@ $('#find form').addEventListener('submit', async e => {
 
 function remove(target) {
   const sure = $('#sure')
-  text(sure.querySelector('code'), `${target.cache} / ${target.key}`)
+  sure.querySelector('code').replaceChildren(make('bdi', {}, target.cache), ' / ', make('bdi', {}, target.key))
   sure.returnValue = ''
   sure.addEventListener('close', async () => {
     if (sure.returnValue !== 'delete') return
+    $('#find form').elements.key.focus() // the button that has it goes away
     try {
       tell('Deleting…')
       await post('delete', target)

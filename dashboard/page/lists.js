@@ -16,8 +16,8 @@ function showNodes(s) {
 function showHot(s) {
   const hot = s.hot ?? []
   list($('#hot tbody'), hot, k => hot.indexOf(k), () => { // masked keys may look the same
-    const key = make('td', { className: 'key' }), cache = make('td'), owner = make('td'), reads = make('td', { className: 'num' })
-    return [make('tr', {}, key, cache, owner, reads), k => {
+    const key = make('bdi'), cache = make('bdi'), owner = make('td'), reads = make('td', { className: 'num' })
+    return [make('tr', {}, make('td', { className: 'key' }, key), make('td', {}, cache), owner, reads), k => {
       text(key, k.key === '…' ? '(masked)' : k.key)
       text(cache, k.cache)
       text(reads, number(k.reads))

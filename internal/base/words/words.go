@@ -31,14 +31,28 @@ func Plural[N int | uint64 | float64](n N, noun string) string {
 // Few names the first three of a list.
 func Few(names []string) string {
 	const most = 3
-	last := len(names) - 1
-	switch {
-	case last <= 0:
-		return strings.Join(names, "")
-	case last < most:
-		return strings.Join(names[:last], ", ") + " and " + names[last]
+	if len(names) <= most {
+		return All(names)
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// All names a whole list.
+func All(names []string) string {
+	last := len(names) - 1
+	if last <= 0 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
+
+// Name returns a cache's name as it is written, or quoted if it has controls, or blanks at an end.
+// Different names give different results.
+func Name(cache string) string {
+	if Printable(cache) != cache || strings.TrimSpace(cache) != cache || strings.HasPrefix(cache, `"`) {
+		return strconv.Quote(cache)
+	}
+	return cache
 }
 
 // Ago says how long ago something was. A time of day would be in the server's zone, not in the reader's.
