@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,6 +23,10 @@ import (
 // Its page answers when the test enters a line.
 const readmeApplication = `
 func main() {
+	if slices.Contains(os.Args, "cart") {
+		fmt.Println("tryCart returns", tryCart(context.Background()))
+		return
+	}
 	if err := run(); err != nil {
 		log.Fatal(err)
 	}
@@ -102,20 +107,37 @@ func (d *database) Commit() error {
 }
 `
 
-// buildReadmeService makes a program of the README's first two Go blocks: the service, and its write.
-func buildReadmeService(t *testing.T, addr string) string {
+// readmeBlocks returns the README's Go code: one cache, the service, and its write.
+func readmeBlocks(t *testing.T) (cache, service, write string) {
 	t.Helper()
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, "../../README.md"), -1)
-	if len(blocks) != 3 || !usesGoRedis(blocks[2][1]) {
-		t.Fatalf("the README has %d Go blocks: want the service, its write, and go-redis", len(blocks))
+	if len(blocks) != 4 || !usesGoRedis(blocks[3][1]) {
+		t.Fatalf("the README has %d Go blocks: want one cache, the service, its write, and go-redis", len(blocks))
 	}
-	service := strings.Replace(blocks[0][1], `":8080"`, `"`+addr+`"`, 1)
-	source := withImports(service + blocks[1][1] + readmeApplication)
+	return blocks[0][1], blocks[1][1], blocks[2][1]
+}
+
+// buildReadmeService makes a program of the README's Go code. With the argument "cart" it runs the first example.
+func buildReadmeService(t *testing.T, addr string) string {
+	t.Helper()
+	cache, service, write := readmeBlocks(t)
+	service = strings.Replace(service, `":8080"`, `"`+addr+`"`, 1)
+	source := withImports(cache + service + write + readmeApplication)
 	page := filepath.Join(t.TempDir(), "README.md")
 	if err := os.WriteFile(page, []byte("```go\npackage main"+strings.TrimPrefix(source, "package doc")+"```"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return buildProgram(t, page)
+}
+
+// The table is generated, and the sentence is not.
+func TestReadmeQuotesItsTable(t *testing.T) {
+	readme := readText(t, "../../README.md")
+	quoted := regexp.MustCompile(`session read takes \*\*(\S+) µs\*\*, against (\S+) µs`).FindStringSubmatch(readme)
+	measured := regexp.MustCompile(`\| Session read, 3 replicas \(median µs\) +\| +(\S+) \| +(\S+) \|`).FindStringSubmatch(readme)
+	if quoted == nil || measured == nil || !slices.Equal(quoted[1:], measured[1:]) {
+		t.Errorf("the first screen says %q, and the table %q", quoted, measured)
+	}
 }
 
 func TestReadmeService(t *testing.T) {
@@ -124,6 +146,14 @@ func TestReadmeService(t *testing.T) {
 	slow.Programs(t)
 	addr := testutil.Loopback(testutil.FreePort(t))
 	binary := buildReadmeService(t, addr)
+
+	t.Run("begins with one cache", func(t *testing.T) {
+		p := startProgram(t, binary, "cart")
+		p.expect(t, "[tea]", "cluster: left", "tryCart returns <nil>")
+		if err := p.cmd.Wait(); err != nil {
+			t.Error(err)
+		}
+	})
 
 	t.Run("has its features", func(t *testing.T) {
 		p := startProgram(t, binary)
