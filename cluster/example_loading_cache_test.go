@@ -42,11 +42,16 @@ func ExampleNewLoadingCache() {
 	fmt.Println(products.Get(ctx, "tea"))
 	fmt.Println(products.Get(ctx, "tea"))
 
+	change, err := node.BeginChange(ctx, products.ForKeys("tea"))
+	if err != nil {
+		log.Panic(err)
+	}
+	defer change.Rollback()
 	commit := func(context.Context) error { // with a database, only tx.Commit
 		rows["tea"] = product{Price: 12, Cost: 7}
 		return nil
 	}
-	if err := node.Change(ctx, commit, products.ForKeys("tea")); err != nil {
+	if err := change.Commit(ctx, commit); err != nil {
 		log.Panic(err)
 	}
 	fmt.Println(products.Get(ctx, "tea"))

@@ -37,11 +37,16 @@ func Example() {
 	}
 	fmt.Println(products.Get(ctx, 7))
 
-	commit := func(context.Context) error {
+	change, err := node.BeginChange(ctx, products.ForKeys(7))
+	if err != nil {
+		log.Panic(err)
+	}
+	defer change.Rollback()
+	commit := func(context.Context) error { // with a database, only tx.Commit
 		prices[7] = 9
 		return nil
 	}
-	fmt.Println(node.Change(ctx, commit, products.ForKeys(7)))
+	fmt.Println(change.Commit(ctx, commit))
 	fmt.Println(products.GetMany(ctx, []int64{7, 8}))
 	// Output:
 	// 12 <nil>
