@@ -69,11 +69,11 @@ SEED ?= $(shell date +%s)
 MINUTES ?= 0
 REPLAY = $(GO) run ./tests/tools/replay/go test -vet=off -count=1 -timeout 24h -v ./tests/cluster/sim
 given = $(if $(filter file,$(origin $(1))),,$(2) $($(1)))
-sim: ## the simulator plays SEEDS (100) seeds from SEED on, with at least MINUTES virtual minutes of faults, or one PLAN
+sim: ## the simulator plays SEEDS (100) seeds from SEED on, with at least MINUTES virtual minutes of faults, or one PLAN; ENDING=majority heals only a majority
 ifdef PLAN
 	$(REPLAY) -run '^TestSim$$' -plan "$$PLAN" $(call given,SEED,-seed) $(call given,SEEDS,-seeds) $(ARGS)
 else
-	$(REPLAY) -run '^TestSim$$' -seed $(SEED) -seeds $(SEEDS) -for $(MINUTES)m -shrink 100 $(ARGS)
+	$(REPLAY) -run '^TestSim$(if $(filter majority,$(ENDING)),Majority)$$' -seed $(SEED) -seeds $(SEEDS) -for $(MINUTES)m -shrink 100 $(ARGS)
 endif
 
 chaos: ## real processes are killed, paused, restarted and partitioned for MINUTES (0: every trial once)

@@ -203,7 +203,7 @@ const recoversWithin = 3 * time.Second
 
 // isAvailable lets all joins and leaves finish. Soon after that, reads and writes must succeed.
 func (w *world) isAvailable(s step) error {
-	await(startsWithin, func() bool {
+	await(w.startsWithin(), func() bool {
 		return len(w.all(func(p *process) bool { return p.state < serving || p.state == leaving })) == 0
 	})
 	time.Sleep(recoversWithin)

@@ -65,7 +65,7 @@ func (l *logouts) race(s *story, token string) {
 		p := s.pick()
 		return logout(sessionsOn(p), s.life, token) == nil && s.stateOf(p) != killed
 	})
-	s.claim("calls succeed", always, done, "a logout keeps failing")
+	s.claim(callsSucceed, always, done, "a logout keeps failing")
 	look := func(p *process) {
 		_, err := sessionsOn(p).Get(s.life, token)
 		s.since(s.begun, p).claim(loggedOut, intact|rightTime, err != nil, "the session %s is served", token)

@@ -21,6 +21,7 @@
 //	draw_test.go        draws a plan from a seed
 //	draw_usual_test.go  draws what users run, and the faults that the guarantees cover
 //	draw_pods_test.go   adds the ends of pods and wrong lookups to a drawn plan
+//	lasting_test.go     draws plans whose faults never end
 //	world_test.go       one run, from its start to its verdict
 //	processes_test.go   starts, pauses and ends the nodes
 //	network_test.go     the faults of links
@@ -31,6 +32,9 @@
 //	edges_test.go       plants a fault just inside and just outside each exception
 //	binding_test.go     counts the checks that no exception excuses
 //	heal_test.go        checks that the cluster heals
+//	majority_test.go    heals only a majority, and checks that it serves
+//	census_test.go      says from the faults alone whether that majority has a quorum
+//	outages_test.go     plays both sides of each case in which it may stop, and the remedies
 //	workload_test.go    what a workload is, and the list of all
 //	history_test.go     checks that the calls on a key are linearizable
 //	inbox_test.go       checks what a subscriber gets

@@ -73,8 +73,12 @@ func (w *world) startClients(s step) {
 
 // roll restarts one node after the other.
 func (w *world) roll(s step) {
+	isHalted := w.watchHalt()
 	w.deploys.Go(func() {
 		for _, name := range s.hosts {
+			if isHalted() {
+				return
+			}
 			for _, p := range w.runningOn(name) {
 				w.leave(p)
 				<-w.start(p.host, false).started
@@ -85,9 +89,16 @@ func (w *world) roll(s step) {
 
 // replace takes pairs of an old host and a new one. The old node leaves when the new one serves.
 func (w *world) replace(s step) {
+	isHalted := w.watchHalt()
 	w.deploys.Go(func() {
 		for pair := range slices.Chunk(s.hosts, 2) {
+			if isHalted() {
+				return
+			}
 			<-w.start(w.host(pair[1], false), false).started
+			if isHalted() {
+				return
+			}
 			for _, p := range w.runningOn(pair[0]) {
 				w.leave(p)
 				<-p.ended
@@ -97,6 +108,7 @@ func (w *world) replace(s step) {
 }
 
 func (w *world) replaceAtOnce(s step) {
+	isHalted := w.watchHalt()
 	w.deploys.Go(func() {
 		var fresh, old []*process
 		for pair := range slices.Chunk(s.hosts, 2) {
@@ -106,10 +118,19 @@ func (w *world) replaceAtOnce(s step) {
 		for _, p := range fresh {
 			<-p.started
 		}
+		if isHalted() {
+			return
+		}
 		for _, p := range old {
 			w.leave(p)
 		}
 	})
+}
+
+// watchHalt returns a function that reports whether the deploys were halted since.
+func (w *world) watchHalt() func() bool {
+	before := w.halts.Load()
+	return func() bool { return w.halts.Load() != before }
 }
 
 // reboot stops all members together, and starts them again after a while.

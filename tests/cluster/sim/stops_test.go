@@ -63,7 +63,7 @@ func (w *world) bootAndCheckFirst(s step) error {
 func (w *world) bootWithCrashes(s step) error {
 	return w.onHosts(s, func(h *host) error {
 		p := w.start(h, false)
-		defer w.doom(p, oneOf(w.random(), time.Second, dataWait+time.Second))()
+		defer w.doom(p, oneOf(w.random(), time.Second, w.dataWait+time.Second))()
 		return w.awaitStart(p)
 	})
 }

@@ -72,7 +72,9 @@ func (x *messages) hasBus(p *process) bool {
 
 // pick also returns paused processes, because a call may have begun just before the pause.
 func (x *messages) pick(s *story) *process {
-	return s.pickAmong(func(p *process) bool { return (p.state == serving || p.state == leaving) && x.hasBus(p) })
+	return s.pickAmong(func(p *process) bool {
+		return (p.state == serving || p.state == leaving) && !p.isShunned && x.hasBus(p)
+	})
 }
 
 func (x *messages) callers() []caller {

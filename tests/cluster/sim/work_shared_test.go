@@ -58,7 +58,7 @@ func (x *shared) callers() []caller {
 
 // hasNode also admits a process that joins, unless its clock is ahead: Start returns only when a node has adopted the members' time.
 func hasNode(p *process) bool {
-	return p.runs() && !p.frozen && (p.state != joining || p.host.jumped <= 0)
+	return p.runs() && !p.frozen && !p.isShunned && (p.state != joining || p.host.jumped <= 0)
 }
 
 func (x *shared) mix(s *story) {

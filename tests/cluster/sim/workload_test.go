@@ -124,7 +124,9 @@ func (s *story) since(begun time.Duration, used ...*process) *story {
 	return &story{world: s.world, r: s.r, id: s.id, workload: s.workload, begun: begun, used: used}
 }
 
-func takesCalls(p *process) bool { return (p.state == serving || p.state == leaving) && !p.frozen }
+func takesCalls(p *process) bool {
+	return (p.state == serving || p.state == leaving) && !p.frozen && !p.isShunned
+}
 
 // pick returns a random process for the story's next call. It waits while there is none.
 func (s *story) pick() *process { return s.pickAmong(takesCalls) }
@@ -242,16 +244,16 @@ func (s *story) addClaim(c claim) {
 func (s *story) failed(call string, err error) bool {
 	switch {
 	case err == nil:
-		s.claim("calls succeed", served, true, "")
+		s.claim(callsSucceed, served, true, "")
 		return false
 	case errors.Is(err, errors.ErrUnsupported):
 		s.claim("calls are supported", supported, false, "%s: %v", call, err)
 	case errors.Is(err, cluster.ErrMaybeDeleted):
 		s.since(0, s.used...).claim("no new key is refused", kept|reserved|upgraded|served, false, "%s: %v", call, err)
 	case errors.Is(err, cluster.ErrOverloaded):
-		s.claim("calls succeed", served|admitted, false, "%s: %v", call, err)
+		s.claim(callsSucceed, served|admitted, false, "%s: %v", call, err)
 	default:
-		s.claim("calls succeed", served, false, "%s: %v", call, err)
+		s.claim(callsSucceed, served, false, "%s: %v", call, err)
 	}
 	return true
 }

@@ -31,8 +31,11 @@ type world struct {
 
 	sources   atomic.Uint64 // of random numbers, so far
 	busyUntil atomic.Int64
+	halts     atomic.Int64  // how often the running deploys were halted
 	dropped   atomic.Int64  // members, since the step mark
 	markedAt  time.Duration // only steps use it
+	// stopCallers ends the callers that run beside the steps. Only steps use it.
+	stopCallers func()
 
 	mu          sync.Mutex // guards what follows; nothing waits while holding it
 	hosts       []*host
@@ -44,6 +47,7 @@ type world struct {
 	incidents   []*incident
 	split       *incident // the present one, or nil
 	spareCopies int       // how many more members may fail before an entry may be lost
+	census      *census   // nil unless a step needs it
 	claims      []claim
 	diary       []string
 
@@ -57,6 +61,7 @@ type outcome struct {
 	violations []claim
 	tally      tally
 	healing    time.Duration
+	endings    []ending
 	traffic    uint64 // a hash of all that was sent, and when
 }
 
@@ -133,14 +138,15 @@ func (w *world) run(p plan) {
 	if !w.form(steps[0]) {
 		return
 	}
+	if slices.ContainsFunc(steps, step.healsMajority) {
+		w.census = &census{w: w}
+		w.locked(w.census.take)
+	}
 	w.tasks.Go(w.monitor)
 	if w.with("aged") {
 		time.Sleep(roster.RememberAfter + 5*time.Second)
 	}
-	stopCallers := func() {}
-	if !w.with("idle") {
-		stopCallers = w.startCallers()
-	}
+	w.resumeCallers()
 	time.Sleep(time.Second)
 	for _, s := range steps[1:] {
 		if s.verb != "wait" {
@@ -149,19 +155,31 @@ func (w *world) run(p plan) {
 		w.playStep(s)
 		w.stir()
 	}
+	if steps[len(steps)-1].healsMajority() {
+		w.stopCallers()
+		w.endProcesses()
+		return
+	}
 	w.endFaults()
 	over := w.now()
 	time.Sleep(busyFor)
-	stopCallers()
+	w.stopCallers()
 	if !w.awaitHealing(over) {
 		return
 	}
 	for i, x := range w.work {
 		x.check(w.storyOf(w.workloads[i]))
 	}
-	stopCallers = w.startCallers() // now no call may fail
+	stopCallers := w.startCallers() // now no call may fail
 	time.Sleep(time.Second)
 	stopCallers()
+}
+
+func (w *world) resumeCallers() {
+	w.stopCallers = func() {}
+	if !w.with("idle") {
+		w.stopCallers = w.startCallers()
+	}
 }
 
 // form starts the first nodes, and reports whether they have become a cluster.
@@ -181,6 +199,19 @@ func (w *world) form(first step) bool {
 	}
 	w.formedAt = w.now()
 	return true
+}
+
+// endProcesses lets closeAll follow faults that are not over. Processes that wait for their host start meanwhile.
+func (w *world) endProcesses() {
+	hasNotEnded := func(p *process) bool { return p.state <= leaving }
+	for len(w.all(hasNotEnded)) > 0 {
+		for _, p := range w.running() {
+			w.crash(p)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	w.healLinks(step{})
+	w.deploys.Wait()
 }
 
 func (w *world) closeAll() {
