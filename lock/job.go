@@ -75,6 +75,9 @@ func (j *job) takeTurn(scheduled context.Context) (wake time.Time, err error) {
 	if err != nil {
 		return wake, err
 	}
+	if retry := j.retryAt(r); r.Running && retry.After(j.now()) {
+		return retry, nil
+	}
 	if r.Running {
 		return wake, j.takeOver(ctx, scheduled, done, r)
 	}
@@ -91,16 +94,19 @@ func (j *job) takeTurn(scheduled context.Context) (wake time.Time, err error) {
 		return now.Add(min(due.Sub(now), j.periodFrom(now))), nil
 	case !due.Equal(r.Due):
 		r.Due, r.Takeovers, r.Failures = due, 0, 0
-	case r.Failures > 0:
-		pause := time.Second << min(r.Failures-1, 30)
-		if j.failedHere.Equal(due) {
-			pause += yieldRetry
-		}
-		if retry := r.Failed.Add(pause); retry.After(now) {
-			return due.Add(min(retry.Sub(due), j.periodFrom(due))), nil
-		}
+	case j.retryAt(r).After(now):
+		return due.Add(min(j.retryAt(r).Sub(due), j.periodFrom(due))), nil
 	}
 	return wake, j.attempt(ctx, scheduled, r)
+}
+
+// retryAt returns when the pause after a run's last failure ends.
+func (j *job) retryAt(r lastRun) time.Time {
+	pause := min(time.Second<<min(r.Failures, 30)/2, j.periodFrom(r.Due))
+	if j.failedHere.Equal(r.Due) {
+		pause += yieldRetry
+	}
+	return r.Failed.Add(pause)
 }
 
 // findDue returns the latest time that has come and is not done, or else the next one. It records the times
@@ -132,7 +138,7 @@ func (j *job) takeOver(ctx holding, scheduled context.Context, done time.Time, r
 		r.Takeovers++
 		return j.attempt(ctx, scheduled, r)
 	}
-	j.log.Error("lock: a job is given up, because it was cut off again after three takeovers", "job", j.name, "period", r.Due)
+	j.log.Error("lock: a job is given up, because three takeovers have not finished it", "job", j.name, "period", r.Due)
 	r.GivenUp = j.now()
 	if err := j.recordRun(ctx, r); err != nil {
 		return err
@@ -150,7 +156,7 @@ func (j *job) attempt(ctx holding, scheduled context.Context, r lastRun) error {
 	if err != nil && (scheduled.Err() == nil || !errors.Is(err, context.Canceled)) {
 		j.log.Error("lock: a job has failed", "job", j.name, "period", r.Due, "err", err)
 	}
-	afterwards := context.WithoutCancel(ctx)
+	afterwards, isOverdue := context.WithoutCancel(ctx), j.now().Sub(r.Due) >= j.periodFrom(r.Due)
 	switch {
 	case err == nil: // that counts even if the lock is lost
 		if err := j.recordDone(afterwards, r.Due); err != nil {
@@ -160,9 +166,10 @@ func (j *job) attempt(ctx holding, scheduled context.Context, r lastRun) error {
 	case ctx.k.Context().Err() != nil:
 		return nil // the next holder of the lock takes over
 	case scheduled.Err() == nil:
-		r.Running, r.Failed, j.failedHere = false, j.now(), r.Due
+		r.Running = r.Takeovers > 0 && isOverdue // or a later time would replace it, although takeovers are left
+		r.Failed, j.failedHere = j.now(), r.Due
 		r.Failures++
-	case j.now().Sub(r.Due) < j.periodFrom(r.Due):
+	case !isOverdue:
 		r.Takeovers-- // a rolling deploy may pass the run through all replicas
 	}
 	return j.recordRun(afterwards, r)

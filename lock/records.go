@@ -29,7 +29,7 @@ const (
 // lastRun is the run of a job that has begun last, and what the status needs to know of earlier ones.
 type lastRun struct {
 	Due       time.Time `json:"due"`
-	Running   bool      `json:"running"`   // it has neither succeeded nor failed, and was not given up
+	Running   bool      `json:"running"`   // it must be finished before any later time
 	Takeovers int       `json:"takeovers"` // for this Due
 	Failures  int       `json:"failures"`  // for this Due
 	Failed    time.Time `json:"failed"`    // the last failure since the last success

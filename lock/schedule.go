@@ -28,7 +28,7 @@ type Schedule interface {
 //
 // The job holds a lock, so a long run delays the next. Its context ends when that lock is lost, ctx ends, or the node
 // leaves. Leave waits for the job to return. If a run is cut off like that or by a crash, another replica takes it over before
-// any later time. After a crash that takes up to Options.TTL. A run that is cut off again after three takeovers is
+// any later time. After a crash that takes up to Options.TTL. A run that three takeovers do not finish is
 // given up, but a graceful leave counts only once the next time is due. After an error or a panic, one of the replicas
 // tries again after pauses that double from 1 s, until the next time is due. The log and package health report such trouble.
 //
