@@ -25,7 +25,7 @@ func (l *Limiter) Middleware(key func(*http.Request) string) func(http.Handler) 
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			caller := key(r)
 			if caller == "" {
-				caller = "\x00" + RemoteIP(r) // so that a user cannot use up an address's limit by taking it as a name
+				caller = RemoteIP(r)
 			}
 			v, err := l.ask(r.Context(), caller, demand{calls: 1})
 			if err != nil {

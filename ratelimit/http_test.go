@@ -38,14 +38,16 @@ func TestEmptyKeyCountsForItsAddress(t *testing.T) {
 			{"192.0.2.1:1", "", http.StatusOK},
 			{"192.0.2.2:1", "", http.StatusOK},
 			{"192.0.2.1:2", "", http.StatusTooManyRequests},
-			{"192.0.2.1:1", "192.0.2.3", http.StatusOK},
-			{"192.0.2.3:1", "", http.StatusOK}, // a tenant of that name has not used up its limit
+			{"192.0.2.1:1", "acme", http.StatusOK},
 			{"[2001:db8::1]:1", "", http.StatusOK},
 			{"[2001:db8::2]:1", "", http.StatusTooManyRequests},
 		} {
 			if got := visit(handler, step.from, "/?tenant="+step.tenant).Code; got != step.want {
 				t.Errorf("request %d gets %d; want %d", i, got, step.want)
 			}
+		}
+		if err := l.Reset(t.Context(), "192.0.2.1"); err != nil || visit(handler, "192.0.2.1:3", "/").Code != http.StatusOK {
+			t.Errorf("a Reset of the address returns %v, and must lift its lockout", err)
 		}
 	})
 }
