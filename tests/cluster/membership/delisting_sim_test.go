@@ -1,8 +1,10 @@
 package membership
 
 import (
+	"context"
 	"errors"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,10 +19,18 @@ func TestSimNameThatListsOneSideGivesNobodyUp(t *testing.T) {
 		"tasks.app":           cluster.ErrUnavailable,
 		"app.service.consul":  cluster.ErrUnavailable,
 		"app.service.consul.": cluster.ErrUnavailable,
+		"Discover tasks.app":  cluster.ErrUnavailable,
 		"peers":               nil,
 	} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
+				name, isDiscovered := strings.CutPrefix(name, "Discover ")
+				if isDiscovered {
+					s.Change = func(c *cluster.Config) {
+						entries := c.Join
+						c.Join, c.Discover = nil, func(context.Context, string) ([]string, error) { return entries, nil }
+					}
+				}
 				nodes, names := s.ClusterByName(3, name)
 				caches := harness.OpenEach(s.T, harness.OnlyNodes(nodes), "data", cluster.Options[int]{})
 				addr := func(i int) netip.Addr { return netip.MustParseAddr(nodes[i].Host.Addr()) }
