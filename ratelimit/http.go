@@ -9,7 +9,7 @@ import (
 )
 
 // Middleware limits requests by the key that the function returns, such as a user. Nil stands for [RemoteIP]. A request
-// with an empty key counts for its address, so that anonymous visitors do not share one limit. No key for Reset names that count.
+// with an empty key counts for its RemoteIP too, so that anonymous visitors do not share one limit.
 //
 // It sends X-RateLimit-Limit, X-RateLimit-Remaining and X-RateLimit-Reset, which is the Unix time at which more calls remain.
 // It answers a refused request with 429 and Retry-After. If Allow fails, Options.OnError answers.
