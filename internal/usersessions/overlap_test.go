@@ -153,6 +153,7 @@ func (p *pair) violation(before, earlier, later values, o outcome) string {
 	laterStays := same(o.stored, later)
 	laterChangesUser := p.userKey != "" && userOf(later) != userOf(before)
 	earlierChangesUser := p.userKey != "" && userOf(earlier) != userOf(before)
+	undoesLogout := laterChangesUser && userOf(before) != "" && userOf(earlier) == "" && userOf(later) != ""
 	bothRemove := restores(before, earlier, later) && restores(before, later, earlier)
 	switch {
 	case !laterStays && !same(o.stored, earlier):
@@ -163,7 +164,9 @@ func (p *pair) violation(before, earlier, later values, o outcome) string {
 		return "a dropped change is not counted"
 	case o.dropped > 0 && (same(later, before) || laterStays && !same(later, earlier)):
 		return "no change was dropped, but one is counted"
-	case !laterStays && (laterChangesUser || same(earlier, before) && !sameButForZeros(later, before)):
+	case laterStays && undoesLogout:
+		return "another user has replaced a logout"
+	case !laterStays && (laterChangesUser && !undoesLogout || same(earlier, before) && !sameButForZeros(later, before)):
 		return "a change has lost without a rival"
 	case earlierChangesUser && !laterChangesUser && laterStays && (p.store != "scs" || userOf(before) != ""):
 		return "a login or logout is undone"
