@@ -116,6 +116,25 @@ func TestMemberBehindASlowLinkIsNamed(t *testing.T) {
 	}
 }
 
+// Both ends keep their quorum through the third member, so stopping either would be wrong.
+func TestOneSlowLinkNamesNobody(t *testing.T) {
+	slow.Test(t)
+	for _, fence := range []int{0, 2} {
+		incident(t, func(s *site) {
+			s.Change = func(cfg *cluster.Config) { cfg.Fence = fence }
+			s.startFilled()
+			a, c := s.hosts["a"].Name(), s.hosts["c"].Name()
+			for _, delay := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second} {
+				s.Net.SetLink(a, c, simnet.Link{Latency: delay, Jitter: delay})
+				s.Net.SetLink(c, a, simnet.Link{Latency: delay, Jitter: delay})
+				time.Sleep(2 * time.Second)
+			}
+			s.pass(2 * scrapeEvery)
+			s.expectNamedAsSlow("c", false)
+		})
+	}
+}
+
 // delayLinks gives a member round trips of two to four times the delay.
 func (s *site) delayLinks(member string, delay time.Duration) {
 	for name, host := range s.hosts {

@@ -34,5 +34,8 @@ func (s *Simulation) ClusterByName(count int, name string) (nodes []*SimNode, na
 		WaitActive(s.T, n.Node)
 	}
 	s.BackedUp(1)
+	for _, n := range nodes {
+		Eventually(s.T, "all members vote", func() bool { return n.Stats().Voters == count })
+	}
 	return nodes, names
 }
