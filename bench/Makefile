@@ -3,8 +3,8 @@ BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
 .PHONY: bench bench-all update bench-quick tables one beside turns recovery base build node micro vet
 
-bench: build node ## all published tables and charts, in 38 minutes at most, or 55 with TRACES; rewrites results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -at-most $(if $(TRACES),54m05s -traces "$(TRACES)",37m35s) -node $(BIN)/peercache $(ARGS)
+bench: build node ## all published tables and charts, in 30 minutes at most, or 47 with TRACES; rewrites results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -at-most $(if $(TRACES),46m30s -traces "$(TRACES)",30m) -node $(BIN)/peercache $(ARGS)
 
 bench-all: build ## everything, 5 rounds; writes results/all/
 	$(BIN)/bench -at-most 4h -out results/all $(ARGS)
@@ -21,7 +21,7 @@ tables: build ## measures nothing; regenerates results/latest.md, the charts and
 one: build ## one of them: make one BENCH=sessions
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
-beside: build base ## the same with the library of another commit first: make beside BASE=a8e857fe BENCH=idle
+beside: build base ## the same with the library of another commit first: make beside BASE=a8e857fe BENCH=misses
 	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
 	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)

@@ -42,7 +42,7 @@ func (r *Run) contest(ctx context.Context, field []*entrant, callers []int) erro
 	if t.Warm == 0 {
 		t.Warm = r.Time / 5
 	}
-	for round := range r.rounds(1) {
+	for round := range r.rounds() {
 		r.Log("round %d of %d", round+1, r.Rounds)
 		turn := slices.Clone(field)
 		if round%2 == 1 {

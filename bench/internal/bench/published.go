@@ -18,8 +18,7 @@ type Step struct {
 	only, kase string
 }
 
-// Published returns the benchmarks whose tables are in the READMEs. The time of waves varies most, so it
-// comes last, and gets all that is left.
+// Published returns the benchmarks whose tables are in the READMEs.
 func Published() []Step {
 	const short, medium = 200 * time.Millisecond, 250 * time.Millisecond
 	return []Step{
@@ -30,7 +29,6 @@ func Published() []Step {
 		{Name: "database12", Takes: 100 * time.Second, turn: time.Second, kase: longTail.name},
 		{Name: "changes", Takes: 50 * time.Second, turn: time.Second},
 		{Name: "changes12", Takes: 60 * time.Second, turn: time.Second},
-		{Name: "idle", Takes: 110 * time.Second, turn: time.Second},
 		{Name: "sessions", Takes: 105 * time.Second},
 		{Name: "sessions12", Takes: 50 * time.Second, turn: medium},
 		{Name: "sticky", Takes: 35 * time.Second, turn: short},
@@ -42,9 +40,6 @@ func Published() []Step {
 		{Name: "views", Takes: 30 * time.Second, turn: medium},
 		{Name: "views12", Takes: 35 * time.Second, turn: medium},
 		{Name: "delay", Takes: 55 * time.Second, turn: short},
-		{Name: "redis", Takes: 35 * time.Second, turn: short, kase: "-P 1, " + noBackup + "|-P 1, " + oneBackup},
-		{Name: "hang", Takes: 40 * time.Second, turn: 500 * time.Millisecond, only: "one backup, paused for good"},
-		{Name: "waves", Takes: 270 * time.Second},
 	}
 }
 

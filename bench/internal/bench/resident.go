@@ -69,7 +69,7 @@ func resident(ctx context.Context, r *Run) error {
 	r.Time *= 2
 	var all []report.Row
 	defer func() { r.Add(all...) }()
-	for number := range r.rounds(1) {
+	for number := range r.rounds() {
 		r.Log("round %d of %d", number+1, r.Rounds)
 		round := residentRound{Run: r, memory: memory}
 		rows, err := round.measure(ctx)

@@ -27,7 +27,6 @@ var summaries = []summary{
 	{"limiter", []string{"features"}, limiterSummary},
 	{"database", storefrontBenches, databaseSummary},
 	{"changes", changesBenches, changesSummary},
-	listing("idle", caseOf, []shown{{"CPU ms per second", idleCPUFigure}, {"wakes per second", wakesFigure}, {"packets per second", packetsFigure}}),
 	{"hits", []string{"local"}, hitsSummary},
 	{"misses", []string{"misses"}, missesSummary},
 	{"workloads", benchesOf(workloads), workloadsSummary},
@@ -44,26 +43,6 @@ var summaries = []summary{
 		{"p99", "write_p99_us"},
 		{"stale reads per million", "stale_per_million_reads"},
 	}),
-	listing("waves", caseOf, []shown{
-		{"MB needed", "needed_mb"},
-		{"MB sent", "sent_mb"},
-		{"seconds", "took_s"},
-		{"% of reads over 1 s", "reads_over_1s_percent"},
-		{"longest call, ms", "longest_call_ms"},
-		{"failed calls", "calls_failed"},
-		{"failed starts", "starts_failed"},
-		{"failed leaves", "leaves_failed"},
-		{"lost or stale", "lost_or_stale"},
-	}),
-	listing("hang", caseOf, []shown{
-		{"longest read, ms", "reads_longest_ms"},
-		{"longest write, ms", "writes_longest_ms"},
-		{"failed reads", "reads_failed"},
-		{"failed writes", "writes_failed"},
-		{"stale reads", "reads_stale"},
-		{"lost", "entries_lost"},
-	}),
-	{"redis", []string{"redis"}, redisSummary},
 }
 
 // Summarize returns the README with the tables of these rows, and with the description of their run.
@@ -243,21 +222,4 @@ func viewsSummary(all results) *report.Table {
 		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), quotient(ours, redis, cpuFigure))
 	}
 	return t
-}
-
-func redisSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"CPU µs per command", "peercache", "Redis", "peercache ÷ Redis"}}
-	for _, size := range []struct{ kase, label string }{{noBackup, "one node"}, {oneBackup, "three nodes"}} {
-		for _, command := range []string{"GET", "SET"} {
-			ours, theirs := all.servers(command, size.kase)
-			t.Add(fmt.Sprintf("`%s`, %s", command, size.label), cell(ours, cpuFigure), cell(theirs, cpuFigure), quotient(ours, theirs, cpuFigure))
-		}
-	}
-	return t
-}
-
-// servers returns the rows of a command that is not pipelined.
-func (all results) servers(command, size string) (ours, theirs report.Row) {
-	kase := redisLoad{command, 1}.kase(size)
-	return all.row(product.Peercache, kase), all.row(product.Redis, kase)
 }

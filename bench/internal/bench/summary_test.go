@@ -179,16 +179,16 @@ func TestSummarizeNeedsRowsAndComments(t *testing.T) {
 	}
 }
 
-func TestRoundsKeepToTheirShareOfTheTime(t *testing.T) {
+func TestRoundsKeepToTheirTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := Run{Options: Options{Rounds: 5}, Until: time.Now().Add(70 * time.Second)}
+		r := Run{Options: Options{Rounds: 5}, Until: time.Now().Add(35 * time.Second)}
 		made := 0
-		for range r.rounds(2) {
+		for range r.rounds() {
 			time.Sleep(10 * time.Second)
 			made++
 		}
 		if made != 3 || len(r.Notes) != 1 {
-			t.Errorf("%d rounds of 10 s in half of 70 s, with the notes %q", made, r.Notes)
+			t.Errorf("%d rounds of 10 s in 35 s, with the notes %q", made, r.Notes)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 )
@@ -31,14 +30,6 @@ func Value(key string) []byte {
 		v[i] = byte(i)
 	}
 	return v
-}
-
-// Check tells whether a value is the one that Value makes of the key.
-func Check(key string, v []byte) error {
-	if len(v) != ValueLen || string(v[:len(key)]) != key {
-		return errors.New("a wrong value")
-	}
-	return nil
 }
 
 // Mix is MurmurHash3's 64-bit finalizer: no two numbers give the same.

@@ -19,12 +19,8 @@ func TestKeysAndValues(t *testing.T) {
 		}
 		seen[k] = true
 	}
-	a, b := Key(1), Key(2)
-	if err := Check(a, Value(a)); err != nil {
-		t.Error(err)
-	}
-	if Check(a, Value(b)) == nil || Check(a, Value(a)[1:]) == nil {
-		t.Error("a wrong value passes")
+	if v := Value(Key(1)); len(v) != ValueLen || string(v[:KeyLen]) != Key(1) {
+		t.Errorf("the value has %d bytes, and must begin with its key: %q", len(v), v)
 	}
 }
 
