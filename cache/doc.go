@@ -1,5 +1,6 @@
 // Package cache is a part of the node: its store of entries. Applications use package cluster or local instead,
-// because this API may change in any release.
+// because this API may change in any release. Only [Stats], [KindStats] and [Usage] are stable, because cluster.Stats
+// exposes them.
 //
 // It holds entries with a time to live, within a budget of bytes, and knows nothing of the network.
 //

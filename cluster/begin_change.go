@@ -44,7 +44,7 @@ func (c *PendingChange) Commit(ctx context.Context, commit func(context.Context)
 }
 
 // Rollback releases the soft locks, so the transaction must not commit afterwards. After Commit it does nothing. It
-// waits for at most Config.RequestTimeout, and soft locks that it cannot reach expire.
+// waits for at most 1 s, or Config.RequestTimeout if that is set, and soft locks that it cannot reach expire.
 func (c *PendingChange) Rollback() { innerChange(c).Rollback() }
 
 // innerChange is no method, because its result would show the type that the field hides.

@@ -12,7 +12,8 @@ import (
 // targets so that no loader can cache them, removes their values, and then calls commit once.
 //
 // Once the database has committed, no read that begins later returns an older value on any node, even if this process
-// dies at that moment. The manual lists [the exceptions], such as a Set of a target, or a partition without a quorum.
+// dies at that moment. The manual lists [the exceptions], such as a Set of a target, or a partition in which
+// both sides serve.
 //
 // The write must take effect within the targets' shortest ChangeTimeout of the call of commit, whose context ends then.
 // After a later one, reads may be stale until Change has removed the values again. If that fails, Change still returns
@@ -53,8 +54,8 @@ func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) erro
 // [a standby]: https://github.com/peercache/peercache/blob/main/docs/database.md#reading-from-a-standby
 func ChangedLately(ctx context.Context) bool { return requestctx.ChangedLately(ctx) }
 
-// Target names values that a [Node.Change] invalidates. It comes from ForKeys, ForTags or ForAll of a shared or a local
-// cache, and any goroutine may reuse it. Change invalidates shared caches before local ones.
+// Target names values that [Node.BeginChange] or [Node.Change] invalidates. It comes from ForKeys, ForTags or ForAll of a
+// shared or a local cache, and any goroutine may reuse it. A change invalidates shared caches before local ones.
 type Target struct {
 	_ [0]func() // forbids ==, which would panic
 	targetBox

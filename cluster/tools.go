@@ -17,8 +17,8 @@ func (n *Node) Handle(service string, f func(ctx context.Context, request string
 	node.Of(n).Asks.Handle(service, f)
 }
 
-// Ask sends a request of up to MaxValue bytes to a service of another active member, and waits up to
-// Config.RequestTimeout for the answer.
+// Ask sends a request of up to MaxValue bytes to a service of another active member, and waits for the answer.
+// It gives up after 1 s, or after Config.RequestTimeout if that is set.
 func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
 	return node.Of(n).Asks.Ask(ctx, member, service, request)
 }

@@ -2,8 +2,16 @@
 //
 //	products, err := local.New(node, "products", local.Options[int64, Product]{LoadMany: loadProducts})
 //	p, err := products.Get(ctx, 7)
-//	commit := func(context.Context) error { return tx.Commit() }
-//	err = node.Change(ctx, commit, products.ForKeys(7))
+//
+// Wrap each write to the database in a change:
+//
+//	change, err := node.BeginChange(ctx, products.ForKeys(7))
+//	if err != nil {
+//		return err
+//	}
+//	defer change.Rollback()
+//	// Begin the transaction tx here, and run its statements.
+//	return change.Commit(ctx, func(context.Context) error { return tx.Commit() })
 //
 // Values are never encoded. Callers share them and must not modify them, unless Options.Clone is set.
 // Each replica runs its own queries. If those are too expensive, use a shared cache from [cluster].

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// With a quorum required, the members that drop a silent node take over its slots.
+// With Config.Fence, the members that drop a silent node take over its slots.
 // The new owner may have none of its copies, and its clock may be behind. Then the new
 // owner would acknowledge writes with lower versions than the dropped node did, and
 // the older values would win when that node comes back.
