@@ -27,8 +27,8 @@ func TestRegenerateRestoresThePage(t *testing.T) {
 		t.Error("a folder without results gives no error")
 	}
 	writeWithoutPage(t, results{
-		head: "a commit", notes: []string{"hang: a note"}, failed: []string{"hang: a case"},
-		rows: []report.Row{{Bench: "hang", Figures: map[string]float64{"reads_stale": 1}}},
+		head: "a commit", notes: []string{"delay: a note"}, failed: []string{"delay: a case"},
+		rows: []report.Row{{Bench: "delay", Figures: map[string]float64{"reads_stale": 1}}},
 	}, dir)
 	if err := regenerate(dir); err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func TestRegenerateRestoresThePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{"a commit", "a note", "FAILED: hang: a case", "reads_stale"} {
+	for _, text := range []string{"a commit", "a note", "FAILED: delay: a case", "reads_stale"} {
 		if !strings.Contains(string(page), text) {
 			t.Errorf("there is no %q in\n%s", text, page)
 		}
@@ -65,8 +65,8 @@ func TestReadmeShowsTheSavedResults(t *testing.T) {
 func TestUpdateKeepsOtherBenches(t *testing.T) {
 	dir := t.TempDir()
 	first := results{
-		head: "run one", notes: []string{"idle: stays", "pages: goes"}, failed: []string{"idle: stays", "pages: goes"},
-		rows: []report.Row{{Bench: "idle", Product: "kept"}, {Bench: "pages", Product: "replaced"}},
+		head: "run one", notes: []string{"misses: stays", "pages: goes"}, failed: []string{"misses: stays", "pages: goes"},
+		rows: []report.Row{{Bench: "misses", Product: "kept"}, {Bench: "pages", Product: "replaced"}},
 	}
 	writeWithoutPage(t, first, dir)
 	measured := map[string][]string{"run two": {"pages"}, "run three": {"pages", "views"}}
