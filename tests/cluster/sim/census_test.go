@@ -10,21 +10,23 @@ import (
 // one. world.mu guards it.
 type census struct {
 	w       *world
-	entries []*censusEntry // of the members that have arrived, and may still count
+	entries []*censusEntry // of all members that have arrived
 	size    int            // the most members that have run at once since all were last together
 
 	// survivors are the last group with a quorum, if it had dropped all others, and nothing but restarts has hit it since.
 	survivors  []*censusEntry
 	restoredAt time.Duration  // since when a group without a quorum may go on after Patience; 0: none may
 	promised   []*censusEntry // the group that surely has a quorum, or nil
-	outage     *incident      // unless there is one
+	outage     *incident      // nil while there is such a group
 }
 
 type censusEntry struct {
 	*process
-	counts     bool           // surely
+	counts     bool           // it surely counts
 	hasLapsed  bool           // it may have stopped counting once, and does not surely count again
 	isStruck   bool           // it surely does not count
+	countsFrom time.Duration  // since when it counts; 0 for the first members
+	insideAt   time.Duration  // when it was last in the group with the quorum
 	togetherAt time.Duration  // when it was last in touch with all others that may have a quorum
 	apartAt    time.Duration  // when it was last outside the group with the quorum
 	heardAt    time.Duration  // when that group may last have heard it, or there was no such group
@@ -184,7 +186,8 @@ func (c *census) isQuorum(group []*censusEntry) bool {
 	}
 	var voters []*censusEntry
 	for _, e := range group {
-		if e.counts {
+		hasMissedIt := func(o *censusEntry) bool { return o.counts && o.insideAt < e.countsFrom }
+		if e.counts && !slices.ContainsFunc(group, hasMissedIt) {
 			voters = append(voters, e)
 		} else if e.hasLapsed && !e.isStruck { // it may hold a seat, but has no vote
 			against = append(against, e)
@@ -209,13 +212,13 @@ func (c *census) mayGoOnWithout(o, e *censusEntry) bool {
 func (c *census) update(e *censusEntry, now time.Duration) {
 	patience := c.w.patienceOrDefault()
 	if slices.Contains(c.promised, e) {
-		e.togetherAt, e.heardAt = now, now
-		if now-e.apartAt >= c.countsAfter(e, now) {
-			e.counts, e.hasLapsed, e.isStruck = true, false, false
+		e.insideAt, e.togetherAt, e.heardAt = now, now, now
+		if !e.counts && now-e.apartAt >= c.countsAfter(e, now) {
+			e.counts, e.hasLapsed, e.isStruck, e.countsFrom = true, false, false, now
 		}
 		return
 	}
-	wasWithQuorum := e.heardAt > e.apartAt
+	wasWithQuorum := e.insideAt > e.apartAt
 	isHeard := slices.ContainsFunc(c.entries, func(o *censusEntry) bool { return o != e && c.mayHaveQuorum(o) && c.mayHear(e, o) })
 	if wasWithQuorum || isHeard {
 		e.isStruck = false

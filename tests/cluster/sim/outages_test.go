@@ -39,6 +39,15 @@ var outageEdges = []outageEdge{
 		[]string{delistA, replaceA, "roll c; 30s" + healBC},
 	},
 	{
+		"one misses a restart", tooFewCount,
+		three + "partition c; 3s; kill a; start a; 3s; poweroff b listed; heal; heal majority a c",
+		[]string{
+			three + "partition c; 6s; poweroff b listed; heal; heal majority a c",
+			"fence 2;" + three + "partition c; 3s; kill a; start a; 3s; poweroff b listed; heal; heal majority a c",
+		},
+		[]string{"start d; heal majority a c d"},
+	},
+	{
 		"one of five is stopped", tooFewCount,
 		five + "stop e; poweroff a b listed; start e; heal majority c d e",
 		[]string{
