@@ -159,3 +159,25 @@ func TestPageOfANewUser(t *testing.T) {
 		t.Errorf("the browser complains: %q", problems)
 	}
 }
+
+// Behind a load balancer, a node of the last release may answer the page of this one.
+func TestPageWithTheStateOfTheLastRelease(t *testing.T) {
+	slow.Long(t)
+	slow.Programs(t)
+	node := clustertest.Start(t, 1)[0]
+	d := New(node, Options{})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/state" {
+			d.ServeHTTP(w, r)
+			return
+		}
+		answer := httptest.NewRecorder()
+		d.ServeHTTP(answer, r)
+		_, _ = strings.NewReplacer(`"jobs"`, `"x"`).WriteString(w, answer.Body.String())
+	}))
+	defer server.Close()
+	b := browser.Start(t)
+	b.Open(server.URL + "/")
+	awaitText(b, "#contact", "live")
+	awaitText(b, "#nodes", node.Name()+"this page")
+}

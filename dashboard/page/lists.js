@@ -38,7 +38,7 @@ function showEvents(s) {
 }
 
 function showVerdict(section, v) {
-  section.hidden = !v.title || v.unused === true
+  section.hidden = !v?.title || v.unused === true // a node of the last release may answer, and sends no jobs
   if (section.hidden) return
   section.className = 'verdict ' + v.level
   text(section.querySelector('h2'), v.title)
