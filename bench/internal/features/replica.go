@@ -1,5 +1,5 @@
 // Package features is one replica of an application that uses every feature, in each way that offers it.
-// The files shared.go, collections.go, services.go and limits.go have the table of features.
+// The files shared.go, typed.go, collections.go, services.go and limits.go have the table of features.
 package features
 
 import (

@@ -30,6 +30,8 @@ const sessionsPath = "/v1/sessions"
 type libraries struct {
 	values, loaded *cluster.Cache[[]byte]
 	structs        *cluster.Cache[profile]
+	visits         *cluster.Cache[visit]
+	articles       *cluster.Cache[article]
 	counters       *cluster.Cache[int64]
 	local          *local.Cache[string, []byte]
 	locks          *lock.Locker
@@ -44,7 +46,7 @@ type libraries struct {
 func (l *libraries) open(n *cluster.Node) error {
 	const reserve = 0.1 // the defaults of several stores would exceed the node's memory
 	user := scsstore.UserFunc(func(values map[string]any) string { name, _ := values["user"].(string); return name })
-	var errs [12]error
+	var errs [14]error
 	l.values, errs[0] = cluster.NewCache(n, "values", cluster.Options[[]byte]{TTL: ttl})
 	l.loaded, errs[1] = cluster.NewLoadingCache(n, "loaded", cluster.Options[[]byte]{})
 	l.structs, errs[2] = cluster.NewCache(n, "structs", cluster.Options[profile]{TTL: ttl})
@@ -57,13 +59,16 @@ func (l *libraries) open(n *cluster.Node) error {
 	l.gorilla, errs[9] = gorillastore.New(n, "gorilla", make([]byte, 32))
 	l.tight, errs[10] = ratelimit.New(n, "tight", ratelimit.Options{Limit: tightLimit, Per: time.Hour})
 	l.wide, errs[11] = ratelimit.New(n, "wide", ratelimit.Options{Limit: wideLimit, Per: time.Hour})
+	l.visits, errs[12] = cluster.NewCache(n, "visits", cluster.Options[visit]{TTL: ttl})
+	l.articles, errs[13] = cluster.NewCache(n, "articles", cluster.Options[article]{TTL: ttl})
 	l.bus = pubsub.Open(n)
 	return errors.Join(errs[:]...)
 }
 
 // clear spares the session stores, which would refuse every session for a while afterwards.
 func (l *libraries) clear(ctx context.Context) error {
-	return errors.Join(l.values.Clear(ctx), l.loaded.Clear(ctx), l.structs.Clear(ctx), l.counters.Clear(ctx), l.local.Clear(ctx))
+	return errors.Join(l.values.Clear(ctx), l.loaded.Clear(ctx), l.structs.Clear(ctx), l.visits.Clear(ctx), l.articles.Clear(ctx),
+		l.counters.Clear(ctx), l.local.Clear(ctx))
 }
 
 var services = []Feature{

@@ -33,28 +33,9 @@ var singleKeys = []Feature{
 		commands: steps{call: func(c *call) error { return expect(redisGet(c), error(redis.Nil), nil) }},
 		web:      steps{call: func(c *call) error { return expect(httpGet(c), error(statusError(http.StatusNotFound)), nil) }},
 	},
-	{
-		Name: "Get struct", Size: 10, Unit: Members, onlyReads: true,
-		native: steps{
-			func(c *call) error { return c.structs.Set(c.ctx, c.key, profile{c.key, c.members}) },
-			func(c *call) error {
-				p, err := c.structs.Get(c.ctx, c.key)
-				return expect(len(p.Roles), c.size, err)
-			},
-		},
-		recipe: steps{
-			func(c *call) error {
-				text, err := sonic.Marshal(profile{c.key, c.members})
-				return errors.Join(err, c.redis.Set(c.ctx, c.key, text, ttl).Err())
-			},
-			func(c *call) error {
-				var p profile
-				text, err := c.redis.Get(c.ctx, c.key).Result()
-				err = errors.Join(err, sonic.UnmarshalString(text, &p))
-				return expect(len(p.Roles), c.size, err)
-			},
-		},
-	},
+	typedHit(Feature{Name: "Get struct", Size: 10, Unit: Members}, func(c *call) *cluster.Cache[profile] { return c.structs }, newProfile),
+	typedHit(Feature{Name: "Get session", Size: 400, Unit: Bytes}, func(c *call) *cluster.Cache[visit] { return c.visits }, newVisit),
+	typedHit(Feature{Name: "Get product", Size: 100, Unit: Members}, func(c *call) *cluster.Cache[article] { return c.articles }, newArticle),
 	{
 		Name: "Touch", Size: 400, Unit: Bytes,
 		native:   steps{set, func(c *call) error { return c.values.Touch(c.ctx, c.key, ttl) }},
@@ -202,12 +183,6 @@ var manyKeys = []Feature{
 			return expect(int(n), c.size, err)
 		}},
 	},
-}
-
-// profile has a slice, so each hit decodes it.
-type profile struct {
-	Name  string
-	Roles []string
 }
 
 // tag is one that no other replica uses.
