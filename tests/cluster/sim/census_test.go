@@ -25,6 +25,7 @@ type censusEntry struct {
 	counts     bool           // it surely counts
 	hasLapsed  bool           // it may have stopped counting once, and does not surely count again
 	isStruck   bool           // it surely does not count
+	knownSize  int            // census.size at insideAt
 	countsFrom time.Duration  // since when it counts; 0 for the first members
 	insideAt   time.Duration  // when it was last in the group with the quorum
 	togetherAt time.Duration  // when it was last in touch with all others that may have a quorum
@@ -266,6 +267,9 @@ func (c *census) noteQuorum(now time.Duration) {
 	if len(c.missing(c.promised)) == 0 {
 		c.size = len(c.promised)
 	}
+	for _, e := range c.promised {
+		e.knownSize = c.size
+	}
 	isNew := func(e *censusEntry) bool { return !e.counts }
 	if !c.hasDroppedOthers(now) || slices.ContainsFunc(c.promised, isNew) {
 		c.survivors = nil
@@ -298,7 +302,14 @@ func (c *census) restore(groups [][]*censusEntry, now time.Duration) []*censusEn
 
 // hasFullSize counts no member that has returned after Patience.
 func (c *census) hasFullSize(group []*censusEntry) bool {
-	return len(slices.DeleteFunc(slices.Clone(group), func(e *censusEntry) bool { return e.hasLapsed })) >= c.size
+	present, size := 0, c.size
+	for _, e := range group {
+		size = max(size, e.knownSize)
+		if !e.hasLapsed {
+			present++
+		}
+	}
+	return present >= size
 }
 
 // haveOnlyRestarted reports whether the survivors' hosts have stayed together, and apart from the others.

@@ -39,6 +39,12 @@ var outageEdges = []outageEdge{
 		[]string{delistA, replaceA, "roll c; 30s" + healBC},
 	},
 	{
+		"one is away while the others shrink", tooFewCount,
+		three + "partition c; 25s; kill a; 3s; poweroff b listed; heal; heal majority a c",
+		[]string{three + "partition c; 25s; heal; 6s; kill a; 3s; poweroff c listed; heal majority a b"},
+		[]string{"start d; heal majority a c d"},
+	},
+	{
 		"one misses a restart", tooFewCount,
 		three + "partition c; 3s; kill a; start a; 3s; poweroff b listed; heal; heal majority a c",
 		[]string{
@@ -115,6 +121,12 @@ var outageEdges = []outageEdge{
 		"flapping", comesAndGoes,
 		"run shared;" + three + "partition a flap=1s" + healBC,
 		[]string{"run shared;" + three + "partition a" + healBC},
+		[]string{"kill a" + healBC},
+	},
+	{
+		"reset", comesAndGoes,
+		"run shared;" + three + "reset a b every=20ms" + healBC,
+		[]string{"run shared;" + three + "reset a b silently" + healBC},
 		[]string{"kill a" + healBC},
 	},
 	{
