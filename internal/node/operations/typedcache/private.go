@@ -51,10 +51,10 @@ func (c *Core) keepOriginal(ref cache.Ref, f *calls.Found, v Value) {
 	if t.copies == nil || rand.N(keepOneIn) != 0 || !store.IsDecodedOften(ref, f.Version) {
 		return
 	}
+	kept := t.copies.Copy(reflect.ValueOf(t.pointerTo(v)).Elem()) // first, because a Weigher may change v
 	size, _ := c.weigh(v, len(f.Value))
 	if size < 0 {
 		return
 	}
-	kept := t.copies.Copy(reflect.ValueOf(t.pointerTo(v)).Elem())
 	store.KeepDecoded(ref, f.Version, &original{kept.Interface(), t.copies}, size, false) // as an estimate, so that it goes when its hits end
 }
