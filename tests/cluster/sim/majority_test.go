@@ -32,6 +32,9 @@ const (
 	waitsForDir  = "They wait for a data directory"
 )
 
+// harmlessTrip is the longest round trip with which calls must keep even a short deadline.
+const harmlessTrip = 200 * time.Millisecond
+
 // An ending is what one step "heal majority" has shown.
 type ending struct {
 	excuses []string
@@ -245,7 +248,7 @@ func (w *world) probeMajority(majority hostSet) error {
 func (w *world) delaysSomeCalls() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.anyRoute(func(r route) bool { return r.losesPackets || r.longestTrip > 200*time.Millisecond })
+	return w.anyRoute(func(r route) bool { return r.losesPackets || r.longestTrip > harmlessTrip })
 }
 
 // runWorkloadsAt lets the callers use only the majority for a while, and returns the first of their calls that has failed.

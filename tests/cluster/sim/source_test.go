@@ -23,6 +23,9 @@ const (
 
 // changeTimeout is short, so that faults outlast it. But the marks must fit into it on a healthy cluster.
 func (w *world) changeTimeout() time.Duration {
+	if w.mayStaySlow {
+		return fewRoundTrips * (w.roundTrip() + harmlessTrip)
+	}
 	return max(300*time.Millisecond, fewRoundTrips*w.roundTrip())
 }
 
