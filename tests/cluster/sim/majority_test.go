@@ -50,7 +50,7 @@ func (w *world) healMajority(s step) error {
 
 	deadline := w.now() + w.patienceOrDefault() + healsWithin
 	time.Sleep(busyFor)
-	w.stopCallers()
+	w.dismissCallers()
 	for ; w.now() < deadline; time.Sleep(time.Second) {
 		for _, p := range w.all(func(p *process) bool { return p.state == failed && majority.runs(p) }) {
 			w.start(p.host, false)
@@ -263,9 +263,10 @@ func (w *world) runWorkloadsAt(majority hostSet) error {
 	shun(true)
 	defer shun(false)
 	begun := w.now()
-	stop := w.startCallers()
+	callers := w.startCallers()
 	time.Sleep(time.Second)
-	stop()
+	callers.dismiss()
+	callers.running.Wait()
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -61,23 +61,48 @@ const busyFor = 3 * time.Second
 
 func (w *world) stir() { w.busyUntil.Store(int64(w.now() + busyFor)) }
 
-func (w *world) startCallers() (stop func()) {
+// A crowd is the callers of all workloads.
+type crowd struct {
+	dismiss context.CancelFunc // lets each end after its story
+	running sync.WaitGroup
+}
+
+func (w *world) startCallers() *crowd {
 	w.stir()
 	ctx, cancel := context.WithCancel(w.life)
-	var running sync.WaitGroup
+	all := &crowd{dismiss: cancel}
 	for i, x := range w.work {
 		for _, c := range x.callers() {
 			for range c.count {
 				first := w.storyOf(w.workloads[i])
-				running.Go(func() { c.repeat(ctx, first) })
+				all.running.Go(func() { c.repeat(ctx, first) })
 			}
 		}
 	}
-	return func() {
-		cancel()
-		running.Wait()
-		w.readers.Wait()
+	return all
+}
+
+// resumeCallers starts the callers that run beside the steps.
+func (w *world) resumeCallers() {
+	if !w.with("idle") {
+		w.crowds = append(w.crowds, w.startCallers())
 	}
+}
+
+// dismissCallers does not wait for them, because a story may stall in a paused process.
+func (w *world) dismissCallers() {
+	for _, c := range w.crowds {
+		c.dismiss()
+	}
+}
+
+// stopCallers needs all processes to run or to have ended.
+func (w *world) stopCallers() {
+	w.dismissCallers()
+	for _, c := range w.crowds {
+		c.running.Wait()
+	}
+	w.readers.Wait()
 }
 
 func (c caller) repeat(ctx context.Context, s *story) {

@@ -34,8 +34,7 @@ type world struct {
 	halts     atomic.Int64  // how often the running deploys were halted
 	dropped   atomic.Int64  // members, since the step mark
 	markedAt  time.Duration // only steps use it
-	// stopCallers ends the callers that run beside the steps. Only steps use it.
-	stopCallers func()
+	crowds    []*crowd      // only the goroutine that plays the plan uses them
 
 	mu          sync.Mutex // guards what follows; nothing waits while holding it
 	hosts       []*host
@@ -156,8 +155,9 @@ func (w *world) run(p plan) {
 		w.stir()
 	}
 	if steps[len(steps)-1].healsMajority() {
-		w.stopCallers()
+		w.dismissCallers()
 		w.endProcesses()
+		w.stopCallers()
 		return
 	}
 	w.endFaults()
@@ -170,16 +170,9 @@ func (w *world) run(p plan) {
 	for i, x := range w.work {
 		x.check(w.storyOf(w.workloads[i]))
 	}
-	stopCallers := w.startCallers() // now no call may fail
+	w.crowds = append(w.crowds, w.startCallers()) // now no call may fail
 	time.Sleep(time.Second)
-	stopCallers()
-}
-
-func (w *world) resumeCallers() {
-	w.stopCallers = func() {}
-	if !w.with("idle") {
-		w.stopCallers = w.startCallers()
-	}
+	w.stopCallers()
 }
 
 // form starts the first nodes, and reports whether they have become a cluster.
