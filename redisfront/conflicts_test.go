@@ -34,8 +34,8 @@ func TestSimRetriedConflictsAreNotRefused(t *testing.T) {
 			counting.Wait()
 			fronts[0].dialOwn().talk(fmt.Sprintf("GET %s => %d", key, 2*clients*each))
 			a, b := fronts[0].cache(cache).Stats(), fronts[1].cache(cache).Stats()
-			if a.Writes+b.Writes <= 2*clients*each || a.Refused+b.Refused != 0 {
-				s.T.Errorf("%s: %d of %d attempts count as refused: want conflicts, and no refusal", cache, a.Refused+b.Refused, a.Writes+b.Writes)
+			if conflicts := a.Writes+b.Writes > 2*clients*each; conflicts != (cache == "kept") || a.Refused+b.Refused != 0 {
+				s.T.Errorf("%s: %d of %d attempts count as refused: want conflicts only with keep-deleted, and no refusal", cache, a.Refused+b.Refused, a.Writes+b.Writes)
 			}
 		}
 		fronts[0].dialOwn().talk("DEL kept:n => :1 \n INCR kept:n => -DELETED… \n SET n 1 NX => nil")

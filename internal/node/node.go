@@ -29,6 +29,7 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/asks"
 	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/calls"
+	"github.com/peercache/peercache/internal/node/requests/editors"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/internal/node/requests/memory"
 	"github.com/peercache/peercache/internal/node/requests/server"
@@ -85,6 +86,7 @@ type Node struct {
 	// The layers of the application's calls, from the bottom to the top.
 	Gate      *gate.Gate
 	callbacks *callback.Runner
+	Editors   *editors.Table
 	HotKeys   *hotkeys.Counter
 	Asks      *asks.Services
 	calls     *calls.Engine

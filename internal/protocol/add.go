@@ -13,7 +13,7 @@ import (
 type joined struct {
 	call  Call
 	op    Op
-	value []byte // of an Add: the number after it
+	value []byte // of an Add: the number after it; of an edit: the reply
 }
 
 // numberOf returns the entry's value as a number, or 0 if it is not one.
@@ -40,12 +40,17 @@ func (s *writer) join(k *key, w *write, old *cache.Entry) {
 	}
 	w.value = count(c.Delta) // refusal has checked that it fits
 	for len(k.queue) > 0 && k.queue[0].call.Op == OpAdd && fits(&sum, k.queue[0].call.Delta) {
-		next := k.queue[0]
-		c.Deadline = max(c.Deadline, next.call.Deadline)
-		w.joined = append(w.joined, joined{next.call.Call, OpAdd, count(next.call.Delta)})
-		s.shared.Writes.release(next.cost)
-		k.queue[0] = nil
-		k.queue = k.queue[1:]
+		s.joinNext(k, count(k.queue[0].call.Delta))
 	}
 	c.Value = sum.Value
+}
+
+// joinNext makes the first write of the key's queue a part of the one in flight. Its caller will get that value.
+func (s *writer) joinNext(k *key, value []byte) {
+	w, next := k.write, k.queue[0]
+	w.call.Deadline = max(w.call.Deadline, next.call.Deadline)
+	w.joined = append(w.joined, joined{next.call.Call, next.call.Op, value})
+	s.shared.Writes.release(next.cost)
+	k.queue[0] = nil
+	k.queue = k.queue[1:]
 }

@@ -15,6 +15,8 @@ type op struct {
 	removed  bool   // its answer says that it has removed a value (report_test.go)
 	spared   bool   // it began after every write that removes values had returned (tags_test.go)
 	sum      uint8  // of an Add: the Adds in its answer (adds_test.go)
+
+	firstOwner uint8 // of a repeated edit: the target of its first attempt
 }
 
 type opState uint8
@@ -75,8 +77,13 @@ func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
 	if repeated {
 		arg |= 1 << 31
 	}
+	elsewhere := r.goesElsewhere(w, id, y, repeated)
+	if elsewhere {
+		arg |= 1 << 30
+	}
 	r.local(w, y, writes, arg, func(n *node) {
 		c := r.writeCall(id, call, basis, repeated)
+		c.Stamp.Elsewhere = elsewhere
 		n.slot.Write(c, now, &r.out)
 	})
 }
@@ -90,6 +97,9 @@ func (r *runner) writeCall(id uint8, call Call, basis uint16, repeated bool) Wri
 		c.Since = r.store.basis(basis).Newest
 	} else if basis != 0 {
 		c.If = UnchangedSince(r.store.basis(basis))
+	}
+	if again := r.sc.write(id).again; repeated && again != "" {
+		c.Value = []byte(again)
 	}
 	if r.sc.config.keepsDeleted {
 		c.Keep = 2 * clearedFor
@@ -166,7 +176,8 @@ func (r *runner) answered(w *world, y uint8, a *answering) {
 	case callAgain:
 		client = uint8(a.Call) & 3
 	}
-	if !r.mayAnswer(w, y) && (a.Status == Written || a.Status == Found) {
+	endsEdit := a.Call&^0xff == callWrite && r.sc.write(uint8(a.Call)).edits() && (a.Status == Missing || a.Status == Declined)
+	if !r.mayAnswer(w, y) && (a.Status == Written || a.Status == Found || endsEdit) {
 		fenced := Answer{Call: a.Call, Status: Fenced}
 		if client == y {
 			r.hear(w, y, y, &fenced, a.known, nil)
@@ -199,6 +210,9 @@ func (r *runner) answered(w *world, y uint8, a *answering) {
 func (r *runner) hear(w *world, x, y uint8, a *Answer, known uint8, p *packet) {
 	switch a.Call &^ 0xff {
 	case callWrite:
+		if r.hasGivenUpOn(w, uint8(a.Call&0xff), y) {
+			return
+		}
 		if a.Status == Deleted && a.DeletionKnown && !r.hasDeleted(w) {
 			w.why = refused
 		}
@@ -206,6 +220,7 @@ func (r *runner) hear(w *world, x, y uint8, a *Answer, known uint8, p *packet) {
 		r.hearWrite(w, uint8(a.Call&0xff), a.Status, known)
 		r.hearReport(w, uint8(a.Call&0xff), a)
 		r.hearAdd(w, uint8(a.Call&0xff), a)
+		r.hearEdit(w, uint8(a.Call&0xff), a)
 		r.hearTouch(w, uint8(a.Call&0xff), a)
 	case callGet:
 		r.hearGet(w, x, y, a, known, p)

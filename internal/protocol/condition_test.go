@@ -28,6 +28,7 @@ func (r *runner) forgot(w *world) bool {
 func (r *runner) newNode(x uint8) *node {
 	n := newNode(member(x), r.sc.limits(), r.sc.config.sweepsAtOnce)
 	n.mem.tracks = r.sc.depends() || r.sc.want.tombstone
+	n.mem.replacesInPlace = r.sc.adds()
 	if r.sc.touches() {
 		n.clock.step, n.shared.MarksLoads = r.sc.stepOfClocks(), true
 	}
@@ -70,6 +71,10 @@ func (r *runner) learn(w *world, x uint8, g *reading, a *Answer) {
 func (r *runner) starts(w *world, x, id uint8) {
 	o := &w.ops[id]
 	o.basis, o.on, o.later, o.doomed = 0, 0, 0, false
+	if r.sc.write(id).edits() {
+		r.startEdit(w, x, id)
+		return
+	}
 	if r.sc.write(id) == doAdd { // it overwrites nothing
 		o.on, o.later, o.spared = w.know[0].seen, w.know[0].stale, r.spares(w)
 		return
@@ -100,7 +105,7 @@ func (r *runner) starts(w *world, x, id uint8) {
 // forbids reports whether a write must not take effect after u.
 func (r *runner) forbids(w *world, u, id uint8) bool {
 	switch o := &w.ops[id]; {
-	case u == id || u == 0 || id == 0 || int(id) > len(r.sc.calls.writes):
+	case u == id || u == 0 || id == 0 || int(id) > len(r.sc.calls.writes) || r.sc.write(id).edits():
 		return false
 	case r.sc.write(id) == doSet:
 		return r.sc.config.keepsDeleted && r.sc.countsAsDeletion(r.sc.write(u)) && o.state == unborn

@@ -86,6 +86,7 @@
 //   - deleted.go: The owner tells a deletion that it knows from one that it cannot rule out.
 //   - once.go: A Set with a stamp may be sent again, and takes effect once at most.
 //   - add.go: The owner adds to a number. Adds that wait for each other become one write.
+//   - edit.go, patch.go: The owner runs an editor on a value, and its backups get only the bytes that have changed.
 //   - load.go: One reader gets the turn to load a key that the owner does not have. Its result is
 //     stored like a write.
 //   - clear.go: A clear raises the generation of its cache on every member. Entries of an

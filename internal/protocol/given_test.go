@@ -13,6 +13,7 @@ func TestGivenRulesAreNeeded(t *testing.T) {
 	}{
 		{"a Set is not sent again", "retried set, delete, stable", careless, staleHit},
 		{"an Add is not sent again", "three adds, backup", careless, addTwice},
+		{"an edit's attempt at another owner is its last", "edits: repeated stamped edit, sent three times, A->B", func(sc *scenario) { sc.broken.repeatsElsewhere = true }, addTwice},
 		{"tags travel before a grant", "tag, kept, join", func(sc *scenario) { sc.broken.tagsStayBehind = true }, revived},
 	} {
 		sc := scenarioNamed(t, tt.scenario)

@@ -125,6 +125,9 @@ type Shared struct {
 	AwaitsSince func() uint64
 	// Admits reports whether there is room for a pinned value. Only pinned writes need it.
 	Admits func(ref cache.Ref, valueBytes int) bool
+	// Edit returns what an edit with these arguments makes of a key, or else Declined or Panicked. It must not
+	// wait. Only edits need it.
+	Edit func(ref cache.Ref, args []byte, d Draft) (Draft, Status)
 	// The limits of one slot:
 	MaxParked int // calls that wait until the slot is active
 	MaxQueued int // writes that wait for one key
@@ -138,6 +141,8 @@ type Shared struct {
 	Writes *Allowance
 	// SyncBytes is the largest content that a Sync carries. Larger ones are fetched in pieces.
 	SyncBytes int
+	// PatchFrom is the shortest value that is worth a Patch.
+	PatchFrom int
 	// Tombstone is the shortest time to live of a deletion's tombstone.
 	Tombstone time.Duration
 	// Fenced says that a member serves only while enough others answer it (Config.Fence).

@@ -36,6 +36,9 @@ type memory struct {
 	deletions uint64
 	deleted   [3]uint64 // by kind: the version of a deletion that a value has replaced
 
+	// replacesInPlace says that a value which replaces an entry does not raise forgotten. So it is in cache.Store.
+	replacesInPlace bool
+
 	gens   *generations
 	sweeps bool
 	misses bool // as after cache.Store.Remember; it follows from the node's place in its tables
@@ -120,7 +123,11 @@ func (m *memory) Put(_ cache.Ref, e cache.Entry) (cache.Result, error) {
 	if m.tracks && deletion {
 		e.RaisesFloor = e.RaisesFloor || deleted != 0
 	}
+	forgotten := m.forgotten
 	m.remove(1 << e.Kind)
+	if m.replacesInPlace && !deletion {
+		m.forgotten = forgotten
+	}
 	m.entries[e.Kind], m.has[e.Kind] = e, true
 	if m.tracks && !deletion {
 		m.deleted[e.Kind] = deleted

@@ -25,6 +25,9 @@ type Stamp struct {
 	Count   uint64 // the cache's generation at the caller at that time
 	// Within is not 0 if an earlier attempt may have been executed. It is the time of the whole call.
 	Within time.Duration
+	// Elsewhere says that all earlier attempts have gone to another owner, and that no later one will follow. So this
+	// owner's own writes cannot include one of them.
+	Elsewhere bool
 }
 
 // travelsFor is how long a write and its copy are on their way at most, if nothing hangs.
@@ -39,7 +42,22 @@ func (s *writer) noteStamp(t Stamp) {
 }
 
 // distrustStamps is called when this node begins to serve. Any earlier Set may have been sent to another owner too.
-func (s *writer) distrustStamps() { s.repeatedUpTo = s.shared.Clock.Now() }
+func (s *writer) distrustStamps() {
+	s.repeatedUpTo = s.shared.Clock.Now()
+	s.servesSince = s.shared.Clock.Now()
+}
+
+// hasMade reports whether this node has made a version since it began to serve.
+func (s *writer) hasMade(version uint64) bool {
+	return version > s.servesSince && version <= s.shared.Clock.Now()
+}
+
+// noteReplaced is called when a write takes the place of an entry with that version.
+func (s *writer) noteReplaced(version uint64) {
+	if !s.hasMade(version) {
+		s.replaced = max(s.replaced, version)
+	}
+}
 
 // mayRepeat reports whether another attempt of a write with a stamp may have been executed. e is
 // the key's entry. A first attempt usually overwrites whatever is there, as any Set does.
@@ -55,6 +73,9 @@ func (s *writer) mayRepeat(c *WriteCall, e *cache.Entry) bool {
 	case t.Within == 0 && (c.If.Kind == IfPresent || c.If.Kind == IfAbsent): // a later attempt may have been refused, which leaves no trace
 		return true
 	}
+	if t.Elsewhere && s.hasMade(e.Version) {
+		e = &cache.Entry{Version: s.replaced}
+	}
 	return s.history.newest(e) > t.Version || s.history.unseenUpTo >= t.Version || sh.Clock.Age(s.history.origin.LostUntil()) < MaxKeep ||
 		sh.Memory.InvalidatedIn(c.Ref.Cache, c.Tags, t.Version)
 }
@@ -67,7 +88,7 @@ func (s *writer) isOnlyAttempt(c *WriteCall) bool {
 // stored returns the version of the key's entry if a repeated Set would only store the same again, or 0.
 // That does not prove who has created the key, because two callers may store the same value.
 func (s *writer) stored(c *WriteCall, now time.Duration) uint64 {
-	if c.Stamp.Within == 0 || c.If.Kind == IfAbsent {
+	if c.Stamp.Within == 0 || c.If.Kind == IfAbsent || c.Op == OpEdit {
 		return 0
 	}
 	e, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)

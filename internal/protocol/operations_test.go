@@ -1,6 +1,9 @@
 package protocol
 
-import "slices"
+import (
+	"slices"
+	"strconv"
+)
 
 // operation is a kind of write. The search knows from these properties how to make the call, and what a read may
 // return afterwards. An operation that promises more has its checks in the file that its row names.
@@ -12,9 +15,12 @@ type operation struct {
 	clears   bool // it goes to all members instead, and removes all values
 	byTag    bool // with clears: only those with the tag
 	blind    bool // it needs no old value, so an owner that is in doubt about that must execute it
+	adds     bool // it adds its delta to a sum
 	stamped  bool // it has a Stamp, so its caller may send it again
 	waited   bool // it has a Since
 	byLoader bool // it is the result of a loader, which a read starts
+
+	again string // of an edit: the arguments of its repeated attempts, if they differ
 }
 
 var (
@@ -30,7 +36,7 @@ var (
 	doWaitedSet    = &operation{name: "waited set", waited: true}                                                       // order_test.go
 	doSetIfPresent = &operation{name: "set-if-present", call: WriteCall{If: Condition{Kind: IfPresent}}, stamped: true} // presence_test.go
 	doSetIfAbsent  = &operation{name: "set-if-absent", call: WriteCall{If: Condition{Kind: IfAbsent}}, stamped: true}   // presence_test.go
-	doAdd          = &operation{name: "add", call: WriteCall{Op: OpAdd}}                                                // adds_test.go
+	doAdd          = &operation{name: "add", call: WriteCall{Op: OpAdd}, adds: true}                                    // adds_test.go
 	doTouch        = &operation{name: "touch", call: WriteCall{Op: OpTouch, TTL: later, KeepsAge: true}}                // touch_test.go
 	doRefresh      = &operation{name: "refresh", byLoader: true}                                                        // touch_test.go
 )
@@ -87,6 +93,10 @@ func (sc *scenario) callOf(id uint8, call Call) WriteCall {
 		c.Value = values[id]
 	case OpAdd:
 		c.Delta = deltas[id]
+	case OpEdit:
+		if sc.write(id).adds {
+			c.Value = strconv.AppendInt(nil, deltas[id], 10)
+		}
 	case OpDelete:
 		c.Expires = sc.calls.deletesExpire
 	}

@@ -136,6 +136,9 @@ func (r *runner) atRest(w *world, owner *node) string {
 	if r.losesSpared(w, owner) {
 		return lost
 	}
+	if w.isWronglyPatched(owner) {
+		return patchDiffers
+	}
 	if r.lacksTombstone(w) {
 		return unburied
 	}

@@ -33,6 +33,7 @@ import (
 //	tags_test.go       the tag, and its invalidation
 //	miss_search_test.go  loaders that find nothing, and remembered misses
 //	adds_test.go       Adds, and what a sum must have
+//	edit_search_test.go  edits, their repeats and their patches
 //	touch_test.go      Touches that keep the age, and refreshes
 //	reader_test.go     reads at backups, and their leases
 //	near_test.go       the lease that near copies need

@@ -209,7 +209,9 @@ func (r *runner) nextCalls(w *world, x uint8) {
 		case o.state == idle:
 			call(sendOn, sendNow, id)
 		case o.state == waiting && (r.sc.write(id).stamped || sc.broken.retriesAnyWrite && !kind.clears) && w.retry > 0 && w.switching == 0:
-			r.add(sendTwice, x, id, nil)
+			if r.mayRepeatEdit(w, id) {
+				r.add(sendTwice, x, id, nil)
+			}
 		}
 	}
 }

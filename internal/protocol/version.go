@@ -9,6 +9,7 @@ import (
 // prepare combines a write with those behind it, and gives it its version and its entry. It fails if the clock has no version.
 func (s *writer) prepare(k *key, w *write, now time.Duration) bool {
 	old, _ := s.shared.Memory.PeekWithoutValue(w.call.Ref, cache.Owned)
+	s.noteReplaced(old.Version)
 	count, buries := s.combinable(k)
 	version, ok := s.version(w, &old, buries, now)
 	if !ok {
@@ -54,6 +55,9 @@ func (s *writer) execute(k *key, w *write, old *cache.Entry, version uint64, now
 	}
 	if c.Op == OpAdd {
 		s.join(k, w, old)
+	}
+	if c.edited {
+		s.joinEdits(k, w, old, now)
 	}
 	if c.Op == OpDelete && c.Reports {
 		w.value = report(hasValue(old))

@@ -185,7 +185,7 @@ func (r *runner) hash(w *world) uint64 {
 		e.bit(o.removed)
 		e.bit(o.repeated)
 		e.bit(o.spared)
-		e.b = append(e.b, o.known, o.on, o.later, o.sum)
+		e.b = append(e.b, o.known, o.on, o.later, o.sum, o.firstOwner)
 		r.encodeBasis(o.basis)
 	}
 	for i := range c.sides {

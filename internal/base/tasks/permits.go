@@ -57,6 +57,13 @@ func (p *Permits) Request(c Claim, answer func(contended bool)) bool {
 	return true
 }
 
+// IsClaimed reports whether a claim has the key's permit.
+func (p *Permits) IsClaimed(key uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.byKey[key]) > 0
+}
+
 // grant is called with mu held.
 func (p *Permits) grant(w *waiter) {
 	w.expiry = time.AfterFunc(PermitFor, func() { p.Release(w.Claim) })

@@ -3,6 +3,7 @@ package keyop
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -110,9 +111,25 @@ var commands = byName([]Command{
 	{"zscan", -3, Reads, parseScan(kindSortedSet)},
 })
 
+// forOwners are the commands that may run at their key's owner. Their replies are short, and they name no time of day.
+const forOwners = `incr decr incrby decrby incrbyfloat append setrange expire pexpire persist ttl pttl
+	hset hmset hsetnx hincrby hincrbyfloat hdel hlen sadd srem scard zadd zincrby zrem zremrangebyrank zremrangebyscore zcard zcount`
+
+// keepingWords is a parser that also sets Op.Words.
+func keepingWords(parse parser) parser {
+	return func(args [][]byte) (Op, resp.Reply) {
+		op, problem := parse(args)
+		op.Words = args
+		return op, problem
+	}
+}
+
 func byName(list []Command) map[string]Command {
 	named := make(map[string]Command, len(list))
 	for _, c := range list {
+		if slices.Contains(strings.Fields(forOwners), c.Name) {
+			c.parse = keepingWords(c.parse)
+		}
 		named[c.Name] = c
 	}
 	return named

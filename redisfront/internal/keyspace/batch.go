@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/requests/calls"
 	"github.com/peercache/peercache/redisfront/internal/budget"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -64,6 +65,9 @@ type Step struct {
 	room   int64        // bytes of Runner.large, for the unit that begins here
 	slow   bool         // the last try of the unit that begins here has worked for over maxRetried
 	record keyop.Record // of the unit that begins here
+
+	edited []byte        // the owner's reply to the unit that begins here, see addEdit
+	waited time.Duration // for an owner that has declined that unit
 }
 
 type place struct {
@@ -150,8 +154,9 @@ func (b *Batch) group(steps []Step) {
 func (b *Batch) work() {
 	for i := b.taken.Add(1) - 1; i < int64(len(b.waiting)); i = b.taken.Add(1) - 1 {
 		first := b.waiting[i]
-		if err := first.Err; err != nil { // from runSets
-			first.Err = nil
+		err := first.Err // from runSets
+		first.Err = nil
+		if err != nil && !errors.Is(err, calls.ErrDeclined) {
 			b.settle(unit{b, first, nil}, err)
 			continue
 		}

@@ -10,6 +10,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/requests/editors"
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/redis/growth"
 )
 
@@ -38,12 +41,16 @@ type Runner struct {
 	start time.Time
 }
 
-// NewRunner returns a Runner without goroutines. It starts them when a batch needs them.
-func NewRunner(ctx context.Context, node *cluster.Node, guard Guard, onGrowth func(growth.Collection)) *Runner {
-	r := &Runner{node: node, ctx: ctx, guard: guard, onGrowth: onGrowth, start: time.Now()}
+// NewRunner returns a Runner without goroutines. It starts them when a batch needs them. From now on, the node
+// also runs the commands of other listeners on the keys that it owns.
+func NewRunner(ctx context.Context, n *cluster.Node, guard Guard, onGrowth func(growth.Collection)) *Runner {
+	node.Of(n).Editors.Register(editors.Redis, func(args []byte, d protocol.Draft) (protocol.Draft, bool) {
+		return runAsOwner(args, d, n.MaxValue())
+	})
+	r := &Runner{node: n, ctx: ctx, guard: guard, onGrowth: onGrowth, start: time.Now()}
 	r.places.Store(int64(placesPerProcessor * runtime.GOMAXPROCS(0)))
 	r.decoding = make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8))
-	r.largeLimit = max(node.Stats().Store.Budget/largeShare, 1)
+	r.largeLimit = max(n.Stats().Store.Budget/largeShare, 1)
 	r.large = semaphore.NewWeighted(r.largeLimit)
 	return r
 }

@@ -3,7 +3,7 @@
 // space.go finds the cache of a key. batch.go groups commands by key, and together.go runs the groups at the
 // same time: sets.go has the plain writes among them, and runner.go the workers for the others.
 // unit.go runs the commands of one key on its record, and run.go makes that one call of
-// the cache. scan.go lists keys, and deletes some of them. large.go has the
+// the cache. owner.go lets the key's owner run them instead. scan.go lists keys, and deletes some of them. large.go has the
 // rules for large values, and watch.go those of WATCH. guard.go refuses the keys for
 // which the nodes have different caches.
 package keyspace

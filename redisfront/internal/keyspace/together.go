@@ -10,7 +10,9 @@ import (
 // its memory, makes plain writes in one call, and gives each other key to a worker.
 func (b *Batch) runTogether(keys []*Step) {
 	if len(keys) > 1 {
-		keys = slices.DeleteFunc(keys, func(first *Step) bool { return unit{b, first, nil}.answerFromMemory() || b.addSet(first) })
+		keys = slices.DeleteFunc(keys, func(first *Step) bool {
+			return unit{b, first, nil}.answerFromMemory() || b.addSet(first) || b.addEdit(first)
+		})
 	}
 	b.share(keys, len(b.sets.steps) > 0)
 	failed := b.runSets()

@@ -80,7 +80,7 @@ func TestRefusals(t *testing.T) {
 			}
 		}
 		for _, kind := range []wire.Kind{
-			codec.KindGet, codec.KindGetMany, codec.KindSet, codec.KindDelete, codec.KindAdd, codec.KindTouch, codec.KindLoaded, codec.KindKeys, codec.KindTraced,
+			codec.KindGet, codec.KindGetMany, codec.KindSet, codec.KindDelete, codec.KindAdd, codec.KindTouch, codec.KindEdit, codec.KindLoaded, codec.KindKeys, codec.KindTraced,
 		} {
 			expect("an empty "+codec.KindName(kind), kind, nil, malformed, 1)
 		}

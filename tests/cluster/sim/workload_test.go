@@ -45,9 +45,13 @@ var workloads = map[string]func(*world) workload{
 	"sessions":   newSessions,
 	"locks":      newLocks,
 	"messages":   newMessages,
+	"edits":      newEdits,
 }
 
-func workloadNames() []string { return slices.Sorted(maps.Keys(workloads)) }
+// workloadNames returns those that seeds draw, and that run by default. TestSimEdits gives the edits seeds of their own.
+func workloadNames() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(workloads)), func(name string) bool { return name == "edits" })
+}
 
 // A caller is a number of goroutines that tell one story again and again.
 type caller struct {

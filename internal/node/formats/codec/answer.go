@@ -71,7 +71,7 @@ func (c *coder) answer(a *protocol.Answer, tagged bool, digest *uint64) {
 		c.version(&a.Version)
 		c.rest(&a.Value)
 	case protocol.NotExecuted, protocol.Unavailable, protocol.Overloaded, protocol.Fenced,
-		protocol.Changed, protocol.Deleted, protocol.OutOfRange, protocol.Full:
+		protocol.Changed, protocol.Deleted, protocol.OutOfRange, protocol.Full, protocol.Declined, protocol.Panicked:
 	default:
 		c.check(false)
 	}

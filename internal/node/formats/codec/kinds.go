@@ -41,6 +41,7 @@ const (
 	KindLane
 	KindWave
 	KindChanges
+	KindEdit
 
 	KindCount = iota + 1
 )
@@ -65,6 +66,7 @@ var kinds = [KindCount]kind{
 	KindDelete:  {name: "delete", writes: true, op: protocol.OpDelete},
 	KindAdd:     {name: "add", writes: true, op: protocol.OpAdd},
 	KindTouch:   {name: "touch", writes: true, op: protocol.OpTouch},
+	KindEdit:    {name: "edit", writes: true, op: protocol.OpEdit},
 	KindLoaded:  {name: "loaded"},                 // the result of a loader
 	KindGetMany: {name: "get_many", always: true}, // but see WithoutAuthority
 	KindKeys:    {name: "keys", always: true},     // but without authority the answer is Stalled
@@ -112,11 +114,11 @@ func NeedsAuthority(k wire.Kind) bool { return !Known(k) || !kinds[k].always }
 // of s.
 func WithoutAuthority(s protocol.Status) protocol.Status {
 	switch s {
-	case protocol.Found, protocol.Missing, protocol.Unknown, protocol.YourTurn, protocol.OutOfRange:
+	case protocol.Found, protocol.Missing, protocol.Unknown, protocol.YourTurn, protocol.OutOfRange, protocol.Declined:
 		return protocol.NotExecuted
 	case protocol.Partial, protocol.NotMine, protocol.NotExecuted, protocol.Overloaded, protocol.Failed, protocol.Fenced, protocol.Loading:
 		return s // these do not depend on what the node has in memory
-	case protocol.Changed, protocol.Deleted, protocol.Full:
+	case protocol.Changed, protocol.Deleted, protocol.Full, protocol.Panicked:
 		return s // these do, but only refuse something
 	}
 	return protocol.Unavailable // after a Written: the write may still take effect

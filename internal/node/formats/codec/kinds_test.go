@@ -28,7 +28,7 @@ func TestTablesAreComplete(t *testing.T) {
 			t.Errorf("kind %d has no row", k)
 		}
 	}
-	for _, s := range []protocol.Status{protocol.Found, protocol.Missing, protocol.Written} {
+	for _, s := range []protocol.Status{protocol.Found, protocol.Missing, protocol.Written, protocol.Declined} {
 		if WithoutAuthority(s) == s {
 			t.Errorf("%v is answered without authority", s)
 		}

@@ -59,17 +59,23 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 	case protocol.Done, protocol.Held:
 		fixed(c, &m.Digest)
 		c.term(&m.Term)
-	case protocol.Revoke, protocol.Revoked, protocol.StillLoading, protocol.NotLoading:
+	case protocol.Revoke, protocol.Revoked, protocol.StillLoading, protocol.NotLoading, protocol.Unpatched:
 		c.known(&m.Ref)
 	case protocol.Stage:
 		c.known(&m.Ref)
 		c.items(&m.Content)
-	case protocol.Replicate:
+	case protocol.Replicate, protocol.Patch:
 		c.term(&m.Term)
 		c.known(&m.Ref)
 		number(c, &m.Known) // a nonce
 		c.version(&m.Version)
 		c.items(&m.Content)
+		if m.Kind == protocol.Patch {
+			c.version(&m.Splice.Base)
+			number(c, &m.Splice.Head)
+			number(c, &m.Splice.Tail)
+			number(c, &m.Splice.Sum)
+		}
 	case protocol.Replicated:
 		c.term(&m.Term)
 		c.known(&m.Ref)

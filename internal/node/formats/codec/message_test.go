@@ -78,6 +78,11 @@ func testMessages() []protocol.Message {
 		},
 		{Kind: protocol.Replicate, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Known: 7, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref, Version: 6},
 		{Kind: protocol.Replicated, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref, Version: 9},
+		{
+			Kind: protocol.Patch, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Known: 6, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref, Version: 5,
+			Content: []protocol.Item{{Ref: ref, Value: []byte("middle"), Version: 5}}, Splice: protocol.Splice{Base: 4, Head: 1000, Tail: 7, Sum: 1<<32 - 1},
+		},
+		{Kind: protocol.Unpatched, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Ref: ref},
 		{Kind: protocol.Validate, Slot: 5, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},
 		{Kind: protocol.Unsure, Slot: 5, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},
 		{Kind: protocol.Forget, Nonce: 4, Scope: protocol.Scope{Cache: 1}, Generation: gen},

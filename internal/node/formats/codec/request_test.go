@@ -22,6 +22,9 @@ func TestAnswersThereAndBack(t *testing.T) {
 		{Status: protocol.Changed},
 		{Status: protocol.Deleted},
 		{Status: protocol.OutOfRange},
+		{Status: protocol.Declined},
+		{Status: protocol.Panicked},
+		{Status: protocol.Found, Value: []byte("the reply to an edit")},
 		{Status: protocol.Partial, Unconfirmed: []protocol.Member{4, 5}},
 		{Status: protocol.NotMine},
 		{Status: protocol.NotExecuted},
@@ -48,6 +51,7 @@ func TestRequestsThereAndBack(t *testing.T) {
 	for _, c := range []protocol.WriteCall{
 		{Value: []byte("value"), TTL: time.Second},
 		{Value: []byte{}, Tags: []uint64{7}, Keep: time.Minute, Delta: -5},
+		{Value: []byte("arguments"), Stamp: protocol.Stamp{Version: 7, Within: time.Second, Elsewhere: true}},
 		{Value: []byte{}, If: protocol.Condition{Kind: protocol.IfAbsent}},
 		{Value: []byte{}, If: protocol.UnchangedSince(protocol.Basis{Entry: 7})},
 		{Value: []byte{}, If: protocol.UnchangedSince(protocol.Basis{Newest: 7, Count: 3, Owner: 9, Taken: 1 << 63})},

@@ -40,6 +40,10 @@ func (e *Engine) AnswerError(a *protocol.Answer) error {
 		return errOutOfRange
 	case protocol.Full:
 		return failure.ErrFull
+	case protocol.Declined:
+		return ErrDeclined
+	case protocol.Panicked:
+		return errEditorPanicked
 	case protocol.Fenced:
 		return failure.ErrFenced
 	case protocol.Unknown:

@@ -244,6 +244,9 @@ func (e *Engine) beginWrite(ctx context.Context, o *Op, w *protocol.WriteCall, a
 	if o.kind == codec.KindSet && !t.admit(o, len(w.Value), when) {
 		return
 	}
+	if o.kind == codec.KindEdit && !e.admitEdit(o, w, t) {
+		return
+	}
 	if o.ends != 0 {
 		w.TTL, w.Bounded = LeftUntil(o.ends, when.Now), true
 	}
@@ -283,9 +286,9 @@ func (e *Engine) beginRemoteWrite(ctx context.Context, o *Op, w *protocol.WriteC
 // A Set outlasts an owner that hangs, because its stamp makes a second attempt harmless.
 // Package retry decides whether there is one.
 
-// isLastingSet reports whether a call is a Set that may wait for a failover, and depends on no read.
+// isLastingSet reports whether a call is a Set or an edit that may wait for a failover, and depends on no read.
 func (o *Op) isLastingSet(w *protocol.WriteCall) bool {
-	return o.writeTimeout > 0 && o.kind == codec.KindSet && w.If.Kind != protocol.IfUnchanged
+	return o.writeTimeout > 0 && (o.kind == codec.KindSet || o.kind == codec.KindEdit) && w.If.Kind != protocol.IfUnchanged
 }
 
 // stamp gives the next attempt of a write the stamp that its past asks for.
@@ -298,8 +301,8 @@ func (e *Engine) stamp(o *Op, w *protocol.WriteCall, remote bool) {
 		return
 	}
 	w.Stamp = protocol.Stamp{}
-	// An attempt at this node cannot lose its answer. Its stamp only lets KeepDeleted notice a Clear.
-	needed := remote || w.Keep > 0
+	// An attempt at this node cannot lose its answer. Its stamp only lets KeepDeleted notice a Clear, and an edit outlast a pause.
+	needed := remote || w.Keep > 0 || o.kind == codec.KindEdit
 	if !needed || o.past == retry.StampRefused {
 		return
 	}

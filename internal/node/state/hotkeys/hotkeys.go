@@ -62,7 +62,7 @@ func (c *Counter) List() []HotKey {
 	return t.list(now)
 }
 
-// NoteRead counts a read of the application while somebody calls List.
+// NoteRead counts a read or an edit of the application while somebody calls List.
 func (c *Counter) NoteRead(cacheName, key string) {
 	if t := c.hot.Load(); t != nil {
 		c.tallyRead(t, cacheName, key)
