@@ -140,3 +140,14 @@ func ExampleLimiter_Reset() {
 	// 1 <nil>
 	// 2 <nil>
 }
+
+// A worker holds keys like any member, but has no limiter of its own.
+func ExampleServe() {
+	worker, err := cluster.Start(context.Background(), cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	ratelimit.Serve(worker)
+	fmt.Println(worker.Leave(context.Background()))
+	// Output: <nil>
+}

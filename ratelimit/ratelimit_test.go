@@ -77,7 +77,7 @@ func TestRefusalsAreForgottenButStillHold(t *testing.T) {
 
 func reads(l *Limiter) uint64 {
 	stats := l.store.entries.Stats()
-	return stats.HitsOwned + stats.HitsNear + stats.HitsPeer + stats.Misses
+	return stats.HitsOwned + stats.HitsNear + stats.HitsPeer + stats.Misses + stats.Writes
 }
 
 func TestMiddleware(t *testing.T) {

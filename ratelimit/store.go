@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/requests/calls"
 )
 
 // store keeps the logs of one limiter in the cluster: in an entry for each key, or else in a bucket.
@@ -38,7 +39,24 @@ func openStore(n *cluster.Node, cache, prefix string, reserve float64) (*store, 
 }
 
 // admit decides on a demand where the key's log is, and stores the result.
-func (s *store) admit(ctx context.Context, id digest, d demand) (v verdict, err error) {
+func (s *store) admit(ctx context.Context, id digest, d demand) (verdict, error) {
+	if d.calls == 0 {
+		return s.editEntry(ctx, id, d)
+	}
+	reply, err := node.Behind(s.entries).Core().EditAtOwner(ctx, s.entryKey(id), d.editArgs())
+	switch {
+	case errors.Is(err, calls.ErrDeclined):
+		return s.editEntry(ctx, id, d)
+	case errors.Is(err, cluster.ErrFull):
+		return s.editBucket(ctx, id, d)
+	case err != nil:
+		return verdict{}, err
+	}
+	return decodeVerdict(reply, time.Now())
+}
+
+// editEntry is admit without the owner's help.
+func (s *store) editEntry(ctx context.Context, id digest, d demand) (v verdict, err error) {
 	hasEntry := false
 	err = s.entries.Edit(ctx, s.entryKey(id), func(e *cluster.Entry[[]byte]) (write bool, err error) {
 		hasEntry = e.Found

@@ -24,6 +24,7 @@ import (
 	"github.com/peercache/peercache/internal/config/settings"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/pubsub"
+	"github.com/peercache/peercache/ratelimit"
 )
 
 // Exit statuses.
@@ -148,6 +149,7 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 	}
 	files.warn(cfg.program, log)
 	if p.node, err = startNode(ctx, cfg, secrets, log); err == nil {
+		ratelimit.Serve(p.node) // for clients in Go
 		if err = p.serve(cfg, token, h); err == nil {
 			return p, nil
 		}
