@@ -11,10 +11,9 @@ var collections = []Feature{
 		fields, err := c.redis.HGetAll(c.ctx, c.key).Result()
 		return expect(len(fields), c.size, err)
 	}}},
-	{Name: "HSET", Size: 100, Unit: Members, commands: steps{fillHash, func(c *call) error {
-		return c.redis.HSet(c.ctx, c.key, c.member(), c.number).Err()
-	}}},
+	{Name: "HSET", Size: 100, Unit: Members, commands: steps{fillHash, redisHSet}},
 	{Name: "EXPIRE hash", Size: 100, Unit: Members, commands: steps{fillHash, redisExpire}},
+	{Name: "HSET, large hash", Size: 300, Unit: Members, commands: steps{fillHash, redisHSet}},
 	{Name: "SADD+SREM", Size: 100, Unit: Members, commands: steps{
 		func(c *call) error { return c.redis.SAdd(c.ctx, c.key, c.members).Err() },
 		then(
@@ -46,6 +45,8 @@ var fillScript = redis.NewScript(`
 	redis.call('DEL', KEYS[1])
 	for _, field in ipairs(ARGV) do redis.call('HSET', KEYS[1], field, field) end
 	return redis.call('HLEN', KEYS[1])`)
+
+func redisHSet(c *call) error { return c.redis.HSet(c.ctx, c.key, c.member(), c.number).Err() }
 
 func fillHash(c *call) error {
 	var pairs []string
