@@ -86,6 +86,9 @@ func (s *giver) onTake(from Member, m *Message, now time.Duration, out *Out) {
 	}
 	s.writer.noteGranted()
 	s.backup.awaitTake(now)
+	if sh.Readers != nil { // the taker may have no record of an extended copy, which would then outlive its writes
+		s.borrower.dropNear()
+	}
 	out.send(from, g)
 }
 
