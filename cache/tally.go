@@ -43,14 +43,10 @@ func (t *slotTally) count(r *record, n int) {
 // not below MaxCaches. A cache's first tally of a slot reads its entries, and later ones take constant time.
 //
 // Entries that have expired, or whose tag was invalidated, count until they are freed. With sweep, Tally
-// frees them first, and returns how many entries it has read for that.
+// first frees them in a slot where it would count a key, and returns how many entries it has read for that.
 func (s *Store) Tally(sums []Tally, slot int, cacheNumbers []uint32, sweep bool) (examined int) {
 	sh, sl := s.lockSlot(slot)
 	defer sh.unlock()
-	if sweep && sh.isDue(sl, s.clears.Load()) {
-		examined = int(sl.digests[Owned].Count + sl.digests[Near].Count + sl.digests[Staged].Count)
-		sh.expire(slot, sl)
-	}
 	for i, number := range cacheNumbers {
 		if number >= MaxCaches {
 			continue
@@ -59,7 +55,12 @@ func (s *Store) Tally(sums []Tally, slot int, cacheNumbers []uint32, sweep bool)
 		if c.entries.Load() == 0 { // this shard's part of the sum is exact under its lock
 			continue
 		}
-		if t, _ := sh.tally(c, number, slot); t.generation >= c.generation.Load() {
+		t, _ := sh.tally(c, number, slot)
+		if sweep && t.keys > 0 && sh.isDue(sl, s.clears.Load()) { // a sweep only lowers t, and reading sl is slow
+			examined += int(sl.digests[Owned].Count + sl.digests[Near].Count + sl.digests[Staged].Count)
+			sh.expire(slot, sl)
+		}
+		if t.generation >= c.generation.Load() {
 			sums[i].Keys += int(t.keys)
 			if sums[i].Expiring += int(t.expiring); t.expiring > 0 {
 				sums[i].Left += float64(max(0, t.ends-int64(t.expiring)*sh.now().Milliseconds()))

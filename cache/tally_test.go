@@ -83,3 +83,17 @@ func TestTallyNeedsNoSweepAfterAClear(t *testing.T) {
 		t.Errorf("one key and one lease have ended: %+v", u)
 	}
 }
+
+func TestTallySweepsOnlyForItsKeys(t *testing.T) {
+	s, clock := open(t, Config{})
+	put(t, s, Ref{Hash: 1, Cache: 1, Key: "in another slot"}, Entry{Version: 1})
+	put(t, s, Ref{Cache: 2, Key: "ends"}, Entry{Version: 1, Expires: clock.at + time.Second})
+	clock.at += time.Second
+	var got [2]Tally
+	if examined := s.Tally(got[:], 0, []uint32{1}, true); got != [2]Tally{} || examined != 0 {
+		t.Errorf("a cache without a key in the slot: %v and %d examined, want none", got, examined)
+	}
+	if examined := s.Tally(got[:], 0, []uint32{1, 2}, true); got != [2]Tally{} || examined != 1 {
+		t.Errorf("with the cache of an ended key: %v and %d examined, want no key and 1", got, examined)
+	}
+}
