@@ -1,8 +1,6 @@
 package redisfront
 
 import (
-	"go/build"
-	"slices"
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
@@ -22,10 +20,6 @@ func TestScriptsWithFIPS(t *testing.T) {
 	})
 	c := serve(t, nodes[0], Options{}).dial()
 	c.talk(`SET k 1 => +OK`)
-	if !slices.Contains(build.Default.ReleaseTags, "go1.26") {
-		c.talk(`EVAL return(1) 0 => -ERR scripts need …`)
-		return
-	}
 	c.talk(`
 		EVAL ` + increment + ` 1 k => :2
 		EVALSHA ` + c.do("SCRIPT", "LOAD", increment) + ` 1 k => :3

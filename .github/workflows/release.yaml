@@ -29,7 +29,7 @@ jobs:
       - uses: actions/setup-go@v5
         with: { go-version: stable, cache: false }
       - uses: actions/setup-node@v4
-        with: { node-version: 22 }
+        with: { node-version: 26 }
       - uses: goreleaser/goreleaser-action@v6
         with: { install-only: true, version: '~> v2' }
 

@@ -30,7 +30,7 @@ jobs:
         with: { fetch-depth: 0, persist-credentials: false } # the upgrades need the released commits
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v4
-        with: { node-version: 22 }
+        with: { node-version: 26 }
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
       - uses: actions/cache@v4

@@ -42,7 +42,7 @@ func TestModulesOfApplications(t *testing.T) {
 	app := t.TempDir()
 	for name, text := range map[string]string{
 		"main.go": "package main\n\nimport _ \"github.com/peercache/peercache/cluster\"\n\nfunc main() {}\n",
-		"go.mod": "module example.com/app\n\ngo 1.25.0\n\nrequire github.com/peercache/peercache v0.0.0\n\n" +
+		"go.mod": "module example.com/app\n\ngo 1.27.0\n\nrequire github.com/peercache/peercache v0.0.0\n\n" +
 			"replace github.com/peercache/peercache => " + top + "\n",
 		"go.sum": readText(t, "../../go.sum"), // so that no sum has to be looked up
 	} {

@@ -62,7 +62,7 @@ func TestApplicationsKeepTheirOpenTelemetry(t *testing.T) {
 		app := t.TempDir()
 		for name, text := range map[string]string{
 			"main.go": strings.Replace(tracedApplication, "CONVENTIONS", conventions, 1),
-			"go.mod": fmt.Sprintf("module example.com/app\ngo 1.25.0\nrequire go.opentelemetry.io/otel/sdk %s\n"+
+			"go.mod": fmt.Sprintf("module example.com/app\ngo 1.27.0\nrequire go.opentelemetry.io/otel/sdk %s\n"+
 				"require github.com/peercache/peercache v0.0.0\nreplace github.com/peercache/peercache => %q\n", version, top),
 			"go.sum": readText(t, "../../go.sum"),
 		} {

@@ -9,6 +9,7 @@ package script
 
 import (
 	"context"
+	"crypto/fips140"
 	"crypto/sha1"
 	"encoding/hex"
 	"errors"
@@ -72,10 +73,7 @@ func NoScript() resp.Reply { return resp.Error("NOSCRIPT No matching script. Ple
 
 // Load compiles a script and keeps it. If it fails, the reply has the type resp.TypeError.
 func (e *Engine) Load(ctx context.Context, source []byte) (*Script, resp.Reply) {
-	sha, err := sha1Hex(source)
-	if err != nil {
-		return nil, resp.Error("ERR scripts need a build with Go 1.26 or newer: " + err.Error())
-	}
+	sha := sha1Hex(source)
 	if s, ok := e.find(sha); ok {
 		return s, resp.Reply{}
 	}
@@ -161,13 +159,9 @@ func (e *Engine) takeMachine() *machine {
 	}
 }
 
-// sha1Hex returns the name of a script. Unlike sha1.Sum, it does not panic where SHA-1 is forbidden.
-func sha1Hex(b []byte) (sum string, err error) {
-	allowSHA1(func() {
-		hash := sha1.New()
-		if _, err = hash.Write(b); err == nil {
-			sum = hex.EncodeToString(hash.Sum(nil))
-		}
-	})
-	return sum, err
+// sha1Hex returns the name of a script, also with GODEBUG=fips140=only. Redis demands that hash, and we protect nothing with it.
+func sha1Hex(b []byte) string {
+	var sum [sha1.Size]byte
+	fips140.WithoutEnforcement(func() { sum = sha1.Sum(b) })
+	return hex.EncodeToString(sum[:])
 }

@@ -34,7 +34,7 @@ func (m *machine) redisLibrary() *lua.LTable {
 				s = text(L, 1)
 			}
 			m.read(4 * len(s))
-			sum, _ := sha1Hex([]byte(s)) // it has worked for this script
+			sum := sha1Hex([]byte(s))
 			return results(L, lua.LString(sum))
 		},
 		"setresp": func(L *lua.LState) int {

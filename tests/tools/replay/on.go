@@ -1,4 +1,4 @@
-//go:build replay && go1.26
+//go:build replay
 
 package replay
 

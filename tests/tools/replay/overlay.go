@@ -114,9 +114,6 @@ func Overlay(dir string) (map[string]string, error) {
 
 // change returns the new text of each file below src that an edit concerns.
 func change(src string) (map[string]string, error) {
-	if _, err := os.Stat(filepath.Join(src, "testing/cryptotest")); err != nil {
-		return nil, fmt.Errorf("replay: want Go 1.26 or newer: %w", err)
-	}
 	changed := make(map[string]string)
 	for _, e := range edits {
 		names, err := filepath.Glob(filepath.Join(src, e.files))
