@@ -10,7 +10,8 @@ import (
 // A reader may ask for an extended lease. Its copy then outlives Get.Near for as long as all members keep giving the
 // reader an extension, which renews all such copies at once (Yin et al., Volume Leases, 1999). An extension is shorter than
 // Get.Near, and an owner gives it only while it could lend each copy anew. So every copy still ends within Table.MaxNear after its
-// owner has stopped serving, and a new owner needs no further rule. The owner that has lent the copy needs these:
+// owner has stopped serving, unless that owner takes the slot back sooner. It has forgotten its leases then, so a member drops its
+// near copies at each take (onTake). The owner that has lent the copy needs these rules:
 //
 //   - It keeps its record for as long as the copy can live, so that a write revokes the copy.
 //   - If a holder does not confirm a write's revoke, the owner cancels that holder's extension. So the write waits no longer than for a plain lease.

@@ -81,6 +81,11 @@ func extensionCases() (list []scenario) {
 			tables: []tableSpec{ownA, ownC}, tableOrder: all(0, 1),
 			calls: workload{reads: 1},
 		},
+		{ // For B the owner never changes, and its copy is extended. A has forgotten that lease when it gave the slot away.
+			name:   "extended, A->C->A unseen by B",
+			tables: []tableSpec{ownA, ownC, ownA}, tableOrder: [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}},
+			config: settings{backupReads: true},
+		},
 	} {
 		if sc.calls.writes == nil {
 			sc.calls.writes = ops{doSet, doSet}

@@ -86,7 +86,7 @@ func (s *giver) onTake(from Member, m *Message, now time.Duration, out *Out) {
 	}
 	s.writer.noteGranted()
 	s.backup.awaitTake(now)
-	if sh.Readers != nil { // the taker may have no record of an extended copy, which would then outlive its writes
+	if sh.Readers != nil { // the taker may have lent an extended copy, and lost the slot in a table that this node never saw
 		s.borrower.dropNear()
 	}
 	out.send(from, g)
