@@ -87,11 +87,12 @@ func TestSecondSaveOfARequest(t *testing.T) {
 		steps []step
 		want  values
 	}{
-		"both follow a logout":     {[]step{{other: nobody}, {own: adaShops}, {own: adaShops}}, nobody},
-		"a logout between them":    {[]step{{own: adaShops}, {other: nobody}, {own: adaShops}}, nobody},
-		"a logout after its login": {[]step{{own: bob}, {other: nobody}, {own: bob}}, nobody},
-		"a login after its logout": {[]step{{own: nobody}, {own: ada}}, ada},
-		"a login after a drop":     {[]step{{other: nobody}, {own: adaShops}, {own: bob}}, bob},
+		"both follow a logout":        {[]step{{other: nobody}, {own: adaShops}, {own: adaShops}}, nobody},
+		"a logout between them":       {[]step{{own: adaShops}, {other: nobody}, {own: adaShops}}, nobody},
+		"a logout after its login":    {[]step{{own: bob}, {other: nobody}, {own: bob}}, nobody},
+		"a login after its logout":    {[]step{{own: nobody}, {own: ada}}, ada},
+		"a login after a drop":        {[]step{{other: values{"user": "eve"}}, {own: adaShops}, {own: bob}}, bob},
+		"another user after a logout": {[]step{{other: nobody}, {own: adaShops}, {own: bob}}, nobody},
 	}
 	eachSetup(t, func(p *pair) {
 		if p.userKey == "" {
