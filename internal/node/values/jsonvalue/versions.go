@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// Since Go 1.27, encoding/json runs on encoding/json/v2. It then calls more methods, allows more names, and knows
-// more options in tags. A build can turn that on or off, so this file asks encoding/json, and not Go's version.
+// encoding/json runs on encoding/json/v2, unless a build has GOEXPERIMENT=nojsonv2. On v2 it calls more methods, allows
+// more names, and knows more options in tags. So this file asks encoding/json.
 
 // onV2 says whether encoding/json runs on encoding/json/v2.
 var onV2 = nameInTag("€") != ""
@@ -65,7 +65,7 @@ func marshalerRank(t reflect.Type) int {
 func readsStream(p reflect.Type) bool { return takesJSONText(p.MethodByName("UnmarshalJSONFrom")) }
 
 // takesJSONText reports whether a method exists, and takes an encoder or a decoder of encoding/json/jsontext.
-// Older versions of Go lack that package, so it cannot be imported.
+// A build without v2 lacks that package, so it cannot be imported.
 func takesJSONText(m reflect.Method, exists bool) bool {
 	return exists && m.Type.NumIn() == 2 && pointee(m.Type.In(1)).PkgPath() == "encoding/json/jsontext"
 }
