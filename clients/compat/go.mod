@@ -11,11 +11,11 @@ require (
 	github.com/alexedwards/scs/v2 v2.9.0
 	github.com/bsm/redislock v0.10.0
 	github.com/go-redis/cache/v9 v9.0.0
-	github.com/go-redsync/redsync/v4 v4.17.0
+	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/gomodule/redigo v1.9.3
 	github.com/peercache/peercache v0.0.0
-	github.com/redis/go-redis/v9 v9.22.0
-	github.com/redis/rueidis v1.0.76
+	github.com/redis/go-redis/v9 v9.24.1
+	github.com/redis/rueidis v1.0.80
 )
 
 require (
