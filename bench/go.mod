@@ -3,7 +3,7 @@ module github.com/peercache/peercache/bench
 go 1.27.0
 
 require (
-	github.com/VictoriaMetrics/fastcache v1.13.2
+	github.com/VictoriaMetrics/fastcache v1.13.3
 	github.com/alexedwards/scs/redisstore v0.0.0-20251002162104-209de6e426de
 	github.com/alexedwards/scs/v2 v2.9.0
 	github.com/bytedance/sonic v1.16.0
@@ -13,7 +13,7 @@ require (
 	github.com/gomodule/redigo v1.9.3
 	github.com/groupcache/groupcache-go/v3 v3.2.0
 	github.com/hashicorp/golang-lru/v2 v2.0.7
-	github.com/jackc/pgx/v5 v5.13.0
+	github.com/jackc/pgx/v5 v5.14.1
 	github.com/maypok86/otter/v2 v2.4.0
 	github.com/olric-data/olric v0.7.0
 	github.com/peercache/peercache v0.0.0
@@ -55,7 +55,7 @@ require (
 	github.com/hashicorp/memberlist v0.7.0 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
-	github.com/jackc/puddle/v2 v2.2.3 // indirect
+	github.com/jackc/puddle/v2 v2.2.4 // indirect
 	github.com/klauspost/cpuid/v2 v2.4.0 // indirect
 	github.com/kr/pretty v0.3.1 // indirect
 	github.com/miekg/dns v1.1.76 // indirect
