@@ -101,8 +101,7 @@ func (c *conn) ask(name string, args ...any) (any, error) {
 
 // failed returns an error without what Redis quotes of a command.
 func (c *conn) failed(err error) error {
-	var reply redis.Error
-	if errors.As(err, &reply) {
+	if reply, ok := errors.AsType[redis.Error](err); ok {
 		text, _, _ := strings.Cut(string(reply), ", with args")
 		return fmt.Errorf("%s answers %q", c.name, text)
 	}
