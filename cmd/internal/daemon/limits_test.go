@@ -79,6 +79,7 @@ func TestSlowStrangers(t *testing.T) {
 					t.Errorf("%v, %v", res, err)
 				}
 				_ = srv.Close()
+				time.Sleep(time.Second) // net/http lingers on a connection with an unread body, and the bubble must outlast that
 			})
 		})
 	}
