@@ -3,11 +3,10 @@ import KeyvRedis from '@keyv/redis';
 import Keyv from 'keyv';
 import { finish, hour, urls, waitFor } from './support.js';
 
-// By default Keyv turns an error into a miss.
+// With a listener for errors, Keyv would turn them into misses.
 function open(url, namespace) {
   const store = new KeyvRedis({ url, socket: { connectTimeout: 60_000 } }, { throwOnErrors: true });
-  const keyv = new Keyv({ store, namespace, useKeyPrefix: false, throwOnErrors: true });
-  return keyv.on('error', console.error);
+  return new Keyv({ store, namespace });
 }
 const [a, b] = urls.map((url) => open(url, 'shop'));
 const other = open(urls[0], 'other');
@@ -27,9 +26,9 @@ const keys = Array.from({ length: 50 }, (_, i) => `key${i}`);
 await a.setMany(keys.map((key, value) => ({ key, value, ttl: hour * 1000 })));
 assert.deepEqual(await b.getMany(['key7', 'missing', 'key9']), [7, undefined, 9]);
 assert.deepEqual(await b.hasMany(['key7', 'missing']), [true, false]);
-assert.equal(await b.deleteMany(keys.slice(40)), true);
+assert.deepEqual(await b.deleteMany(keys.slice(40)), Array(10).fill(true));
 const found = new Set();
-for await (const [key] of a.store.iterator('shop')) found.add(key);
+for await (const [key] of a.store.iterator()) found.add(key);
 assert.deepEqual(found, new Set(keys.slice(0, 40)));
 
 await other.set('key0', 'stays');
