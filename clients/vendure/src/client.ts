@@ -72,6 +72,11 @@ export class Client {
         process.once('beforeExit', this.#flushAtExit).once('exit', this.#closeStores);
     }
 
+    /** Notes in the database that this instance ends in order. The stores serve until stop(). */
+    async signOff(): Promise<void> {
+        await this.#instances?.stop();
+    }
+
     /** Gives pending removals their last chance, and lets the node leave. */
     async stop(): Promise<void> {
         process.off('beforeExit', this.#flushAtExit).off('exit', this.#closeStores);
@@ -85,7 +90,7 @@ export class Client {
 
     async #end(): Promise<void> {
         this.#closeStores();
-        await this.#instances?.stop();
+        await this.signOff();
         this.#pool.use(undefined);
         await this.#supervisor?.stop();
     }
