@@ -29,6 +29,22 @@ export function testSessions(shop: Shop, a: Instance, b: Instance): void {
         assert.equal(queries, 0);
     });
 
+    // Since 3.9, Vendure deletes the cached session for this, although the session goes on.
+    it("a guest's new order is found by the other instance", async () => {
+        const query = '{ activeOrder { id } }';
+        const { token } = await a.request(undefined, query, 'shop');
+        assert.ok(token);
+        const hasOrder = async (instance: Instance): Promise<boolean> =>
+            Boolean((await instance.request<{ activeOrder: unknown }>(token, query, 'shop')).data?.activeOrder);
+        await until('b has cached the session', async () => (await shop.observe(() => hasOrder(b))).queries === 0);
+
+        // Even an unknown coupon begins an order, and it needs no product.
+        await shop.observe(() => a.request(token, 'mutation { applyCouponCode(couponCode: "none") { __typename } }', 'shop'));
+        for (const instance of [b, a]) {
+            assert.ok(await hasOrder(instance), `${instance.name} does not know the order`);
+        }
+    });
+
     it('a logout on one instance is rejected by the other', async () => {
         for (const [one, other] of bothWays) {
             const login = await shop.newLogin(one);
