@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the packed plugin into a shop outside the checkout, and runs the tests there.
-# Needs Go, Node.js 20.19 or newer, PostgreSQL's server programs and ps.
+# Needs Go, Node.js 26 or newer, PostgreSQL's server programs and ps.
 # Arguments go to node, such as --test-name-pattern=logout.
 set -eu
 e2e=$(cd "$(dirname "$0")" && pwd)

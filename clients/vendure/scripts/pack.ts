@@ -79,7 +79,7 @@ function main([outArgument, ...chosen]: string[]): void {
         }
         // For a dependency, even an optional one, npm would ask the registry. This only lets pnpm and Yarn find the packages.
         const peerDependenciesMeta = Object.fromEntries(all.map(platform => [packageOf(platform).name, { optional: true }]));
-        const manifest = { ...plugin, private: undefined, scripts: undefined, devDependencies: undefined };
+        const manifest = { ...plugin, private: undefined, scripts: undefined, devDependencies: undefined, overrides: undefined };
         pack(directory, { ...manifest, peerDependenciesMeta }, out);
         if (ARTIFACTS) {
             // From a registry, the plugin brings the program for its platform along.

@@ -1,4 +1,4 @@
-import { Redis } from 'ioredis';
+import { Redis, type RedisOptions } from 'ioredis';
 import { ignore, type Limits, within } from './time';
 
 /** Where a node listens: a redis:// or rediss:// URL, or the path of a socket. */
@@ -151,13 +151,14 @@ export class Pool {
         }
         const options = {
             password: target.password,
+            protocol: 2, // RESP3 would cost each new connection a round trip for HELLO, and no command here gains from it
             lazyConnect: true,
             retryStrategy: null,
             enableOfflineQueue: false,
             autoResendUnfulfilledCommands: false,
             enableReadyCheck: false,
             disableClientInfo: true,
-        };
+        } satisfies RedisOptions;
         const isUrl = /^rediss?:\/\//.test(target.address);
         const connection = isUrl ? new Redis(target.address, options) : new Redis({ ...options, path: target.address });
         this.#open.add(connection);

@@ -32,7 +32,7 @@ test('a shop installs the files of some platforms, npm ci works, and the registr
 
     // The shop has what the plugin needs of others already.
     const dependencies: Record<string, string> = {};
-    for (const [name, version] of Object.entries({ ioredis: '5.999.0', '@vendure/core': '3.999.0' })) {
+    for (const [name, version] of Object.entries({ ioredis: '6.999.0', '@vendure/core': '3.999.0' })) {
         mkdirSync(join(work, name), { recursive: true });
         writeFileSync(join(work, name, 'package.json'), JSON.stringify({ name, version }));
         dependencies[name] = `file:${join(work, name)}`;
