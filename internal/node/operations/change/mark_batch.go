@@ -21,7 +21,7 @@ type Seen struct {
 	Version protocol.Basis // zero: the entry is not known
 }
 
-// editors counts the changes that are editing each entry. The zero value is ready for use.
+// editors counts the changes that are editing each entry.
 type editors struct {
 	mu     sync.Mutex // guards counts
 	counts map[string]int
@@ -31,9 +31,6 @@ type editors struct {
 func (e *editors) enter(entry string) (isAlone bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.counts == nil {
-		e.counts = make(map[string]int)
-	}
 	e.counts[entry]++
 	return e.counts[entry] == 1
 }
