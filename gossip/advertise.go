@@ -6,6 +6,8 @@ import (
 	"net/netip"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/peercache/peercache/internal/base/tasks"
 )
 
 // A host with several networks may have to guess the address that it advertises, because no name in
@@ -90,10 +92,7 @@ func (g *Gossip) beforeJoin(local net.Addr) {
 		defer close(done)
 		g.reconsider(at.Addr().Unmap())
 	})
-	select {
-	case <-done:
-	case <-g.life.Context().Done():
-	}
+	tasks.Await(g.life.Context(), done, nil)
 }
 
 // commit makes the address final, because a memberlist is about to tell it to another node. It returns

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/base/disk"
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node"
 	membership "github.com/peercache/peercache/internal/node/membership/members"
@@ -78,10 +79,7 @@ func (m *Monitor) start(n *cluster.Node) {
 // Verdict returns the verdict on the whole cluster. A member knows it, except in the first moment after [Watch].
 // A client asks a member. If no other member answers in time, the verdict is Unknown at best.
 func (m *Monitor) Verdict(ctx context.Context) Verdict {
-	select {
-	case <-m.informed:
-	case <-ctx.Done():
-	}
+	tasks.Await(ctx, m.informed, nil)
 	if m.parts.Config.Client {
 		return m.askForVerdict(ctx).with(m.read(cluster.Event{}).judge())
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/tasks"
 	"github.com/peercache/peercache/internal/node/membership/lifecycle"
 )
 
@@ -71,10 +72,7 @@ func (n *Node) unfinishedRemovals() error {
 func (n *Node) awaitClosed(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 	defer cancel()
-	select {
-	case <-n.done:
-	case <-ctx.Done():
-	}
+	tasks.Await(ctx, n.done, nil)
 }
 
 // closeFor is the part of the time that is kept for the goodbye and for closing. It is a

@@ -50,10 +50,7 @@ func (e *Errands) Finish(ctx context.Context) {
 		close(done)
 	}
 	e.mu.Unlock()
-	select {
-	case <-done:
-	case <-ctx.Done():
-	}
+	Await(ctx, done, nil)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.late = e.running > 0

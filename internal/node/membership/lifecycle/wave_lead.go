@@ -119,10 +119,7 @@ func (l *leader) launch(ctx context.Context, order waves.Order) {
 	ctx, cancel := context.WithTimeout(ctx, roster.WaveWait(len(movers)))
 	defer cancel()
 	for v := l.cfg.Members.View(); ctx.Err() == nil && order.IsPending(v.Table); v = l.cfg.Members.View() {
-		select {
-		case <-v.Replaced:
-		case <-ctx.Done():
-		}
+		tasks.Await(ctx, v.Replaced, nil)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -95,11 +95,7 @@ func (ps *Permits) awaitPermitHere(ctx context.Context, p Permit) {
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, ps.cfg.Gate.Timeout(ctx)/2)
 	defer cancel()
-	select {
-	case <-granted:
-	case <-ctx.Done():
-	case <-ps.cfg.Tasks.Context().Done():
-	}
+	tasks.Await(ctx, granted, ps.cfg.Tasks.Context().Done())
 }
 
 // ReleasePermit does not wait for the owner. If the request is lost, the permit expires.

@@ -144,10 +144,7 @@ func (q *removalQueue) await(ctx context.Context) {
 	if idle == nil {
 		return
 	}
-	select {
-	case <-idle:
-	case <-ctx.Done():
-	}
+	tasks.Await(ctx, idle, nil)
 }
 
 func (q *removalQueue) count() int {
