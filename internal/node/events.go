@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 )
 
@@ -47,7 +48,7 @@ func (e *events) joined(rec roster.Record) {
 func (e *events) departed(d roster.Departure, tooMany []string) {
 	ev := Event{Kind: MemberLeft, Name: d.Name, Peer: d.Peer}
 	if !d.Left {
-		ev.Kind, ev.Why, ev.missing = MemberFailed, d.Why, and(tooMany)
+		ev.Kind, ev.Why, ev.missing = MemberFailed, d.Why, words.All(tooMany)
 	}
 	e.tell(ev)
 }
