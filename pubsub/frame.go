@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
@@ -30,23 +31,23 @@ func appendFrame(b []byte, f *frame) []byte {
 	if f.Type > rules.Numbered {
 		b = appendDetail(b, f.Detail)
 	}
-	return append(appendString(b, f.Name), f.Body...)
+	return append(codec.AppendString(b, f.Name), f.Body...)
 }
 
 // parseFrame reads what follows the service's number. The frame has its own memory.
 func parseFrame(b []byte) (f frame, ok bool) {
-	d := decoder{rest: string(b)}
-	typ := d.below(2 * shardedBit)
-	f = frame{Type: rules.Type(typ &^ shardedBit), Sharded: typ&shardedBit != 0, Link: d.number(), Seq: d.number(), Clock: d.time()}
+	d := newDecoder(string(b))
+	typ := d.UpTo(2*shardedBit - 1)
+	f = frame{Type: rules.Type(typ &^ shardedBit), Sharded: typ&shardedBit != 0, Link: d.Uvarint(), Seq: d.Uvarint(), Clock: d.time()}
 	if f.Type >= rules.Numbered {
-		f.Position = d.number()
+		f.Position = d.Uvarint()
 	}
 	if f.Type > rules.Numbered {
 		f.Detail = d.detail()
 	}
 	f.Name = d.text(MaxName)
-	f.Body = d.rest
-	return f, !d.failed && len(f.Body) <= maxBody
+	f.Body = codec.Text(d.Next(d.Len()))
+	return f, !d.Failed() && len(f.Body) <= maxBody
 }
 
 // The type bytes in a list of channels. A name follows each of the last two.
@@ -67,7 +68,7 @@ func appendDetail(b []byte, d *rules.Detail) []byte {
 		if c.Sharded {
 			typeByte = shardedChannel
 		}
-		b = appendString(append(b, typeByte), c.Name)
+		b = codec.AppendString(append(b, typeByte), c.Name)
 	}
 	return append(b, endOfChannels)
 }
@@ -75,7 +76,7 @@ func appendDetail(b []byte, d *rules.Detail) []byte {
 func (d *decoder) detail() *rules.Detail {
 	detail := &rules.Detail{Since: d.time(), Promised: d.time(), Deadline: d.time()}
 	for {
-		switch typeByte := d.below(shardedChannel + 1); typeByte {
+		switch typeByte := d.UpTo(shardedChannel); typeByte {
 		case endOfChannels:
 			return detail
 		case allChannels:
@@ -96,49 +97,15 @@ func appendTime(b []byte, t time.Duration) []byte {
 	return binary.AppendUvarint(b, uint64(t/time.Microsecond))
 }
 
-func appendString(b []byte, s string) []byte { return append(appendNumber(b, len(s)), s...) }
+// decoder reads a frame, or a body. The strings that it returns share that memory.
+type decoder struct{ codec.Decoder }
 
-// decoder reads numbers and strings. After a failure it returns zero values.
-type decoder struct {
-	rest   string
-	failed bool
-}
-
-func (d *decoder) more() bool { return d.rest != "" }
-
-func (d *decoder) fail() { d.rest, d.failed = "", true }
-
-func (d *decoder) number() uint64 {
-	n, size := binary.Uvarint([]byte(d.rest[:min(len(d.rest), binary.MaxVarintLen64)]))
-	if size <= 0 {
-		d.fail()
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-func (d *decoder) below(limit int) int {
-	n := d.number()
-	if n >= uint64(limit) {
-		d.fail()
-		return 0
-	}
-	return int(n)
-}
+func newDecoder(s string) decoder { return decoder{codec.NewTextDecoder(s)} }
 
 func (d *decoder) time() time.Duration {
-	return time.Duration(min(d.number(), math.MaxInt64/1000)) * time.Microsecond
+	return time.Duration(min(d.Uvarint(), math.MaxInt64/1000)) * time.Microsecond
 }
 
-func (d *decoder) count() int { return d.below(math.MaxInt32) }
+func (d *decoder) count() int { return d.UpTo(math.MaxInt32 - 1) }
 
-func (d *decoder) text(longest int) (s string) {
-	n := d.below(longest + 1)
-	if n > len(d.rest) {
-		d.fail()
-		return ""
-	}
-	s, d.rest = d.rest[:n], d.rest[n:]
-	return s
-}
+func (d *decoder) text(longest int) string { return codec.Text(d.Next(d.UpTo(longest))) }

@@ -23,6 +23,9 @@ type Decoder struct {
 // NewDecoder returns a decoder of b.
 func NewDecoder(b []byte) Decoder { return Decoder{b: b} }
 
+// NewTextDecoder returns a decoder of s. Nobody may change the bytes that it returns.
+func NewTextDecoder(s string) Decoder { return NewDecoder(view(s)) }
+
 // Fail makes the decoder fail.
 func (d *Decoder) Fail() { d.b, d.failed = nil, true }
 
