@@ -60,12 +60,10 @@ var kinds = []struct {
 
 // problemOf returns the answer for an error.
 func problemOf(err error) *problem {
-	var p *problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*problem](err); ok {
 		return p
 	}
-	var partial *cluster.PartialError
-	if errors.As(err, &partial) {
+	if partial, ok := errors.AsType[*cluster.PartialError](err); ok {
 		return &problem{status: http.StatusServiceUnavailable, Code: "partial", Message: err.Error(), Members: partial.Members}
 	}
 	for _, k := range kinds {

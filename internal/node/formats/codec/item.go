@@ -42,9 +42,7 @@ func (c *coder) skip(it protocol.Item) bool {
 
 // coverSkipped raises the floor of a copy above the entries that were left out of it.
 func (c *coder) coverSkipped(f *cache.Floors) {
-	if c.skipped > f.Rest {
-		f.Rest = c.skipped
-	}
+	f.Rest = max(f.Rest, c.skipped)
 }
 
 // item encodes an entry. A deletion has neither cache nor key, only its hash.

@@ -14,8 +14,7 @@ func opaqueFields(t reflect.Type, around ...reflect.Type) (indexes [][]int) {
 		return nil
 	}
 	dynamic := t.PkgPath() == "google.golang.org/protobuf/types/dynamicpb"
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		content := dynamic || f.Tag.Get("protobuf") != "" || f.Tag.Get("protobuf_oneof") != ""
 		switch {
 		case content && !f.IsExported(), f.Name == "XXX_lazyUnmarshalInfo": // the second has what is not decoded yet
