@@ -13,9 +13,9 @@ import (
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // startInVain runs a node for a moment, as a supervisor does with one whose start fails. The others' searches miss it.
@@ -26,7 +26,7 @@ func (s *site) startInVain(host *simnet.Host, change func(*cluster.Config)) {
 	time.Sleep(2 * time.Second)
 }
 
-func withAnotherSecret(c *cluster.Config) { c.Secret = wire.NewSecret() }
+func withAnotherSecret(c *cluster.Config) { c.Secret = testsecret.New() }
 
 func TestReplicaThatIsRefusedIsAmber(t *testing.T) {
 	slow.Test(t)
@@ -36,7 +36,7 @@ func TestReplicaThatIsRefusedIsAmber(t *testing.T) {
 	} {
 		t.Run(cause, func(t *testing.T) {
 			incident(t, func(s *site) {
-				s.Secret = wire.NewSecret()
+				s.Secret = testsecret.New()
 				s.start("a", "b")
 				s.BackedUp(1)
 				s.pass(2 * scrapeEvery)
@@ -62,7 +62,7 @@ func TestReplicaThatIsRefusedIsAmber(t *testing.T) {
 func TestLoneReplicaBesideARefusedOneIsAmber(t *testing.T) {
 	slow.Test(t)
 	incident(t, func(s *site) {
-		s.Secret = wire.NewSecret()
+		s.Secret = testsecret.New()
 		s.start("a")
 		time.Sleep(10 * time.Second) // a node that has only just started believes a refusal
 		wrong := s.StartOn(s.hosts["c"], "c", s.Addrs(), withAnotherSecret)

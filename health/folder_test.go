@@ -14,9 +14,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestFolderThatTakesNoFile(t *testing.T) {
@@ -91,7 +91,7 @@ func TestKeptFilesOutlastARollingRestart(t *testing.T) {
 func TestAdviceForAWrongSecretBringsTheEntriesBack(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
-		right, wrong := wire.NewSecret(), wire.NewSecret()
+		right, wrong := testsecret.New(), testsecret.New()
 		s.Change, s.Secret = s.withFolder, right
 		s.startFilled()
 		s.stop("a", "b", "c")
@@ -145,7 +145,7 @@ func TestAdviceToUpgradeAgain(t *testing.T) {
 func TestAdviceThatNeedsOnlyTheOverride(t *testing.T) {
 	slow.Long(t)
 	for name, cause := range map[string]func(*site){
-		"foreign":     func(s *site) { s.Secret = wire.NewSecret() },
+		"foreign":     func(s *site) { s.Secret = testsecret.New() },
 		"expired":     func(*site) { time.Sleep(30 * 24 * time.Hour) },
 		"interrupted": (*site).killWhileReading,
 	} {

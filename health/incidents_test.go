@@ -15,10 +15,10 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestLossOutlastsEveryProcess(t *testing.T) {
@@ -297,7 +297,7 @@ func TestAloneWithAWrongSecret(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) {
-			c.Secret = wire.NewSecret()
+			c.Secret = testsecret.New()
 			if c.Name == "b" {
 				c.Join = nil
 			}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/peercache/peercache/bench/internal/latency"
 	"github.com/peercache/peercache/bench/internal/proc"
-	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 const (
@@ -157,7 +157,7 @@ func (f *fleet) start(ctx context.Context, count int, failover time.Duration) er
 		f.replicas = append(f.replicas, replica)
 		addresses = append(addresses, fmt.Sprint("127.0.0.1:", firstPort+2*i))
 	}
-	secret := wire.NewSecret()
+	secret := testsecret.New()
 	return f.each(func(i int, replica *proc.Child) error {
 		return replica.Ask(ctx, "start", settings{replica.Name(), addresses[i], secret, addresses, failover}, nil)
 	})

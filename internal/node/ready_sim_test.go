@@ -6,8 +6,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // says waits until Ready returns that text, or nil for none.
@@ -73,11 +73,11 @@ func TestSimReady(t *testing.T) {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			later := s.Host()
 			seed := later.Addr() + harness.SimPort
-			n := s.StartOn(s.Host(), "n1", []string{seed}, func(c *cluster.Config) { c.Secret = wire.NewSecret() })
+			n := s.StartOn(s.Host(), "n1", []string{seed}, func(c *cluster.Config) { c.Secret = testsecret.New() })
 			s.Use(n)
 			harness.WaitActive(t, n.Node)
 			says(t, n, "")
-			s.Use(s.StartOn(later, "n2", nil, func(c *cluster.Config) { c.Secret = wire.NewSecret() }))
+			s.Use(s.StartOn(later, "n2", nil, func(c *cluster.Config) { c.Secret = testsecret.New() }))
 			time.Sleep(time.Minute)
 			says(t, n, seed+" refused this node: another secret")
 		})

@@ -9,9 +9,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // The secret is changed node by node, while calls go on. None fails, and what is deleted
@@ -19,7 +19,7 @@ import (
 func TestSimSecretIsChanged(t *testing.T) {
 	slow.Long(t)
 	const entries = 1000
-	next := wire.NewSecret()
+	next := testsecret.New()
 	for name, change := range map[string]func(s *harness.Simulation, n *harness.SimNode, secret string, old ...string){
 		"by a rolling restart": func(s *harness.Simulation, n *harness.SimNode, secret string, old ...string) {
 			s.Change = harness.WithSecret(secret, old...)

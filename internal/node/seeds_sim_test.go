@@ -14,9 +14,9 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // A look-up that fails does not show that nobody is there: the node joins once the name
@@ -96,7 +96,7 @@ func TestSimStartBesideSilentSeeds(t *testing.T) {
 				switch {
 				case c.peer:
 				case c.refuses:
-					cfg.Secret = wire.NewSecret()
+					cfg.Secret = testsecret.New()
 				case c.closed:
 					harness.Env(&cfg).Dial = func(context.Context, string, string) (net.Conn, error) {
 						return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}

@@ -20,6 +20,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // The authority must be the same on every node, byte for byte.
@@ -51,7 +53,7 @@ func TestEachMessageGetsItsOwnSignature(t *testing.T) {
 	}
 }
 
-var secretA, secretB, secretC = NewSecret(), NewSecret(), NewSecret()
+var secretA, secretB, secretC = testsecret.New(), testsecret.New(), testsecret.New()
 
 func TestRotation(t *testing.T) {
 	nodes := map[string]*Credentials{

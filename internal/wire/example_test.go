@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func Example() {
-	cred, err := wire.NewCredentials(wire.NewSecret(), nil)
+	cred, err := wire.NewCredentials(testsecret.New(), nil)
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"crypto/hkdf"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
@@ -18,13 +17,6 @@ const secretLen = 32 // bytes
 
 // Errors about a secret say how to make a good one. They never contain the secret.
 const adviseSecret = "want 32 random bytes in base64 or hex, as `openssl rand -base64 32` prints them"
-
-// NewSecret returns a random secret, like `openssl rand -base64 32`.
-func NewSecret() string {
-	b := make([]byte, secretLen)
-	_, _ = rand.Read(b) // never fails
-	return base64.StdEncoding.EncodeToString(b)
-}
 
 // CheckSecret returns an error if a secret could be guessed. A server shows its certificate
 // to strangers, and they can test guesses against it as fast as they can compute.

@@ -9,11 +9,13 @@ import (
 	"encoding/hex"
 	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestSecretsAreChecked(t *testing.T) {
 	for range 1000 {
-		if err := CheckSecret(NewSecret()); err != nil {
+		if err := CheckSecret(testsecret.New()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
-	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // The figures of a feature, besides cpuFigure. They come from the last round, because reading them takes long.
@@ -46,7 +46,7 @@ func allFeatures(ctx context.Context, r *Run) error {
 		return err
 	}
 	defer s.redis.Stop()
-	secret, secretFile := wire.NewSecret(), dir+"/secret"
+	secret, secretFile := testsecret.New(), dir+"/secret"
 	if err := os.WriteFile(secretFile, []byte(secret), 0o600); err != nil {
 		return err
 	}

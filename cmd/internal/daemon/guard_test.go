@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // ask sends a request with a Host header and a token, and returns the status.
@@ -49,7 +49,7 @@ func TestHostIsChecked(t *testing.T) {
 // A node with a token answers only probes without it, and accepts any host name.
 func TestToken(t *testing.T) {
 	s := startTestNode(t, "n1")
-	token := wire.NewSecret()
+	token := testsecret.New()
 	s.srv.Config.Handler.(*api).token = token
 	for given, want := range map[string]int{"": 401, "x": 401, token + "x": 401, token: 200} {
 		if got := ask(t, s, "/v1/members", "node.example", given); got != want {
@@ -69,7 +69,7 @@ func TestToken(t *testing.T) {
 }
 
 func TestReadToken(t *testing.T) {
-	token, dir := wire.NewSecret(), t.TempDir()
+	token, dir := testsecret.New(), t.TempDir()
 	for name, content := range map[string]string{"good": token + "\n", "empty": "\n", "short": "password"} {
 		file := filepath.Join(dir, name)
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {

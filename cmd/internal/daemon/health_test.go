@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // runs runs peercache to its end, and checks its exit status and that its output has a text.
@@ -25,7 +25,7 @@ func runs(t *testing.T, status int, says string, env func(string) string, args .
 
 func TestHealthFailsBelowTheFence(t *testing.T) {
 	slow.Test(t)
-	n1 := startRun(t, "-fence", "2", "-leave-timeout", "1s", "-http-token-file", writeFile(t, wire.NewSecret()))
+	n1 := startRun(t, "-fence", "2", "-leave-timeout", "1s", "-http-token-file", writeFile(t, testsecret.New()))
 	env := variables("PEERCACHE_HTTP", n1.http, "PEERCACHE_HTTP_TOKEN_FILE", "a file that the check may not read")
 	runs(t, exitFailed, "no quorum", env, "health")
 	n2 := startRun(t, "-fence", "2", "-leave-timeout", "1s", "-join", n1.gossip)
@@ -47,7 +47,7 @@ func TestHealthWithoutANode(t *testing.T) {
 
 func TestCommandsForANodeUseItsVariables(t *testing.T) {
 	s := startTestNode(t, "n1")
-	token := wire.NewSecret()
+	token := testsecret.New()
 	s.srv.Config.Handler.(*api).token = token
 	port := s.srv.URL[strings.LastIndexByte(s.srv.URL, ':')+1:]
 	for _, at := range []string{port, ":" + port, "0.0.0.0:" + port, "[::]:" + port, `"127.0.0.1:` + port + `"`} {

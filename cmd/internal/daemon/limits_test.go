@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/peercache/peercache/internal/crowd"
-	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // pipes is a listener in memory.
@@ -54,7 +54,7 @@ func TestSlowStrangers(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ln := &pipes{conns: make(chan net.Conn)}
 				log := slog.New(slog.DiscardHandler)
-				srv := newServer(&api{token: wire.NewSecret(), log: log, bodies: semaphore.NewWeighted(1), answers: semaphore.NewWeighted(1)}, usualHTTP, log)
+				srv := newServer(&api{token: testsecret.New(), log: log, bodies: semaphore.NewWeighted(1), answers: semaphore.NewWeighted(1)}, usualHTTP, log)
 				go func() { _ = srv.Serve(ln) }() // ends with srv
 				var strangers []net.Conn
 				for range maxIdle {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestMetrics(t *testing.T) {
@@ -34,7 +34,7 @@ func TestMetricsAreGuarded(t *testing.T) {
 	if got := ask(t, s, "/metrics", "evil.example", ""); got != 403 {
 		t.Errorf("another host: %d", got)
 	}
-	token := wire.NewSecret()
+	token := testsecret.New()
 	s.srv.Config.Handler.(*api).token = token
 	for given, want := range map[string]int{"": 401, token: 200} {
 		if got := ask(t, s, "/metrics", "node.example", given); got != want {

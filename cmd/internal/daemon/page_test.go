@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/browser"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -16,7 +16,7 @@ func TestPageAsksForToken(t *testing.T) {
 	slow.Programs(t)
 	b := browser.Start(t)
 	s := startTestNode(t, "n1")
-	token := wire.NewSecret()
+	token := testsecret.New()
 	s.srv.Config.Handler.(*api).token = token
 	b.Open(s.srv.URL + "/")
 	for _, given := range []string{"wrong", token} {

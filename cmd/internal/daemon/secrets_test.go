@@ -13,8 +13,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cmd/internal/transfer"
 	"github.com/peercache/peercache/internal/config/settings"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestReadSecrets(t *testing.T) {
@@ -54,7 +54,7 @@ func TestReadSecrets(t *testing.T) {
 
 // A refused secret gets a message that names the setting and the cause, and not the secret.
 func TestRefusedSecrets(t *testing.T) {
-	good, file := wire.NewSecret(), filepath.Join(t.TempDir(), "secret")
+	good, file := testsecret.New(), filepath.Join(t.TempDir(), "secret")
 	long := good[:40] + good[:24]
 	if err := os.WriteFile(file, []byte(good+"\n"+long+"\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -89,7 +89,7 @@ func TestUnreadableSecretsAreLoggedOnce(t *testing.T) {
 func TestNewSecretsWithoutARestart(t *testing.T) {
 	slow.Test(t)
 	file := filepath.Join(t.TempDir(), "secret")
-	old, next := wire.NewSecret(), wire.NewSecret()
+	old, next := testsecret.New(), testsecret.New()
 	write := func(lines ...string) {
 		t.Helper()
 		if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600); err != nil {

@@ -7,14 +7,14 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // The web page has no data, so it needs no token. All that it asks for does.
 func TestPageNeedsNoToken(t *testing.T) {
 	s := startTestNode(t, "n1")
-	s.srv.Config.Handler.(*api).token = wire.NewSecret()
+	s.srv.Config.Handler.(*api).token = testsecret.New()
 	for path, want := range map[string]int{"/": 200, "/state": 401, "/status": 401, "/verdict": 401, "/find": 401, "/delete": 401} {
 		if got := ask(t, s, path, "node.example", ""); got != want {
 			t.Errorf("%s: %d, want %d", path, got, want)
@@ -25,7 +25,7 @@ func TestPageNeedsNoToken(t *testing.T) {
 func TestStatus(t *testing.T) {
 	slow.Test(t)
 	s := startTestNode(t, "n1")
-	token := wire.NewSecret()
+	token := testsecret.New()
 	s.srv.Config.Handler.(*api).token = token
 	at := strings.TrimPrefix(s.srv.URL, "http://")
 	for _, c := range []struct {

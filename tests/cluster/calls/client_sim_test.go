@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // withClient runs f with a client, which comes first, and two members.
@@ -219,7 +219,7 @@ func TestSimClientsReserveHolds(t *testing.T) {
 
 func TestSimClientChangesItsSecret(t *testing.T) {
 	withClient(t, func(t *harness.Bubble, nodes []*cluster.Node) {
-		next := wire.NewSecret()
+		next := testsecret.New()
 		for _, old := range [][]string{{harness.TestSecret}, nil} {
 			for _, n := range nodes {
 				if err := n.SetSecrets(next, old...); err != nil {

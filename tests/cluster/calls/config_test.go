@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestConfigMistakes(t *testing.T) {
-	secret := wire.NewSecret()
+	secret := testsecret.New()
 	for _, c := range []struct {
 		name string
 		cfg  cluster.Config

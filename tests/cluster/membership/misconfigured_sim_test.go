@@ -21,12 +21,12 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/peers"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
-var wrongSecret = harness.WithSecret(wire.NewSecret())
+var wrongSecret = harness.WithSecret(testsecret.New())
 
 func wrongName(c *cluster.Config) { c.Cluster = "blog" }
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestSecret(t *testing.T) {
@@ -23,7 +23,7 @@ func TestSecret(t *testing.T) {
 			t.Errorf("%q, %v", v, err)
 		}
 	}
-	for name, secret := range map[string]string{"wrong": wire.NewSecret(), "none": ""} {
+	for name, secret := range map[string]string{"wrong": testsecret.New(), "none": ""} {
 		stranger, err := cluster.Start(ctx, cluster.Config{Name: name, Secret: secret, Join: []string{nodes[0].GossipAddr()}, JoinWait: time.Millisecond})
 		if err == nil {
 			_ = stranger.Close()

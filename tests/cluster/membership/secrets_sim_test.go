@@ -11,9 +11,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // One node keeps the old secret. When the others remove it, that node can no longer read from
@@ -28,7 +28,7 @@ func TestSimRemovedSecretCutsOff(t *testing.T) {
 		if err := others[0].Keep.Set(context.Background(), key, []byte("secret")); err != nil {
 			t.Fatal(err)
 		}
-		next := wire.NewSecret()
+		next := testsecret.New()
 		for _, old := range [][]string{{harness.TestSecret}, nil} {
 			for _, n := range others {
 				if err := n.SetSecrets(next, old...); err != nil {
@@ -56,7 +56,7 @@ func TestSimRemovedSecretCutsOff(t *testing.T) {
 func TestSimLogForgottenSecret(t *testing.T) {
 	slow.Long(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
-		s.Secret = wire.NewSecret()
+		s.Secret = testsecret.New()
 		var log harness.NodeLog
 		first := s.StartOn(s.Host(), "first", nil, func(c *cluster.Config) { c.Logger = log.Logger() })
 		s.Use(first)

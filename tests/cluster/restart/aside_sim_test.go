@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestSimGoodFileIsKept(t *testing.T) { tellAll(t, fileStories) }
@@ -138,7 +138,7 @@ func lacking(step string, logs ...string) story {
 	}}
 }
 
-var oneSecret, otherSecret = wire.NewSecret(), wire.NewSecret()
+var oneSecret, otherSecret = testsecret.New(), testsecret.New()
 
 var fileStories = map[string]story{
 	"a start with a wrong secret": withOtherSecret(oneSecret, otherSecret, oneSecret),

@@ -18,10 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/metrics"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func (m *machine) edit(name string, change func([]byte) []byte) {
@@ -87,7 +87,7 @@ func TestSimFaultsOfTheFile(t *testing.T) {
 		"a damaged note":  {edited("note", flipLate), "damaged", "is damaged"},
 		"a newer format":  {edited("entries", func(b []byte) []byte { b[11] = 5; return b }), "newer", "has format 5"},
 		"another cluster": {startedWith(func(c *cluster.Config) { c.Cluster = "other" }), "foreign", "another name"},
-		"another secret":  {startedWith(harness.WithSecret(wire.NewSecret())), "foreign", "a secret that this node has"},
+		"another secret":  {startedWith(harness.WithSecret(testsecret.New())), "foreign", "a secret that this node has"},
 		"no secret":       {startedWith(harness.WithSecret("")), "foreign", "a secret that this node has"},
 		"a day old":       {afterStop(func(*machine) { time.Sleep(25 * time.Hour) }), "expired", "the limit is 24h"},
 		"from the future": {startedWith(func(c *cluster.Config) {
@@ -164,7 +164,7 @@ func TestSimNodeWithAFullDiskRevivesNothing(t *testing.T) {
 
 func TestSimFileIsSecret(t *testing.T) {
 	simulate(t, 1, func(s *site, all ...*machine) {
-		m, first, second, third := all[0], wire.NewSecret(), wire.NewSecret(), wire.NewSecret()
+		m, first, second, third := all[0], testsecret.New(), testsecret.New(), testsecret.New()
 		m.change = harness.WithSecret(first)
 		s.filled(m)
 		s.must(m.node().SetSecrets(second))

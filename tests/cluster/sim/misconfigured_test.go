@@ -5,8 +5,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // misconfigure starts nodes that agree with each other, but not with the cluster. They are restarted as by Kubernetes
@@ -16,7 +16,7 @@ func (w *world) misconfigure(s step) {
 		w.fail("a step fits its plan", "%s: it needs the feature discover", s.text)
 		return
 	}
-	change := harness.WithSecret(wire.NewSecret())
+	change := harness.WithSecret(testsecret.New())
 	if s.has("cluster-name") {
 		change = func(c *cluster.Config) { c.Cluster = "other" }
 	}

@@ -23,7 +23,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
@@ -94,7 +94,7 @@ func inNewDirectory() (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Fleet{dir: dir, SecretFile: filepath.Join(dir, "secret"), secret: wire.NewSecret()}
+	f := &Fleet{dir: dir, SecretFile: filepath.Join(dir, "secret"), secret: testsecret.New()}
 	if err := os.WriteFile(f.SecretFile, []byte(f.secret), 0o600); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // WaitBackedUp waits until Stats says that every slot has all its backups.
@@ -111,7 +111,7 @@ func KeepingDeleted(t *testing.T, n *SimNode, name string) *cluster.Cache[string
 	return Open(t, n.Node, name, cluster.Options[string]{KeepDeleted: 10 * time.Minute})
 }
 
-var TestSecret = wire.NewSecret()
+var TestSecret = testsecret.New()
 
 func WithSecret(secret string, old ...string) func(*cluster.Config) {
 	return func(c *cluster.Config) { c.Secret, c.OldSecrets = secret, old }
