@@ -27,8 +27,9 @@ type edits struct {
 	apps[*cluster.Cache[[]byte]]
 	w *world
 
-	mu    sync.Mutex          // guards known
+	mu    sync.Mutex          // guards known and taken
 	known map[string]wordList // the latest reply for each key
+	taken []string            // the keys of fillAndTake
 }
 
 // A wordList is a reply, and the start of its call.
@@ -147,6 +148,9 @@ func (x *edits) edit(s *story, key, args string) {
 func (x *edits) fillAndTake(s *story) {
 	word := s.log.Next()
 	key := "taken" + word
+	x.mu.Lock()
+	x.taken = append(x.taken, key)
+	x.mu.Unlock()
 	for _, step := range [][2]string{{word, word + " "}, {takeList, word + " "}, {showList, ""}} {
 		words, err := x.send(context.Background(), s.pick(), key, step[0])
 		if s.failed("an edit", err) {
@@ -160,22 +164,29 @@ func (x *edits) probe(p *process) error { return x.w.probeOwners(p, x.on(p)) }
 
 func (x *edits) check(s *story) {
 	x.mu.Lock()
-	keys := slices.Sorted(maps.Keys(x.known))
+	keys, taken := slices.Sorted(maps.Keys(x.known)), slices.Clone(x.taken)
 	x.mu.Unlock()
 	for _, key := range keys {
 		x.edit(s.since(s.now()), key, showList)
-		var first cache.Entry
-		for _, p := range s.members() {
-			e, ok := p.parts.Store.Peek(node.Behind(x.on(p)).Core().Namespace().Ref(key), cache.Owned)
-			if !ok || e.Tombstone {
-				continue
-			}
-			if first.Version == 0 {
-				first = e
-				continue
-			}
-			s.since(s.now(), p).claim(backupsAgree, always, bytes.Equal(e.Value, first.Value), "%s is %q and %q", key, e.Value, first.Value)
+	}
+	for _, key := range slices.Concat(keys, taken) {
+		x.compareCopies(s, key)
+	}
+}
+
+// compareCopies takes a tombstone for an empty value, so it notices a backup that has missed a deletion.
+func (x *edits) compareCopies(s *story, key string) {
+	var first cache.Entry
+	for _, p := range s.members() {
+		e, ok := p.parts.Store.Peek(node.Behind(x.on(p)).Core().Namespace().Ref(key), cache.Owned)
+		if !ok {
+			continue
 		}
+		if first.Version == 0 {
+			first = e
+			continue
+		}
+		s.since(s.now(), p).claim(backupsAgree, always, bytes.Equal(e.Value, first.Value), "%s is %q and %q", key, e.Value, first.Value)
 	}
 }
 
