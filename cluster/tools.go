@@ -23,6 +23,12 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 	return node.Of(n).Asks.Ask(ctx, member, service, request)
 }
 
+// CacheNames returns the sorted names of the shared caches that have entries on any member. If a member does not answer,
+// it returns an error and the names from the others.
+func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
+	return node.Of(n).Listings.CacheNames(ctx)
+}
+
 // MaxValue returns the current size limit for values: the lowest Config.MaxValue of this node and all members.
 func (n *Node) MaxValue() int {
 	return node.Of(n).Gate.MaxValue()

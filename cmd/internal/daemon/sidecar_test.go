@@ -14,7 +14,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/internal/node"
 )
 
 // startHere starts peercache in the process of the test, and returns it with its log.
@@ -147,7 +146,7 @@ func TestCommandListsNoOwnCaches(t *testing.T) {
 	p, _ := startHere(t, variables(), "-sampler", "on")
 	dialRedis(t, p.redis.addr()).want("SET k v", "+OK")
 	(&inProcess{t: t}).until("written by the listener and the sampler", func() bool {
-		names, _ := node.Of(p.node).Listings.CacheNames(t.Context()) // there is no other member to fail
+		names, _ := p.node.CacheNames(t.Context()) // there is no other member to fail
 		return slices.Equal(names, []string{"peercache-dashboard", "peercache-redis", "redis-0"})
 	})
 	if got := (&shell{t: t, env: variables("PEERCACHE_JOIN", p.node.GossipAddr())}).run(exitOK, "", "", "caches"); got != "redis-0\n" {
