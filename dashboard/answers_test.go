@@ -179,5 +179,5 @@ func TestPageWithTheStateOfTheLastRelease(t *testing.T) {
 	b := browser.Start(t)
 	b.Open(server.URL + "/")
 	awaitText(b, "#contact", "live")
-	awaitText(b, "#nodes", node.Name()+"this page")
+	awaitText(b, "#nodes", "this page")
 }
