@@ -334,7 +334,7 @@ func TestChosenHitQueriesWithinItsCall(t *testing.T) {
 		c := filled(t, n, options{Verify: isSame})
 		begin(t.Context(), c, 0, returnsAfter(time.Second, 2)).want(t, 1, nil, time.Second)
 		begin(t.Context(), c, 1, hang).want(t, 1, nil, 0) // the rest of its page does not
-		time.Sleep(11 * time.Second) // longer than ChangeTimeout
+		time.Sleep(11 * time.Second)                      // longer than ChangeTimeout
 		if s := c.Stats(); s.Differed != 1 || s.Entries != 19 {
 			t.Errorf("the counters are %+v", s)
 		}
