@@ -77,6 +77,9 @@ func TestOldTablesOpen(t *testing.T) {
 			if old.version == "v0.7.0" {
 				testOldRuleForCitext(t, program)
 			}
+			if old.version == "v0.13.0" {
+				testOldPartitions(t, program)
+			}
 		})
 	}
 }
@@ -191,20 +194,21 @@ func testUpgrade(t *testing.T, program string) {
 	db.changeInAllWays(startProgram(t, program, app, nil))
 }
 
-// The released migrations have only triggers for statements.
-func testUpgradeOfPartitions(t *testing.T, program string) {
-	db := startDatabase(t)
+// startPartitioned returns a database with the release's migration on a partitioned table, and a function that adds a partition.
+func startPartitioned(t *testing.T, program string) (db *database, addPartition func(id int)) {
+	db = startDatabase(t)
 	db.run(`DROP TABLE products;
 		CREATE TABLE products (id int PRIMARY KEY, category int REFERENCES categories ON DELETE CASCADE, price int) PARTITION BY RANGE (id);
 		CREATE TABLE rest PARTITION OF products DEFAULT`)
-	addPartition := func(id int) {
+	db.migrateWith(program, shopConfig)
+	return db, func(id int) {
 		db.run(fmt.Sprintf(`CREATE TABLE p%[1]d PARTITION OF products FOR VALUES FROM (%[1]d) TO (%[1]d + 1)`, id))
 	}
-	db.migrateWith(program, shopConfig)
-	old := startProgram(t, program, db.Address, nil)
-	present := startReplica(t, db.Address, nil, old)
-	db.changeInAllWays(old, present)
+}
 
+// The migrations up to v0.13.0 have only triggers for statements.
+func testOldPartitions(t *testing.T, program string) {
+	db, addPartition := startPartitioned(t, program)
 	t.Log("a partition without triggers clears the cache")
 	addPartition(1_000_001)
 	db.expectStart(rowsOnly, "<nil>", "[{p1000001 no_triggers}]")
@@ -212,6 +216,16 @@ func testUpgradeOfPartitions(t *testing.T, program string) {
 	w.follower, w.cache = db.followAsItIs(rowsOnly)
 	w.expectClearBy(true, `INSERT INTO p1000001 VALUES (1000001); DELETE FROM p1000001`)
 	must(t, w.follower.Close(t.Context()))
+
+	db.migrate(shopConfig)
+	db.expectStart(rowsOnly, "<nil>", "[]")
+}
+
+func testUpgradeOfPartitions(t *testing.T, program string) {
+	db, addPartition := startPartitioned(t, program)
+	old := startProgram(t, program, db.Address, nil)
+	present := startReplica(t, db.Address, nil, old)
+	db.changeInAllWays(old, present)
 
 	t.Log("a released follower starts after the new migration, and the released migration undoes nothing")
 	db.migrate(shopConfig)
