@@ -35,6 +35,11 @@ const (
 // harmlessTrip is the longest round trip with which calls must keep even a short deadline.
 const harmlessTrip = 200 * time.Millisecond
 
+const (
+	heavyLoss         = 0.2
+	longestUsableTrip = 3 * time.Second
+)
+
 // An ending is what one step "heal majority" has shown.
 type ending struct {
 	excuses []string
@@ -160,7 +165,7 @@ func (w *world) excusesOf(majority hostSet) (excuses []string) {
 	if len(majority) < w.fence {
 		excuses = append(excuses, belowFence)
 	}
-	if w.anyRoute(func(r route) bool { return 2*r.longestTrip >= w.times().Failover }) {
+	if w.anyRoute(w.isTooSlow) {
 		excuses = append(excuses, slowMember)
 	}
 	isStarved := func(p *process) bool { return p.isAwakeMember() && p.pause != nil && w.reaches(p, majority) }
@@ -177,6 +182,12 @@ func (w *world) excusesOf(majority hostSet) (excuses []string) {
 		excuses = append(excuses, waitsForDir)
 	}
 	return excuses
+}
+
+// isTooSlow reports whether calls over a route may fail even with the default deadlines. With a heavy loss, TCP's
+// retransmissions take seconds. And whatever Failover is, a sudden long delay outlasts wire.MaxSilence, and ends the connections.
+func (w *world) isTooSlow(r route) bool {
+	return 2*r.longestTrip >= w.times().Failover || r.loss >= heavyLoss || r.longestTrip > longestUsableTrip
 }
 
 // anyRoute reports whether two members that may hear each other have such a route. The caller holds mu.
@@ -248,7 +259,7 @@ func (w *world) probeMajority(majority hostSet) error {
 func (w *world) delaysSomeCalls() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.anyRoute(func(r route) bool { return r.losesPackets || r.longestTrip > harmlessTrip })
+	return w.anyRoute(func(r route) bool { return r.loss > 0 || r.longestTrip > harmlessTrip })
 }
 
 // runWorkloadsAt lets the callers use only the majority for a while, and returns the first of their calls that has failed.
