@@ -271,7 +271,8 @@ func (c *census) noteQuorum(now time.Duration) {
 		e.knownSize = c.size
 	}
 	isNew := func(e *censusEntry) bool { return !e.counts }
-	if !c.hasDroppedOthers(now) || slices.ContainsFunc(c.promised, isNew) {
+	isJoining := func(p *process) bool { return p.runs() && !p.host.client && !p.hasArrived.Load() }
+	if !c.hasDroppedOthers(now) || slices.ContainsFunc(c.promised, isNew) || slices.ContainsFunc(c.w.processes, isJoining) {
 		c.survivors = nil
 	}
 }
