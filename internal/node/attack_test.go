@@ -85,7 +85,7 @@ func (a *attacker) tells(n *cluster.Node, gen uint64, others ...identity) error 
 	}
 	b = roster.AppendMissing(codec.AppendGenerations(b, gens, node.Of(n).Inside().Caches), nil, 0)
 	b = roster.LossReport{}.Append(b, 0) // no member is awaited
-	b = binary.AppendUvarint(b, 0) // it tells no time
+	b = binary.AppendUvarint(b, 0)       // it tells no time
 	_, _, err := a.Call(context.Background(), codec.KindMembers, b, harness.Slowest)
 	return err
 }
