@@ -324,6 +324,7 @@ func TestSimRunIsTakenOverBesideTheLastRelease(t *testing.T) {
 			x.sleepUntil(22 * time.Second)
 			x.scheduleReleasedOn(b)
 			x.s.Leave(a)
+			harness.Eventually(x.s.T, "b has the lock first", func() bool { return len(x.finished()) == 1 })
 			x.scheduleOn(c)
 			x.sleepUntil(59 * time.Second)
 			x.wantFinished(1, 0, 2)
