@@ -119,30 +119,6 @@ func TestSimPanickingEditorFailsOnlyItsCall(t *testing.T) {
 	})
 }
 
-// Any member may own a key after the next failure, so owners run no commands beside one that could not.
-func TestSimOwnersRunCommandsOnlyAfterTheUpgrade(t *testing.T) {
-	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
-		nodes := s.Cluster(2)
-		older := s.JoinWith(s.Host(), "older", posesAsLastRelease)
-		fronts := simulatedAll(s, nodes[0], nodes[1], s.StartClient("client", s.Addrs()))
-		defer closeAll(fronts)
-		key := keysHeldBy(s, nodes[0], nodes[1], 1)[0]
-		expectReads := func(want uint64) {
-			s.Settled()
-			for _, f := range fronts {
-				before := reads(f.cache("redis-0").Stats())
-				f.dialOwn().talk("INCR " + key + " => :…")
-				if got := reads(f.cache("redis-0").Stats()) - before; got != want {
-					s.T.Errorf("INCR on %s makes %d reads, want %d", f.node.Name(), got, want)
-				}
-			}
-		}
-		expectReads(1)
-		s.Leave(older)
-		expectReads(0)
-	})
-}
-
 // A client that waits 10 s must get its reply, also if a command waits first for its owner, and then for its own read.
 func TestSimDeclinedCommandKeepsItsDeadline(t *testing.T) {
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node/formats/codec"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -29,10 +27,6 @@ func closeAll(fronts []*front) {
 	for _, f := range fronts {
 		_ = f.Close()
 	}
-}
-
-func posesAsLastRelease(c *cluster.Config) {
-	harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: 12}
 }
 
 // keysHeldBy returns keys of database 0 with that owner and that backup.
@@ -104,13 +98,6 @@ func TestSimBusyKeyLetsOtherWritersIn(t *testing.T) {
 			compete("ZPOPMIN", f, "ZINCRBY KEY 1 m", func(c *client, key string) { c.talk("ZPOPMIN " + key + " => [m …]") })
 			compete("a pipeline", f, "INCR KEY", pipeline)
 		}
-
-		older := s.JoinWith(s.Host(), "older", posesAsLastRelease)
-		f := simulated(s, older)
-		defer f.Close()
-		s.Settled()
-		keys = keysHeldBy(s, nodes[0], nodes[1], 1)
-		compete("INCR", f, "INCR KEY", func(c *client, key string) { c.talk("INCR " + key + " => :…") })
 	})
 }
 
@@ -143,16 +130,14 @@ func TestSimEditsOutlastAHangingOwner(t *testing.T) {
 		name        string
 		members     int
 		nextListens bool
-		next        func(*cluster.Config)
 	}{
 		{name: "small sets", members: 1, nextListens: true},
 		{name: "the next owner has no listener", members: 1},
 		{name: "sets of 300 kB", members: 20_000, nextListens: true},
-		{name: "the next owner is of the last release", members: 1, nextListens: true, next: posesAsLastRelease},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
-				caller, owner, next := s.Join("caller"), s.Join("owner"), s.JoinWith(s.Host(), "next", tt.next)
+				caller, owner, next := s.Join("caller"), s.Join("owner"), s.Join("next")
 				fronts := simulatedAll(s, caller, owner)
 				if tt.nextListens {
 					fronts = append(fronts, simulated(s, next))

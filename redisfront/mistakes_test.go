@@ -14,7 +14,6 @@ func TestSimNeedsRulesOfOwners(t *testing.T) {
 	found.By(t, "owner/edit-is-no-use", TestSimCountersOutlastPages, "counters are evicted")
 	found.By(t, "owner/doubts-own-writes", TestSimEditsOutlastAHangingOwner, "UNAVAILABLE")
 	found.By(t, "owner/doubts-declined-edit", TestSimEditsOutlastAHangingOwner, "UNAVAILABLE")
-	found.By(t, "owner/edits-beside-older", TestSimOwnersRunCommandsOnlyAfterTheUpgrade, "makes 0 reads")
 	found.By(t, "owner/runs-all-waiting-edits", TestSimWaitingEditsDoNotHoldUpTheOwner, "the owner has run all")
 	found.By(t, "owner/declined-edit-waits-anew", TestSimDeclinedCommandKeepsItsDeadline, "INCR takes")
 }

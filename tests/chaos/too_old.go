@@ -20,7 +20,7 @@ func tooOldTrials() []trial {
 		{name: "too old for a new node", args: []string{"-request-timeout", "8s"}, everyRelease: true, nodes: 2, play: newNodesFail},
 		{name: "too old as a member", play: oldNodeNeverServes()},
 		{name: "too old as a client", needs: clientNodes, play: oldNodeNeverServes("-client")},
-		{name: "too old amid an upgrade", needs: protocol11, later: true, play: oldNodeAmidUpgrade},
+		{name: "too old amid an upgrade", needs: protocol12, later: true, play: oldNodeAmidUpgrade},
 		{name: "too old, but crashed", nodes: 3, later: true, play: upgradeAfterCrashes},
 	}
 	for i := range all {
@@ -83,13 +83,16 @@ func oldNodeAmidUpgrade(ctx context.Context, l *lab) {
 func upgradeAfterCrashes(ctx context.Context, l *lab) {
 	w := l.begin(ctx, newLedgers)
 	defer w.stop()
-	first := l.steppingStone(protocol11)
+	running := l.steppingStone(protocol11)
 	for range len(l.nodes) {
 		l.nodes[0].Name += "-again" // so that the new node does not count as the return of the crashed one
-		l.replaceOldest(ctx, w, byKill, first)
+		l.replaceOldest(ctx, w, byKill, running)
 	}
-	if !first.has(oldestProtocol) {
-		l.rollAndCheck(ctx, w, inOrder, l.steppingStone(oldestProtocol))
+	for _, protocol := range []feature{protocol12, oldestProtocol} {
+		if !running.has(protocol) {
+			running = l.steppingStone(protocol)
+			l.rollAndCheck(ctx, w, inOrder, running)
+		}
 	}
 	l.rollAndCheck(ctx, w, inOrder, l.next)
 }

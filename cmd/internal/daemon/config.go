@@ -57,7 +57,7 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	case errors.Is(err, flag.ErrHelp):
 		return config{}, err
 	case err != nil:
-		return config{}, flagError(err)
+		return config{}, fmt.Errorf("%s: -h lists the flags", settings.FirstLine(err.Error()))
 	case fs.NArg() > 0: // it may be a password, so the error does not repeat it
 		return config{}, fmt.Errorf("argument %d is not a flag: -h lists the flags, and the commands that may come before them", len(args)-fs.NArg()+1)
 	case *version:

@@ -94,19 +94,16 @@ func TestDataSettingsWithoutAFolder(t *testing.T) {
 	}
 }
 
-// An upgrade of the Debian package keeps the installed settings, which have the variable.
-func TestDataTrustIsRemoved(t *testing.T) {
+// An upgrade of the Debian package keeps the installed settings, which may have the variable of a removed one.
+func TestRemovedVariableIsIgnored(t *testing.T) {
 	env := variables("PEERCACHE_DATA_TRUST", "15m")
 	if _, err := Peercache.parseConfig(nil, env); err != nil {
 		t.Errorf("with the variable: %v", err)
 	}
 	var log bytes.Buffer
 	Peercache.warnOfVariables(slog.New(slog.NewTextHandler(&log, nil)), []string{"PEERCACHE_DATA_TRUST=15m"}, env)
-	if !strings.Contains(log.String(), "delete it") || !strings.Contains(log.String(), "variable=PEERCACHE_DATA_TRUST") {
+	if !strings.Contains(log.String(), "an unknown variable is ignored") || !strings.Contains(log.String(), "variable=PEERCACHE_DATA_TRUST") {
 		t.Errorf("the log is %q", &log)
-	}
-	if _, err := Peercache.parseConfig([]string{"-data-trust=15m"}, variables()); err == nil || !strings.Contains(err.Error(), "delete it") {
-		t.Errorf("with the flag: %v", err)
 	}
 }
 
