@@ -41,6 +41,7 @@ func TestEndedValuesAreReleased(t *testing.T) {
 			Load:    func(context.Context, int) (*row, error) { return new(row), nil },
 			Weigher: func(*row) int64 { return 64 },
 			TTL:     4 * time.Minute,
+			Clone:   local.Share[*row],
 		})
 		rows, _ := c.GetMany(t.Context(), numbers(300))
 		deleted := weak.Make(rows[0])

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os"
+	"text/template"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -173,4 +175,37 @@ func ExampleCache_GetOrLoad() {
 	// <nil>
 	// query
 	// Grace <nil>
+}
+
+// A template is not plain data, so the cache cannot copy it. It is safe for concurrent use, so callers can share it.
+func ExampleShare() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
+
+	texts := map[string]string{"welcome": "Hello, {{.}}!"} // the database
+	templates, err := local.New(node, "templates", local.Options[string, *template.Template]{
+		Load: func(_ context.Context, name string) (*template.Template, error) {
+			return template.New(name).Parse(texts[name])
+		},
+		Clone: local.Share[*template.Template],
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+	welcome, err := templates.Get(ctx, "welcome")
+	if err != nil {
+		log.Panic(err)
+	}
+	if err := welcome.Execute(os.Stdout, "Ada"); err != nil {
+		log.Panic(err)
+	}
+	// Output: Hello, Ada!
 }

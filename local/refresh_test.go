@@ -144,7 +144,7 @@ func TestValueThatKeepsItsContextKeepsNoOlderValue(t *testing.T) {
 	type client struct{ ctx context.Context }
 	onNode(t, func(t *testing.T, n *cluster.Node, _ *table) {
 		load := func(ctx context.Context, _ int) (*client, error) { return &client{ctx}, nil }
-		c := open(t, n, local.Options[int, *client]{Load: load, Fresh: time.Second})
+		c := open(t, n, local.Options[int, *client]{Load: load, Fresh: time.Second, Clone: local.Share[*client]})
 		first, _ := c.Get(t.Context(), 1)
 		old := weak.Make(first)
 		for range 3 {

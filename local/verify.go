@@ -82,6 +82,6 @@ func (c *core) compare(cached, loaded *record) {
 	c.discard(cached)
 	count := c.counts.Local.Differed.Add(1)
 	c.parts.Log.Warn("cluster: a value of a local cache differs from its source, and was not invalidated. "+
-		"Look for a write without an invalidation, a late outbox, or a caller that modifies a shared value",
+		"Look for a write without an invalidation, a late outbox, or a caller that modifies a value despite local.Share",
 		"cache", c.name, "count", count)
 }
