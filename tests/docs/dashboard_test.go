@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A plain proxy_pass of nginx looks like a direct request from loopback. So a dashboard without Allow
-// is open to everybody if it shares the application's port, or the default mux.
+// Without Allow, a dashboard answers only on its default port. The examples must keep the application off that port,
+// because a plain proxy_pass of nginx looks like a direct request from loopback.
 func TestDashboardHasALoopbackPortOfItsOwn(t *testing.T) {
 	ownPort := regexp.MustCompile(`Listen\w*\(("tcp", )?"localhost:7948"`)
 	shared := regexp.MustCompile(`http\.Handle\(|Handle\("/",`)
