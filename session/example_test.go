@@ -102,7 +102,7 @@ func ExampleCluster_DeleteUser() {
 	s, err := sessions.Get(ctx, "c7c6749e")
 	fmt.Println(s.User.ID, err)
 
-	fmt.Println(sessions.DeleteUser(ctx, "1"))   // signs out everywhere
+	fmt.Println(sessions.DeleteUser(ctx, "1"))   // after they are deleted in the database
 	fmt.Println(sessions.Set(ctx, fromDatabase)) // by a request that began before
 	_, err = sessions.Get(ctx, "c7c6749e")
 	fmt.Println(errors.Is(err, session.ErrNotFound))

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -48,13 +49,15 @@ func (c *Cluster) EndSessions(ctx context.Context, userID string) error {
 
 // EndOtherSessions is EndSessions, but it spares the session with the token current.
 func (c *Cluster) EndOtherSessions(ctx context.Context, userID, current string) error {
-	return wrap("end sessions", c.kept.EndOthers(ctx, userID, current))
+	leaseErr := c.removeLeases(ctx)
+	return wrap("end sessions", cmp.Or(c.kept.EndOthers(ctx, userID, current), leaseErr))
 }
 
 // EndSession is Delete for the session with this UserSession.ID. It does nothing if the cache has no such
 // session of the user, so id may come from a form.
 func (c *Cluster) EndSession(ctx context.Context, userID, id string) error {
-	return wrap("end session", c.kept.EndOne(ctx, userID, id))
+	leaseErr := c.removeLeases(ctx)
+	return wrap("end session", cmp.Or(c.kept.EndOne(ctx, userID, id), leaseErr))
 }
 
 // userID returns the tag of the session's user, or "".

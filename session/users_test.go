@@ -20,6 +20,7 @@ func TestUsers(t *testing.T) {
 	t.Run("fills after an unusable entry", s.fillsAfterUnusable)
 	t.Run("login in a visitor's session", s.loginInPlace)
 	t.Run("without KeepDeleted", s.endWithoutKeep)
+	t.Run("leases", s.leases)
 }
 
 // docOf returns a session. Its ID tells its versions apart.
@@ -93,6 +94,31 @@ func (s *shop) endWithoutKeep(t *testing.T) {
 	s.want(all, "t", "")
 }
 
+// The Vendure plugin is reading a session of the user, and would store it if its lease stayed.
+func (s *shop) leases(t *testing.T) {
+	ctx, all := t.Context(), s.open(t, Options{})
+	lease := read(t, `{"lease":"1","cacheExpiry":0,"expires":"1970-01-01T00:00:00.000Z","user":{"id":"#lease"}}`)
+	for name, end := range map[string]func() error{
+		"DeleteUser":  func() error { return all[1].DeleteUser(ctx, "1") },
+		"EndSessions": func() error { return all[1].EndSessions(ctx, "2") },
+		"EndSession":  func() error { return all[1].EndSession(ctx, "3", "any") },
+	} {
+		// The plugin's node has no KeepDeleted, and no Update is refused by it either.
+		_, err := all[0].c.Update(ctx, name, func(*CachedSession, bool) (*CachedSession, error) { return &lease, nil }, cluster.Tags("#lease"))
+		s.must(err)
+		if _, err := all[2].c.Get(ctx, name); err != nil {
+			t.Fatalf("before %s: error %v, want the lease", name, err)
+		}
+		if _, _, err := all[2].Lookup(ctx, name); !errors.Is(err, ErrNotFound) {
+			t.Errorf("Lookup of a lease: error %v, want ErrNotFound", err)
+		}
+		s.must(end())
+		if _, err := all[2].c.Get(ctx, name); !errors.Is(err, cluster.ErrNotFound) {
+			t.Errorf("after %s: error %v, want ErrNotFound", name, err)
+		}
+	}
+}
+
 // A new login works at once, also if it keeps the token of the visitor.
 func (s *shop) loginInPlace(t *testing.T) {
 	all := s.open(t, Options{})
@@ -124,11 +150,12 @@ func TestFillWhileSessionsEnd(t *testing.T) {
 	mustMiss(t, all[0], "t")
 	mustMiss(t, all[0], "mine")
 	s.set(all[0], docOf("mine", 1, 1))
-	during = func() {
+	fill := func() {
 		s.set(all[0], docOf("t", 1, 1))
 		mustFind(t, all[1], "t")
 		s.set(all[0], docOf("mine", 2, 1))
 	}
+	during = func() { during = fill } // the first invalidation is that of the leases
 	s.must(all[0].EndOtherSessions(t.Context(), "1", "mine"))
 	for i, c := range all { // one has filled it, and one has found it
 		if err := c.Store(t.Context(), read(t, docOf("t", 1, 1))); !errors.Is(err, cluster.ErrDeleted) {
