@@ -1,4 +1,5 @@
 import type { Injector } from '@vendure/core';
+import type { Store } from './store';
 
 /**
  * Lifecycle starts the node for the first strategy that Vendure initializes, and stops it after the last.
@@ -22,5 +23,22 @@ export class Lifecycle {
         if (this.#users > 0 && --this.#users === 0) {
             await this.stop();
         }
+    }
+}
+
+/** What both strategies have. */
+export abstract class Strategy {
+    constructor(protected readonly store: Store, private readonly lifecycle: Lifecycle) {}
+
+    init(injector: Injector): Promise<void> {
+        return this.lifecycle.acquire(injector);
+    }
+
+    destroy(): Promise<void> {
+        return this.lifecycle.release();
+    }
+
+    delete(key: string): Promise<void> {
+        return this.store.remove({ kind: 'delete', name: key });
     }
 }

@@ -36,8 +36,8 @@ test('the first node is killed, starts again, rejoins, and delivers the logout f
     const [node, table] = [notingBinary(t), new MemoryTable()];
     const a = await new Instance({ binary: node.path }).start(t, table);
     const b = await new Instance({}).start(t, table);
-    await a.sessions.set(session('stays'));
-    await a.sessions.set(session('goes'));
+    await a.put(session('stays'));
+    await a.put(session('goes'));
     const { pid, args } = node.last();
     renameSync(node.path, `${node.path}.away`);
     process.kill(pid, 'SIGKILL');
@@ -58,7 +58,7 @@ test('the shop starts although its temporary folder cannot be written', async t 
     writeFileSync(file, '');
     setEnv(t, { TMPDIR: file });
     const a = await new Instance({}).start(t);
-    await a.sessions.set(session('token'));
+    await a.put(session('token'));
     assert.ok(await a.sessions.get('token'));
     assert.deepEqual(a.logged(/^error/), []);
 });
@@ -77,7 +77,7 @@ test('a cleaner removes the socket: the node starts again, and every logout arri
     const a = await new Instance({ binary: node.path }).start(t, table);
     const b = await new Instance({}).start(t, table);
     const tokens = Array.from({ length: 30 }, (_, i) => `token ${i}`);
-    await Promise.all(['stays', ...tokens].map(token => b.sessions.set(session(token))));
+    await Promise.all(['stays', ...tokens].map(token => b.put(session(token))));
     rmSync(socketDirectory(node.last().args), { recursive: true });
     await Promise.all(tokens.map(token => a.sessions.delete(token)));
     await until('it has started again', () => a.client.stats().nodeRestarts === 1 && a.client.stats().members === 2);

@@ -13,7 +13,7 @@ test('an instance whose clock is 75 s ahead joins before it serves', async t => 
     const table = new MemoryTable();
     const behind = changed(table, { write: row => table.write({ ...row, at: row.at - 75_000 }) });
     const a = await new Instance({}, { beatMs: 100 }).start(t, behind);
-    await a.sessions.set(session('before'));
+    await a.put(session('before'));
     const b = await new Instance({}).start(t, table);
     assert.ok(await b.sessions.get('before'));
 });
@@ -23,7 +23,7 @@ test('after an outage of the database, an instance waits for the old row, and ta
     let isDown = false;
     const failing = changed(table, { write: row => (isDown ? Promise.reject(new Error('down')) : table.write(row)) });
     const a = await new Instance({ bind: '127.0.0.1:0' }, { beatMs: 100 }).start(t, failing);
-    await a.sessions.set(session('before'));
+    await a.put(session('before'));
     isDown = true;
     table.rows.forEach(row => (row.at -= 65_000));
     const b = new Instance({ bind: table.firstAddress() });
@@ -39,7 +39,7 @@ test('after an outage of the database, an instance waits for the old row, and ta
 test('the rows in a copy of the database do not lead into the cluster of the original', async t => {
     const [table, copy] = [new MemoryTable(), new MemoryTable()];
     const production = await new Instance({}).start(t, table);
-    await production.sessions.set(session('customer'));
+    await production.put(session('customer'));
     table.rows.forEach(row => void copy.write({ ...row, at: row.at - 3_600_000 }));
     const staging = await new Instance({}, { beatMs: 50 }).start(t, copy);
     await until('the copied row is gone', () => copy.rows.size === 1);
@@ -68,7 +68,7 @@ test('two clusters that did not see each other at the start become one, without 
         });
         instances.push(await new Instance({}, { beatMs: 500 }).start(t, view), await new Instance({}, { beatMs: 500 }).start(t, view));
     }
-    await instances[0]?.sessions.set(session('logged out'));
+    await instances[0]?.put(session('logged out'));
     await instances[3]?.sessions.delete('logged out');
     isHidden = false;
     await assertOneCluster(instances);

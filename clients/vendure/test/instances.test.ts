@@ -62,7 +62,7 @@ test('an instance starts while the node of an ended one still has the port', asy
 test('instances on one database in two clusters say so, serve nothing, and recover', async t => {
     const [table, limits] = [new MemoryTable(), { beatMs: 100 }];
     const a = await new Instance({ connect: await runningNode(t) }, limits).start(t, table);
-    await a.sessions.set(session('logged out'));
+    await a.put(session('logged out'));
     const b = await new Instance({ connect: await runningNode(t) }, limits).start(t, table);
     await b.sessions.delete('logged out');
     await until('both have noticed', () => [a, b].every(i => i.client.stats().instancesApart === 1));
@@ -91,7 +91,7 @@ test('neither a member nor the row of a crashed instance is apart, and that row 
 test('a script that ran apart between two looks is noticed', async t => {
     const table = new MemoryTable();
     const a = await new Instance({ connect: await runningNode(t) }, { beatMs: 100 }).start(t, table);
-    await a.sessions.set(session('logged out'));
+    await a.put(session('logged out'));
     const unseen = new MemoryTable();
     const script = await new Instance({ connect: await runningNode(t) }).start(t, unseen);
     await script.sessions.delete('logged out');

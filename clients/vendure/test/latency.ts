@@ -24,7 +24,7 @@ async function main(): Promise<void> {
     const [a, b] = [await new Instance({}).start(undefined, table), await new Instance({}).start(undefined, table)];
     const [line = ''] = readFileSync(resolve(__dirname, '../../../../testdata/vendure-sessions.jsonl'), 'utf8').split('\n');
     const sample = { ...(JSON.parse(line) as CachedSession), expires: new Date(Date.now() + 3_600_000) };
-    await measure('set', token => a.sessions.set({ ...sample, token }));
+    await measure('set', token => a.put({ ...sample, token }));
     await measure('get on the other instance', token => b.sessions.get(token));
     await measure('delete', token => a.sessions.delete(token));
     await measure('clear', () => a.sessions.clear());

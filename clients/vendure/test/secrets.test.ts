@@ -33,7 +33,7 @@ for (const way of ['the variable', 'a file beside the variable']) {
             return new Instance({ bind, secret: process.env.PEERCACHE_SECRET }).start(t, table);
         };
         let running = await start(old);
-        await running.sessions.set(session('stays'));
+        await running.put(session('stays'));
         for (const secrets of [[next, old], [next]]) {
             const successor = await start(...secrets);
             await running.client.stop();

@@ -4,10 +4,10 @@ import { Instance, session } from './harness';
 async function main([binary, join, ending]: string[]): Promise<void> {
     const alive = setInterval(() => undefined, 1000);
     const instance = await new Instance({ binary, join, bind: '127.0.0.1:0' }).start(undefined);
-    await instance.sessions.set(session('before'));
+    await instance.put(session('before'));
     process.once('SIGINT', () => {
-        void instance.sessions
-            .set(session('last request'))
+        void instance
+            .put(session('last request'))
             .then(() => instance.client.stop())
             .then(() => clearInterval(alive));
     });
