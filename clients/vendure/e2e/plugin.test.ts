@@ -2,16 +2,22 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, describe, it } from 'node:test';
 
-import { untilBackedUp } from './harness/cluster';
+import { testBuyers } from './cases/buyers';
+import { testChores } from './cases/chores';
+import { testHangs } from './cases/hangs';
+import { testPermissions } from './cases/permissions';
+import { conditionsOf, untilBackedUp } from './harness/cluster';
 import type { Instance } from './harness/instance';
 import { freePort } from './harness/ports';
 import { testSessions } from './harness/sessions';
 import { assertEnds, type Login, Shop } from './harness/shop';
+import { Visitor } from './harness/visitor';
 
-describe('two servers and a worker with the plugin', () => {
+describe('three servers and a worker with the plugin', () => {
     const shop = new Shop();
     const a = shop.add('a', 'server');
     const b = shop.add('b', 'server');
+    const c = shop.add('c', 'server', 3);
     const worker = shop.add('worker', 'worker');
     const http = new Map<Instance, string>();
 
@@ -35,13 +41,28 @@ describe('two servers and a worker with the plugin', () => {
         return untilBackedUp(running.map(([, address]) => address), 1);
     }
 
-    async function nodeOf(instance: Instance): Promise<number> {
-        const children = await instance.child.children();
-        assert.equal(children.length, 1, `${instance.name} must have one node`);
-        return children[0];
-    }
+    it('a new shop is green, also after a new role and 24 guests', async () => {
+        const assertGreen = async (): Promise<void> => assert.deepEqual(await conditionsOf(http.get(a) ?? ''), []);
+        await assertGreen();
+        await shop.administer(a, 'mutation { createRole(input: { code: "new", description: "", permissions: [] }) { id } }');
+        await Promise.all(Array.from({ length: 24 }, (_, i) => new Visitor(shop).cart([a, b, c][i % 3])));
+        await assertGreen();
+    });
+
+    // The others forget a dead instance after a minute, which passes during the next tests.
+    it('a script ends with process.exit()', async () => {
+        await worker.ask('setValue', 'one-time code', { code: 42 });
+        await worker.ask('exit');
+        await worker.child.stop();
+        await worker.start();
+        await settle();
+    });
 
     testSessions(shop, a, b);
+    testBuyers(shop, [a, b, c]);
+    testPermissions(shop, a, b);
+    testChores(shop, a, b);
+    testHangs(shop, [a, b, c], settle);
 
     it('the worker sees the logins and logouts of the servers', async () => {
         const login = await shop.newLogin(a);
@@ -96,9 +117,44 @@ describe('two servers and a worker with the plugin', () => {
             }
         });
 
-        it('no session is read again when every instance restarts in turn', async () => {
-            for (const instance of shop.instances) {
-                const node = await nodeOf(instance);
+        it('a server dies just after the commit of a logout: that holds, no orphan is left, and no other session is lost', async () => {
+            const [node, leaving] = [await b.node(), await shop.newLogin(b)];
+            await shop.untilCached(a, leaving);
+            const resume = await b.hold('commit', () => shop.logOut(b, leaving).then(() => 'answered', () => 'died'));
+            // The plugin holds the transaction for only 50 ms, which a busy machine may exceed.
+            await b.child.until('has sent the early removal', async () => (await b.ask('pendingRemovals')) === 0);
+            await b.ask('dieAfterCommit');
+            assert.equal(await resume().catch(() => 'died'), 'died');
+            await b.child.stop();
+            await assertEnds(node);
+            await shop.assertRejected(a, leaving);
+            await shop.assertCached(a, ...logins);
+            await b.start();
+            await shop.assertCached(b, ...logins);
+            await settle();
+        });
+
+        it('a killed node is started again, a logout meanwhile holds, and no other session is lost', async () => {
+            const [killed, leaving] = [await a.node(), await shop.newLogin(a)];
+            process.kill(killed, 'SIGKILL');
+            await shop.logOut(a, leaving);
+            assert.equal(await b.userOf(leaving.token), undefined);
+            await a.child.until('has a new node', async () => (await a.child.children()).some(id => id !== killed));
+            await settle();
+            await a.child.until('uses its new node', () => a.ask('cachedSession', logins[0].token));
+            await shop.assertCached(a, ...logins);
+            await shop.assertRejected(b, leaving);
+        });
+
+        it('neither the script nor these faults have removed a value of CacheService', async () => {
+            // The killed server has a row of its own, and may have lost it already.
+            await c.child.until('has forgotten the script', async () => (await c.ask('instanceRows')) <= shop.instances.length + 1);
+            assert.deepEqual(await c.ask('getValue', 'one-time code'), { code: 42 });
+        });
+
+        it('no session is read again when every server restarts in turn', async () => {
+            for (const instance of [a, b, c]) {
+                const node = await instance.node();
                 await instance.child.stop('SIGTERM');
                 await assertEnds(node);
                 await instance.start();
@@ -106,83 +162,11 @@ describe('two servers and a worker with the plugin', () => {
                 await settle();
             }
         });
-
-        it('a killed server leaves no orphan, and no session is lost', async () => {
-            const node = await nodeOf(b);
-            await b.child.stop('SIGKILL');
-            await assertEnds(node);
-            await shop.assertCached(a, ...logins);
-            await b.start();
-            await shop.assertCached(b, ...logins);
-            await settle();
-        });
-
-        it('a killed node is started again, and no session is lost', async () => {
-            const killed = await nodeOf(a);
-            process.kill(killed, 'SIGKILL');
-            await a.child.until('has a new node', async () => (await a.child.children()).some(id => id !== killed));
-            await settle();
-            // This asks only the cache, so it cannot store a lost session again.
-            await a.child.until('uses its new node', () => a.ask('cachedSession', logins[0].token));
-            await shop.assertCached(a, ...logins);
-            await shop.logOut(a, logins[0]);
-            await shop.assertRejected(b, logins[0]);
-        });
     });
 
-    describe('a changed role', () => {
-        let roleId: string;
-        let clerk: Login;
-
-        before(async () => {
-            const query = 'mutation { createRole(input: { code: "clerk", description: "", permissions: [] }) { id } }';
-            roleId = (await shop.administer<{ createRole: { id: string } }>(a, query)).createRole.id;
-            clerk = await shop.newLogin(a, [roleId]);
-        });
-
-        function grant(permission: string): string {
-            return `mutation { updateRole(input: { id: "${roleId}", permissions: [${permission}] }) { id } }`;
-        }
-
-        async function assertReadsProducts(want: boolean, ...instances: Instance[]): Promise<void> {
-            for (const instance of instances) {
-                const reads = async (): Promise<boolean> =>
-                    (await instance.request(clerk.token, '{ products { totalItems } }')).data !== undefined;
-                await shop.observeInTime(reads, want, `${instance.name} has the wrong permissions`);
-            }
-        }
-
-        it('holds on both servers', async () => {
-            await shop.untilCached(b, clerk);
-            await assertReadsProducts(false, a, b);
-            await shop.administer(a, grant('ReadProduct'));
-            await assertReadsProducts(true, b, a);
-        });
-
-        it('holds also if the other server has cached the old one before the commit', async () => {
-            await b.ask('closeGate', 'clerk');
-            const slow = b.request(shop.superadmin, grant('ReadOrder'));
-            await b.child.until('has changed the role', () => b.ask('gateHolds'));
-            await shop.untilCached(a, clerk);
-            await assertReadsProducts(true, a);
-
-            const { result } = await shop.observe(() => b.ask('openGate').then(() => slow));
-            assert.ok(result.data);
-            await assertReadsProducts(false, a, b);
-        });
-
-        it('ends on both servers when it is taken from its user', async () => {
-            await shop.administer(a, grant('ReadProduct'));
-            await shop.untilCached(b, clerk);
-            await assertReadsProducts(true, a, b);
-            interface Reply {
-                administrators: { items: [{ id: string }] };
-            }
-            const find = `{ administrators(options: { filter: { emailAddress: { eq: "${clerk.user}" } } }) { items { id } } }`;
-            const [{ id }] = (await shop.administer<Reply>(a, find)).administrators.items;
-            await shop.administer(a, `mutation { updateAdministrator(input: { id: "${id}", roleIds: [] }) { id } }`);
-            await assertReadsProducts(false, b, a);
-        });
+    it('no node has taken the shop for a client that misuses it', () => {
+        const lines = shop.instances.flatMap(instance => instance.history).flatMap(child => child.lines);
+        assert.deepEqual(lines.filter(line => /deleted_key_rewritten|refusals_in_doubt|matched no key/.test(line)), []);
     });
 
     it('no log has a token', () => {

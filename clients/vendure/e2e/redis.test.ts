@@ -69,7 +69,9 @@ describe('two servers with a strategy for Redis, on two peercache processes', ()
         await b.start();
         assert.deepEqual(await b.child.children(), [], 'the plugin must start no node');
         await shop.assertCached(b, earlier);
-        await shop.assertCached(a, await shop.newLogin(b));
+        // The plugin removes a new session before it caches it, so this node's keep-deleted keeps it out for a minute.
+        const later = await shop.newLogin(a);
+        assert.equal(await b.userOf(later.token), later.user);
         await shop.logOut(b, earlier);
         await shop.assertRejected(a, earlier);
     });

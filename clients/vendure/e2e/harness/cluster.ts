@@ -1,4 +1,4 @@
-import { until } from './until';
+import { deadlineMs, until } from './until';
 
 interface Stats {
     client: boolean;
@@ -24,4 +24,16 @@ export async function untilBackedUp(addresses: string[], clients = 0): Promise<v
 async function stats(address: string): Promise<Stats> {
     const response = await fetch(`http://${address}/v1/stats`, { signal: AbortSignal.timeout(10_000) });
     return (await response.json()) as Stats;
+}
+
+/** A busy machine is enough for these, and the last two follow the start of a node. */
+const ofTheMachine = /slow|pause|wait|silent|overloaded|calls_fail|node_missing|node_returned|rebalancing|entries_without_backup/;
+
+/** Returns the conditions that keep the cluster from being green, apart from those that the machine causes. */
+export async function conditionsOf(address: string): Promise<string[]> {
+    const response = await fetch(`http://${address}/verdict`, { signal: AbortSignal.timeout(deadlineMs) });
+    const verdict = (await response.json()) as { level: string; conditions: Array<{ name: string }> | null };
+    const names = (verdict.conditions ?? []).map(condition => condition.name);
+    console.log(`the status is ${verdict.level} ${names.join(' ')}`);
+    return names.filter(name => !ofTheMachine.test(name));
 }

@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { join } from 'node:path';
 
+import type { Point } from '../shop/gate';
 import type { Answer, Question, Settings } from '../shop/main';
 import type { Probe } from '../shop/probe';
 import { Child } from './child';
 import { deadlineMs } from './until';
 
-type Cache = Pick<Settings, 'plugin' | 'redis'>;
+type Cache = Pick<Settings, 'plugin' | 'redis'> & { package?: string };
 
 export interface Reply<T> {
     /** Undefined if the shop has answered FORBIDDEN. */
@@ -37,6 +38,25 @@ export class Instance {
         return this.history[this.history.length - 1];
     }
 
+    get url(): string {
+        return `http://127.0.0.1:${String(this.port)}`;
+    }
+
+    /** Returns the process ID of its node. */
+    async node(): Promise<number> {
+        const children = await this.child.children();
+        assert.equal(children.length, 1, `${this.name} must have one node`);
+        return children[0];
+    }
+
+    /** Starts a request, and returns when the gate holds it. The result opens the gate, and waits for the request. */
+    async hold<T>(at: Point, request: () => Promise<T>): Promise<() => Promise<T>> {
+        await this.ask('closeGate', at);
+        const result = request();
+        await this.child.until(`holds a request at "${at.split(' ')[0]}"`, () => this.ask('gateHolds'));
+        return () => this.ask('openGate').then(() => result);
+    }
+
     async start(synchronize = false): Promise<void> {
         const args = [
             join(__dirname, '../shop/main.js'),
@@ -44,7 +64,7 @@ export class Instance {
         ];
         this.history.push(
             new Child(this.name, process.execPath, args, {
-                env: { VENDURE_DISABLE_TELEMETRY: 'true' },
+                env: { VENDURE_DISABLE_TELEMETRY: 'true', PLUGIN: this.cache.package },
                 stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
                 serialization: 'advanced', // keeps a Date a Date, and a string a string
             }),
@@ -59,13 +79,13 @@ export class Instance {
     }
 
     /** Sends a GraphQL query. Any error but FORBIDDEN fails the test. */
-    async request<T>(token: string | undefined, query: string, api: 'admin' | 'shop' = 'admin'): Promise<Reply<T>> {
-        const response = await fetch(`http://127.0.0.1:${String(this.port)}/${api}-api`, {
+    async request<T>(token: string | { apiKey: string } | undefined, query: string, api: 'admin' | 'shop' = 'admin'): Promise<Reply<T>> {
+        const response = await fetch(`${this.url}/${api}-api`, {
             method: 'POST',
             headers: {
                 'content-type': 'application/json',
                 connection: 'close', // a busy server may close an idle connection just as it is used again
-                ...(token && { authorization: `Bearer ${token}` }),
+                ...(typeof token === 'object' ? { 'vendure-api-key': token.apiKey } : token && { authorization: `Bearer ${token}` }),
             },
             body: JSON.stringify({ query }),
             signal: AbortSignal.timeout(deadlineMs),

@@ -2,18 +2,19 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 
-import type { Settings } from '../shop/main';
 import { Child, run } from './child';
+import type { Database } from './databases';
 
 /** PostgreSQL refuses to run as root. This is the id of the user and the group "nobody". */
-const nobody = 65534;
+export const nobody = 65534;
 
 /** Stops the server when the standard input ends, so that it ends with the test, however that ends. */
-const endsWithInput = '"$@" & trap "" INT TERM HUP; read -r _; kill -QUIT $!; wait';
+export const endsWithInput = '"$@" & trap "" INT TERM HUP; read -r _; kill -QUIT $!; wait';
 
 /** A PostgreSQL server with an empty database. It listens only on a socket in its own directory. */
-export class Postgres {
-    readonly address: Settings['database'] = {
+export class Postgres implements Database {
+    readonly address = {
+        type: 'postgres' as const,
         host: mkdtempSync(join(tmpdir(), 'postgres-')),
         port: 15432, // a part of the socket's name
         username: 'shop',

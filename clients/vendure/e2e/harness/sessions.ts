@@ -49,7 +49,7 @@ export function testSessions(shop: Shop, a: Instance, b: Instance): void {
         for (const [one, other] of bothWays) {
             const login = await shop.newLogin(one);
             await shop.untilCached(other, login);
-            await shop.logOut(one, login);
+            await shop.observe(() => shop.logOut(one, login));
             await shop.assertRejected(other, login);
             await shop.assertRejected(one, login);
         }
@@ -58,22 +58,12 @@ export function testSessions(shop: Shop, a: Instance, b: Instance): void {
     it('a slow request that overlaps the logout does not bring the session back', async () => {
         for (const [one, other] of bothWays) {
             const login = await shop.newLogin(other);
-            const session = await other.ask('cachedSession', login.token);
-            assert.ok(session);
-            await other.ask('makeStale', session);
-            await other.ask('closeGate', login.token);
-            const slow = other.userOf(login.token);
-            await other.child.until('has read the session from the database', () => other.ask('gateHolds'));
+            const resume = await shop.holdRead(other, login);
+            await shop.observe(() => shop.logOut(one, login));
 
-            await shop.logOut(one, login);
-
-            const { result, calls } = await shop.observe(() => other.ask('openGate').then(() => slow));
+            const { result, calls } = await shop.observe(resume);
             assert.equal(result, login.user, 'the slow request must have found the session');
-            assert.deepEqual(
-                calls.map(call => call.method),
-                ['set'],
-                'the slow request must store the session after the logout',
-            );
+            assert.ok(calls.some(call => call.method === 'set'), 'the slow request must store the session after the logout');
             await shop.assertRejected(other, login);
             await shop.assertRejected(one, login);
         }

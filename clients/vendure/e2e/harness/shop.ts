@@ -2,27 +2,25 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 
 import type { Settings } from '../shop/main';
-import type { Call } from '../shop/probe';
+import type { Activity, Call } from '../shop/probe';
 import { isRunning } from './child';
+import { type Catalog, fillCatalog } from './catalog';
+import type { Database } from './databases';
 import { Instance } from './instance';
 import { Postgres } from './postgres';
-import { until } from './until';
+import { deadlineMs, until } from './until';
 
-/** Vendure stops waiting for a cache call after 50 ms. A call under this limit was in time for certain. */
-const inTimeMs = 45;
+/** Vendure stops waiting for a call of the session cache after this time. */
+export const vendureWaitsMs = 50;
 
 export interface Login {
     user: string;
     token: string;
 }
 
-export interface Observation<T> {
+/** The activity of all instances during a step. */
+export interface Observation<T> extends Activity {
     result: T;
-    /** Statements on the table of sessions, from all instances. */
-    queries: number;
-    calls: Call[];
-    /** Vendure may have gone on without the answer of a cache call. A busy machine is enough for that. */
-    late: boolean;
 }
 
 /** A database and its instances, and what a test does with them. */
@@ -30,26 +28,30 @@ export class Shop {
     readonly instances: Instance[] = [];
     /** The token of the superadmin's session. */
     superadmin = '';
-    private readonly postgres = new Postgres();
+    catalog!: Catalog;
     private readonly password = randomUUID();
     private readonly calls: Call[] = [];
     private readonly tokens: string[] = [];
     private users = 0;
 
-    add(name: string, role: Settings['role']): Instance {
+    constructor(private readonly database: Database = new Postgres()) {}
+
+    add(name: string, role: Settings['role'], connections?: number): Instance {
         const superadmin = { identifier: 'superadmin', password: this.password };
-        const instance = new Instance(name, { role, database: this.postgres.address, superadmin });
+        const database = { ...this.database.address, poolSize: connections } as Settings['database'];
+        const instance = new Instance(name, { role, database, superadmin });
         this.instances.push(instance);
         return instance;
     }
 
-    /** Starts the database and all instances. The first one creates the tables. */
+    /** Starts the database and all instances. The first one creates the tables, and fills them before the others cache a channel. */
     async start(): Promise<void> {
         const [first, ...others] = this.instances;
-        await this.postgres.start();
+        await this.database.start();
         await first.start(true);
+        this.superadmin = await this.tokenOf(first, 'superadmin');
+        this.catalog = await fillCatalog(async <T>(query: string) => (await first.request<T>(this.superadmin, query)).data ?? assert.fail(query));
         await Promise.all(others.map(instance => instance.start()));
-        this.superadmin = (await this.logIn(first, 'superadmin')).token;
     }
 
     /** Ends every process, whatever has happened before. */
@@ -60,24 +62,27 @@ export class Shop {
             await Promise.all(children.map(child => child.stop('SIGKILL')));
             await Promise.all(found.flatMap(ids => (ids.status === 'fulfilled' ? ids.value.map(assertEnds) : [])));
         } finally {
-            await this.postgres.stop();
+            await this.database.stop();
         }
     }
 
-    /** Takes a step, and waits for all cache calls that it has caused, also for late ones. */
-    async observe<T>(step: () => Promise<T>): Promise<Observation<T>> {
-        await this.takeActivity();
+    /**
+     * Takes a step, and waits for all cache calls that it has caused. By default Vendure waits for the cache meanwhile,
+     * so that a busy machine neither adds queries nor hides a wrong hit.
+     */
+    async observe<T>(step: () => Promise<T>, patienceMs = deadlineMs): Promise<Observation<T>> {
+        const before = await this.takeActivity(patienceMs);
         const result = await step();
-        const { queries, calls } = await this.takeActivity();
-        return { result, queries, calls, late: calls.some(call => call.milliseconds >= inTimeMs) };
+        const activity = await this.takeActivity(vendureWaitsMs);
+        return { ...activity, result, disturbed: before.disturbed || activity.disturbed };
     }
 
-    /** Repeats a step that changes nothing until the cache has answered in time. Every result must be the wanted one. */
+    /** Repeats a step until the cache has answered in time. Every result must be the wanted one. */
     observeInTime<T>(step: () => Promise<T>, want: T, message: string): Promise<Observation<T>> {
         return until('the cache answers in time', async () => {
             const seen = await this.observe(step);
             assert.deepEqual(seen.result, want, message);
-            return !seen.late && seen;
+            return !seen.disturbed && seen;
         });
     }
 
@@ -98,18 +103,11 @@ export class Shop {
         assert.ok(queries > 0, 'the query after a miss must be counted, or a count of 0 proves nothing');
     }
 
-    /**
-     * Logs in, and returns when that instance serves the session from the cache. No other instance is asked.
-     * Vendure reads every session once after the login, to set its channel. And for some seconds after a
-     * change of a role or a channel, the cache stores no session.
-     */
+    /** Logs in, and returns when that instance serves the session from the cache. No other instance is asked. */
     async logIn(instance: Instance, user: string): Promise<Login> {
-        const query = `mutation { login(username: "${user}", password: "${this.password}") { __typename } }`;
-        const { token } = (await this.observe(() => instance.request(undefined, query))).result;
-        assert.ok(token, `${user} cannot log in`);
-        this.tokens.push(token);
-        await this.untilCached(instance, { user, token });
-        return { user, token };
+        const login = { user, token: await this.tokenOf(instance, user) };
+        await this.untilCached(instance, login);
+        return login;
     }
 
     async untilCached(instance: Instance, { user, token }: Login): Promise<void> {
@@ -129,16 +127,24 @@ export class Shop {
         return this.logIn(instance, user);
     }
 
-    async logOut(instance: Instance, { token }: Login): Promise<void> {
-        const { result } = await this.observe(() =>
-            instance.request<{ logout: { success: boolean } }>(token, 'mutation { logout { success } }'),
-        );
-        assert.equal(result.data?.logout.success, true);
+    /** Returns with the response, whatever the plugin still does. */
+    async logOut(instance: Instance, { token }: Pick<Login, 'token'>, api?: 'shop'): Promise<void> {
+        const { data } = await instance.request<{ logout: { success: boolean } }>(token, 'mutation { logout { success } }', api);
+        assert.equal(data?.logout.success, true);
+    }
+
+    /** Starts a request that reads a session from the database, and holds it there. The result lets it go on, and returns its user. */
+    async holdRead(instance: Instance, { token }: Login, patienceMs = deadlineMs): Promise<() => Promise<string | undefined>> {
+        await this.observe(async () => instance.ask('makeStale', await until('the session is cached', () => instance.ask('cachedSession', token))));
+        await instance.ask('setPatience', patienceMs);
+        const resume = await instance.hold(`read ${token}`, () => instance.userOf(token));
+        await instance.ask('setPatience', vendureWaitsMs);
+        return resume;
     }
 
     /** Sends a query as the superadmin. */
     async administer<T>(instance: Instance, query: string): Promise<T> {
-        const { data } = (await this.observe(() => instance.request<T>(this.superadmin, query))).result;
+        const { data } = await instance.request<T>(this.superadmin, query);
         assert.ok(data, `${instance.name} rejects the superadmin`);
         return data;
     }
@@ -166,8 +172,17 @@ export class Shop {
         });
     }
 
-    private async takeActivity(): Promise<{ queries: number; calls: Call[] }> {
+    private async tokenOf(instance: Instance, user: string): Promise<string> {
+        const query = `mutation { login(username: "${user}", password: "${this.password}") { __typename } }`;
+        const { token } = await instance.request(undefined, query);
+        assert.ok(token, `${user} cannot log in`);
+        this.tokens.push(token);
+        return token;
+    }
+
+    private async takeActivity(patienceMs: number): Promise<Activity> {
         const running = this.instances.filter(instance => instance.history.at(-1)?.running);
+        await Promise.all(running.map(instance => instance.ask('setPatience', patienceMs)));
         const all = await Promise.all(running.map(instance => instance.ask('takeActivity')));
         for (const instance of running) {
             await instance.child.until(
@@ -177,7 +192,8 @@ export class Shop {
         }
         const calls = all.flatMap(activity => activity.calls);
         this.calls.push(...calls);
-        return { queries: all.reduce((sum, activity) => sum + activity.queries, 0), calls };
+        const sum = (counter: 'queries' | 'lookups'): number => all.reduce((total, activity) => total + activity[counter], 0);
+        return { queries: sum('queries'), lookups: sum('lookups'), calls, disturbed: all.some(activity => activity.disturbed) };
     }
 }
 

@@ -1,35 +1,58 @@
-import { Role, Session } from '@vendure/core';
-import { EventEmitter, once } from 'node:events';
-import { type EntitySubscriberInterface, EventSubscriber, type UpdateEvent } from 'typeorm';
+import { ProductVariant, Role, Session } from '@vendure/core';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type EntitySubscriberInterface, EventSubscriber, type LoadEvent, type UpdateEvent } from 'typeorm';
 
-/** Makes one request slow, at an exact point. TypeORM makes the instance, so the state is static. */
+/**
+ * A point at which a request can be held:
+ * - `read TOKEN`: it has read that session, and has not cached it yet.
+ * - `change TOKEN`: its transaction has read that session, and has not saved it yet.
+ * - `role CODE`: it has changed that role, and its transaction is still open.
+ * - `facets`: it has read the facet values of a variant, and has not cached them yet.
+ * - `commit`: it is about to commit.
+ */
+export type Point = `${'read' | 'change' | 'role'} ${string}` | 'facets' | 'commit';
+
+/** Makes requests slow, at an exact point. TypeORM makes the instance, so the state is static. */
 @EventSubscriber()
 export class Gate implements EntitySubscriberInterface {
-    /** The token of a session, or the code of a role. The next request that comes with it is held. */
-    static closedFor?: string;
-    static holding = false;
-    static readonly events = new EventEmitter();
+    static closed?: { at: Point; holds: number; opened: PromiseWithResolvers<void> };
+    /** How much longer each query of a session takes. */
+    static delayMs = 0;
+    /** The process dies just after its next commit. This subscriber runs before the others. */
+    static isDoomed = false;
 
-    /** The request has read the session from the database, and has not cached it yet. */
-    async afterLoad(entity: unknown): Promise<void> {
+    async afterLoad(entity: unknown, event?: LoadEvent<unknown>): Promise<void> {
         if (entity instanceof Session) {
-            await this.pass(entity.token);
+            if (Gate.delayMs > 0) {
+                await sleep(Gate.delayMs);
+            }
+            await pass(`${event?.queryRunner.isTransactionActive ? 'change' : 'read'} ${entity.token}`);
+        }
+        if (entity instanceof ProductVariant && entity.facetValues && entity.product?.facetValues && !entity.translations) {
+            await pass('facets');
         }
     }
 
-    /** The request has changed the role and clears the cache, but its transaction is still open. */
     async afterUpdate({ entity }: UpdateEvent<unknown>): Promise<void> {
         if (entity instanceof Role) {
-            await this.pass(entity.code);
+            await pass(`role ${entity.code}`);
         }
     }
 
-    private async pass(name: string): Promise<void> {
-        if (Gate.closedFor !== undefined && Gate.closedFor === name) {
-            Gate.closedFor = undefined;
-            Gate.holding = true;
-            await once(Gate.events, 'open');
-            Gate.holding = false;
+    beforeTransactionCommit(): Promise<void> {
+        return pass('commit');
+    }
+
+    afterTransactionCommit(): void {
+        if (Gate.isDoomed) {
+            process.kill(process.pid, 'SIGKILL');
         }
+    }
+}
+
+async function pass(point: Point): Promise<void> {
+    if (Gate.closed?.at === point) {
+        Gate.closed.holds++;
+        await Gate.closed.opened.promise;
     }
 }

@@ -1,25 +1,26 @@
 // One process of the shop: a server or the worker. The test starts it with its Settings as JSON,
 // and calls its Probe over the IPC channel.
 
-import { PeercachePlugin } from '@peercache/vendure';
 import {
     bootstrap,
     bootstrapWorker,
     DefaultLogger,
     DefaultSchedulerPlugin,
+    dummyPaymentHandler,
     LogLevel,
     type VendureConfig,
 } from '@vendure/core';
-import type { Server } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 import { Gate } from './gate';
+import { PeercachePlugin } from './plugin';
 import { Probe, SessionQueries } from './probe';
 import { RedisSessions } from './redis-sessions';
 
 export interface Settings {
     role: 'server' | 'worker';
-    database: { host: string; port: number; username: string; database: string };
+    database: VendureConfig['dbConnectionOptions'];
     /** Whether this process creates the tables. */
     synchronize?: boolean;
     /** The shop uses the plugin, with these options. */
@@ -40,11 +41,15 @@ export interface Answer {
     error?: string;
 }
 
+let probe: Probe;
+
 function configure(settings: Settings, queries: SessionQueries): VendureConfig {
+    const handler = (request: IncomingMessage, response: ServerResponse): void => void probe.answerAndFail(request, response);
     return {
-        apiOptions: { hostname: '127.0.0.1', port: 0, cors: false },
+        apiOptions: { hostname: '127.0.0.1', port: 0, cors: false, middleware: [{ route: 'answer-and-fail', handler }] },
         authOptions: {
-            tokenMethod: 'bearer',
+            tokenMethod: ['bearer', 'api-key'],
+            requireVerification: false,
             superadminCredentials: settings.superadmin,
             // With bcrypt, logins would take most of the test's time.
             passwordHashingStrategy: {
@@ -56,32 +61,32 @@ function configure(settings: Settings, queries: SessionQueries): VendureConfig {
             ...(settings.redis && { sessionCacheStrategy: new RedisSessions(settings.redis) }),
         },
         dbConnectionOptions: {
-            type: 'postgres',
             ...settings.database,
             synchronize: settings.synchronize,
             logger: queries,
             subscribers: [Gate],
         },
         logger: new DefaultLogger({ level: LogLevel.Warn, timestamp: false }),
-        paymentOptions: { paymentMethodHandlers: [] },
+        paymentOptions: { paymentMethodHandlers: [dummyPaymentHandler] },
         plugins: [DefaultSchedulerPlugin.init(), ...(settings.plugin ? [PeercachePlugin.init(settings.plugin)] : [])],
         // The task that cleans sessions would be counted if it ran during a test.
         schedulerOptions: { tasks: [] },
     };
 }
 
-async function start(settings: Settings): Promise<{ probe: Probe; port: number }> {
+async function start(settings: Settings): Promise<number> {
     const queries = new SessionQueries();
     const config = configure(settings, queries);
     if (settings.role === 'worker') {
-        return { probe: new Probe((await bootstrapWorker(config)).app, queries), port: 0 };
+        probe = new Probe((await bootstrapWorker(config)).app, queries);
+        return 0;
     }
     const app = await bootstrap(config);
-    const { port } = (app.getHttpServer() as Server).address() as AddressInfo;
-    return { probe: new Probe(app, queries), port };
+    probe = new Probe(app, queries);
+    return ((app.getHttpServer() as Server).address() as AddressInfo).port;
 }
 
-async function ask(probe: Probe, { method, args }: Question): Promise<Answer> {
+async function ask({ method, args }: Question): Promise<Answer> {
     try {
         return { result: await (probe[method] as (...args: unknown[]) => unknown).apply(probe, args) };
     } catch (error) {
@@ -93,8 +98,8 @@ async function main(): Promise<void> {
     const send = (answer: Answer): unknown => process.send?.(answer);
     // The channel closes when the test ends, also if it is killed.
     process.on('disconnect', () => process.exit(1));
-    const { probe, port } = await start(JSON.parse(process.argv[2]) as Settings);
-    process.on('message', (question: Question) => void ask(probe, question).then(send));
+    const port = await start(JSON.parse(process.argv[2]) as Settings);
+    process.on('message', (question: Question) => void ask(question).then(send));
     send({ result: port });
 }
 
