@@ -98,3 +98,98 @@ func TestPinnedEntriesStayBeyondTheBudget(t *testing.T) {
 	}
 	s.Free()
 }
+
+// stream offers new pinned keys to a store at an even pace, as a limiter does.
+type stream struct {
+	*Store
+	clock                 *handClock
+	calls, refused, reads int
+}
+
+// newStream returns a stream whose reserve holds about so many entries.
+func newStream(t *testing.T, entries int) *stream {
+	t.Helper()
+	budget := 2 * int64(entries) * costOf(6, 0)
+	s, clock := open(t, Config{Budget: budget, MaxValue: int(budget / 64)})
+	reserveFor(t, s, 1, 0.5)
+	return &stream{Store: s, clock: clock}
+}
+
+// offer counts the reads of a search by the note that it leaves in its shard.
+func (x *stream) offer(t *testing.T, pause, ttl time.Duration) {
+	x.clock.at += pause
+	x.calls++
+	before := make([]pins, len(x.shards))
+	for i := range x.shards {
+		before[i] = x.shards[i].pins
+	}
+	ref := numbered(1, x.calls)
+	fits := x.Admits(ref, 0)
+	for i := range x.shards {
+		if x.shards[i].pins != before[i] {
+			x.reads += int(x.shards[i].kinds[Owned].lens[pinned])
+		}
+	}
+	if fits {
+		put(t, x.Store, ref, Entry{Version: 1, Pinned: true, Expires: x.clock.at + ttl})
+	} else {
+		x.refused++
+	}
+}
+
+// 450 keys come each second, a fifth more than fit.
+func TestFullReserveCostsFewReadsForAKey(t *testing.T) {
+	const pause = time.Second / 450
+	for name, row := range map[string]struct {
+		entries int
+		clears  bool
+	}{
+		"default":                  {entries: 45_000},
+		"larger":                   {entries: 120_000},
+		"another cache is cleared": {entries: 45_000, clears: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x, lifetime := newStream(t, row.entries), row.entries*6/5
+			for range lifetime {
+				x.offer(t, pause, time.Duration(lifetime)*pause)
+			}
+			const calls, readsForEach = 15_000, 25
+			x.reads, x.refused = 0, 0
+			for i := range calls {
+				if row.clears {
+					x.RaiseGeneration(2, uint64(i+1))
+				}
+				x.offer(t, pause, time.Hour)
+				if x.reads > calls*readsForEach {
+					t.Fatalf("%d keys have cost %d reads", i+1, x.reads)
+				}
+			}
+			if x.reads == 0 || x.refused > row.entries/10 { // the entries that have ended, and are not found yet
+				t.Errorf("after %d reads, %d of %d keys are refused, although an entry has ended for each", x.reads, x.refused, calls)
+			}
+		})
+	}
+}
+
+// The entries that are alive take nine tenths of the reserve.
+func TestEntriesThatEndFastMakeRoomAtOnce(t *testing.T) {
+	x := newStream(t, 20_000)
+	for range 60_000 {
+		x.offer(t, time.Second/18_000, time.Second)
+	}
+	if x.refused > 0 {
+		t.Errorf("%d keys are refused", x.refused)
+	}
+}
+
+func TestClearOfALargeReserveMakesRoomAtOnce(t *testing.T) {
+	x := newStream(t, 20_000)
+	for i := uint64(1); x.refused < 10; i++ {
+		x.RaiseGeneration(2, i) // so each refusal follows searches in vain
+		x.offer(t, time.Millisecond, time.Hour)
+	}
+	clearEverywhere(x.Store, 1, 1)
+	if !x.Admits(numbered(1, 0), 0) {
+		t.Error("there is no room")
+	}
+}
