@@ -1,6 +1,7 @@
 package ratelimit
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -60,6 +61,11 @@ func TestIPKey(t *testing.T) {
 		"192.0.2.7,2001:DB8:0:1::9":    "2001:db8:0:1::/64",
 		"[2001:db8:0:1::9]":            "2001:db8:0:1::/64",
 		"unknown":                      "unknown",
+		"2001:db8:abcd::42:46001":      "2001:db8:abcd::/64",
+		"2001:db8:abcd::42:4600":       "2001:db8:abcd::/64",
+		"2001:db8:0:1:2:3:4:5:443":     "2001:db8:0:1::/64",
+		"::ffff:192.0.2.1:46001":       "192.0.2.1",
+		"unknown:46001":                "unknown:46001",
 	} {
 		if got := IPKey(header); got != want {
 			t.Errorf("%q gives %q; want %q", header, got, want)
@@ -128,6 +134,66 @@ func TestHeaders(t *testing.T) {
 			if want := fmt.Sprintln(step.code, 2, step.remaining, start.Unix()+step.reset); got != want {
 				t.Errorf("after %v, the status and the headers are %q; want %q", step.at, got, want)
 			}
+		}
+	})
+}
+
+// net/http cancels a request's context when the client closes its sending half, although it still reads the answer.
+func TestSimClientThatHangsUpIsCounted(t *testing.T) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
+		letPass := func(w http.ResponseWriter, r *http.Request, next http.Handler, _ error) { next.ServeHTTP(w, r) }
+		checked := 0
+		login := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { checked++ })
+		var handlers []http.Handler
+		for _, n := range s.Cluster(3) {
+			l := open(s.T, n.Node, Options{Limit: 5, Per: time.Minute, OnError: letPass})
+			handlers = append(handlers, l.Middleware(func(r *http.Request) string { return r.FormValue("user") })(login))
+		}
+		for i := range 300 {
+			ctx, hangUp := context.WithCancel(s.T.Context())
+			if i < 150 {
+				hangUp()
+			}
+			time.AfterFunc(time.Microsecond, hangUp) // while the owner is asked
+			r := httptest.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprint("/?user=", i/30), nil)
+			handlers[i%3].ServeHTTP(httptest.NewRecorder(), r)
+		}
+		if checked != 50 {
+			s.Errorf("%d passwords are checked, want 50", checked)
+		}
+	})
+}
+
+func TestSimOnlyAnOutageIsUnavailable(t *testing.T) {
+	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		var failure error
+		l := open(s.T, nodes[0].Node, Options{Limit: 5, Per: time.Minute, OnError: func(_ http.ResponseWriter, _ *http.Request, _ http.Handler, err error) {
+			failure = err
+		}})
+		nodes[1].Freeze()
+		nodes[2].Freeze()
+		defer nodes[1].Thaw()
+		defer nodes[2].Thaw()
+		for name, call := range map[string]func(context.Context) error{
+			"Allow": func(ctx context.Context) error {
+				_, err := l.Allow(ctx, "ada")
+				return err
+			},
+			"Reset": func(ctx context.Context) error { return l.Reset(ctx, "ada") },
+		} {
+			ctx, cancel := context.WithCancel(s.T.Context())
+			time.AfterFunc(time.Millisecond, cancel)
+			if err := call(ctx); !errors.Is(err, context.Canceled) || errors.Is(err, cluster.ErrUnavailable) {
+				s.Errorf("a canceled %s returns %v", name, err)
+			}
+		}
+		ctx, cancel := context.WithTimeout(s.T.Context(), 20*time.Millisecond)
+		defer cancel()
+		begun := time.Now()
+		l.Middleware(nil)(emptyPage).ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+		if waited := time.Since(begun); !errors.Is(failure, cluster.ErrUnavailable) || waited != 20*time.Millisecond {
+			s.Errorf("a request with a deadline gets %v after %v", failure, waited)
 		}
 	})
 }
