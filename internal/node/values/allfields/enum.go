@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// An enum is an integer type with MarshalText or MarshalJSON. A release may renumber its constants, so their names
+// An enum is an integer type with a marshaler for text or JSON. A release may renumber its constants, so their names
 // decide. The tree has the numbers. The names follow it: for each, the offset in the tree at which its number
 // ends, and then the marshaler's bytes. Values that v0.7.0 has stored have no names.
 
@@ -22,14 +22,7 @@ type enumName struct {
 }
 
 func isEnum(t reflect.Type) bool {
-	if t.PkgPath() == "" {
-		return false
-	}
-	switch reflect.Zero(reflect.PointerTo(t)).Interface().(type) {
-	case encoding.TextMarshaler, json.Marshaler:
-		return true
-	}
-	return false
+	return t.PkgPath() != "" && hasJSONMarshaler(reflect.Zero(reflect.PointerTo(t)).Interface())
 }
 
 // nameOf marshals an enum. That may fail or panic for a number that is no constant.
@@ -41,6 +34,10 @@ func nameOf(v reflect.Value) (text []byte, ok bool) {
 		text, err = m.MarshalText()
 	case json.Marshaler:
 		text, err = m.MarshalJSON()
+	case encoding.TextAppender:
+		text, err = m.AppendText(nil)
+	default:
+		text, err = json.Marshal(m)
 	}
 	return text, err == nil
 }
@@ -53,12 +50,15 @@ func hasName(v reflect.Value, want []byte) bool {
 // parseName is the inverse of nameOf.
 func parseName(pointer any, text []byte) (ok bool) {
 	defer func() { _ = recover() }()
-	if _, isText := pointer.(encoding.TextMarshaler); isText {
+	_, isText := pointer.(encoding.TextMarshaler)
+	if _, isJSON := pointer.(json.Marshaler); !isText && !isJSON {
+		_, isText = pointer.(encoding.TextAppender)
+	}
+	if isText {
 		u, canParse := pointer.(encoding.TextUnmarshaler)
 		return canParse && u.UnmarshalText(text) == nil
 	}
-	u, canParse := pointer.(json.Unmarshaler)
-	return canParse && u.UnmarshalJSON(text) == nil
+	return hasJSONMethods(reflect.TypeOf(pointer)) && json.Unmarshal(text, pointer) == nil
 }
 
 // writeName notes the name of an integer that ends at an offset, if it has one.

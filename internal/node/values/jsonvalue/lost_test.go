@@ -1,10 +1,35 @@
 package jsonvalue
 
 import (
+	"math"
 	"reflect"
 	"testing"
 	"time"
 )
+
+// A program may hide a field that it never sets, so only a value can be refused.
+func TestHiddenFieldMustBeZero(t *testing.T) {
+	type Model struct{ ID int }
+	type Audit Model
+	type shadows struct {
+		*Model
+		ID string
+	}
+	type ties struct {
+		Model
+		Audit
+	}
+	for v, isWhole := range map[any]bool{
+		shadows{nil, "a"}: true, shadows{&Model{}, "a"}: true, ties{}: true,
+		shadows{&Model{1}, "a"}: false, ties{Audit: Audit{1}}: false,
+	} {
+		typ := For(reflect.TypeOf(v))
+		typ.Whole = true
+		if _, err := typ.Marshal(v, math.MaxInt); isWhole != (err == nil) {
+			t.Errorf("%+v: %v", v, err)
+		}
+	}
+}
 
 func TestLostField(t *testing.T) {
 	type Login struct {

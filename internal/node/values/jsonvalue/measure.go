@@ -5,8 +5,8 @@ import (
 	"reflect"
 )
 
-// encoding/json cannot be stopped once it writes. It follows a long list until the stack overflows, and writes a part
-// once for each pointer to it. So a value is measured first, by a walk that ends at the limits.
+// encoding/json has no limit on the length of its output, and writes a part once for each pointer to it. So a small
+// value can fill the memory. A value is therefore measured first, by a walk that ends at the limits of length and depth.
 
 // ErrTooLong is in the error of a value whose JSON would be longer than the caller's limit.
 var ErrTooLong = errors.New("contains itself, or makes the value too long")

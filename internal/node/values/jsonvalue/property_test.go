@@ -28,7 +28,7 @@ func TestProperty(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		m := &maker{Rand: rand.New(rand.NewPCG(seed, 0))}
 		v := m.value(m.typ(m.IntN(4)), 5)
-		outcome, err := checkTrip(v, m.risky)
+		outcome, err := checkTrip(v, m)
 		if err != nil {
 			t.Fatalf("-seed %d -seeds 1: %v: %v", seed, v.Type(), err)
 		}
@@ -42,7 +42,7 @@ func TestProperty(t *testing.T) {
 	}
 }
 
-func checkTrip(v reflect.Value, risky bool) (outcome string, _ error) {
+func checkTrip(v reflect.Value, m *maker) (outcome string, _ error) {
 	typ := For(v.Type())
 	read := func(unmarshal func([]byte, any) error, b []byte) (reflect.Value, error) {
 		p := reflect.New(v.Type())
@@ -57,7 +57,8 @@ func checkTrip(v reflect.Value, risky bool) (outcome string, _ error) {
 
 	text, err := typ.Marshal(v.Interface(), math.MaxInt)
 	if err != nil {
-		if worked || !risky || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "makes encoding/json fail") {
+		mayRefuse := m.oddNames || m.risky && !worked
+		if !mayRefuse || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "makes encoding/json fail") {
 			return "", fmt.Errorf("%s is refused: %w", oldText, err)
 		}
 		return "refused", nil
@@ -161,7 +162,9 @@ func numbers(v reflect.Value) (list [][]string) {
 			}
 		case *hidden:
 			add(fmt.Sprint(p.n))
-		case *[]byte, *color:
+		case sample:
+			add(fmt.Sprint(*p.number()))
+		case *[]byte, *json.RawMessage, *color:
 		case *float32:
 			wide, _ := strconv.ParseFloat(fmt.Sprint(*p), 64)
 			add(fmt.Sprint(*p), fmt.Sprintf("%x", wide))
@@ -186,8 +189,8 @@ func numbers(v reflect.Value) (list [][]string) {
 // then has another form, even if it has no number to lose.
 func skipsMarshaler(v reflect.Value) (found bool) {
 	parts(reflect.ValueOf(v.Interface()), v.Kind() == reflect.Interface, func(v reflect.Value, loose bool) bool {
-		switch v.Interface().(type) {
-		case big.Int, big.Rat, big.Float, hidden:
+		switch addressable(v).Addr().Interface().(type) {
+		case *big.Int, *big.Rat, *big.Float, *hidden, sample:
 			found = found || loose && !v.CanAddr()
 		}
 		return true

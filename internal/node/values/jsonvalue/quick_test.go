@@ -110,7 +110,7 @@ func TestQuickAgreesWithEncodingJSON(t *testing.T) {
 	slow.Test(t)
 	decoded := uint64(0)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-		m := &maker{Rand: rand.New(rand.NewPCG(seed, 1))}
+		m := &maker{Rand: rand.New(rand.NewPCG(seed, 1)), lossy: true, noPointerKeys: true}
 		typ := For(m.typ(m.IntN(4)))
 		own, _ := json.Marshal(m.value(typ.root.t, 5).Interface())
 		other, _ := json.Marshal(m.value(m.typ(2), 3).Interface())

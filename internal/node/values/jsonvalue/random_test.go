@@ -7,14 +7,24 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"time"
 )
 
 // maker makes random types and values.
 type maker struct {
 	*rand.Rand
-	risky bool // it has made a part that may be refused
+	lossy         bool // it may embed what hides another field
+	noPointerKeys bool // for reflect.DeepEqual, which compares their addresses
+
+	risky    bool // it has made a part that may be refused
+	oddNames bool // it has made a key or a member that may be refused, even if encoding/json keeps all numbers
+	hasRest  bool
+	fields   int // how many it has named
 }
+
+// sample is a type with methods that holds one number.
+type sample interface{ number() *int64 }
 
 func pick[T any](m *maker, from ...T) T { return from[m.IntN(len(from))] }
 
@@ -25,6 +35,20 @@ var leaves = []reflect.Type{
 	reflect.TypeFor[big.Int](), reflect.TypeFor[big.Float](), reflect.TypeFor[big.Rat](), reflect.TypeFor[json.Number](),
 	reflect.TypeFor[time.Time](), reflect.TypeFor[time.Duration](), reflect.TypeFor[hidden](), reflect.TypeFor[code](),
 	reflect.TypeFor[shown](), reflect.TypeFor[color](), reflect.TypeFor[tree](), reflect.TypeFor[embedding](),
+	reflect.TypeFor[json.RawMessage](), reflect.TypeFor[intPointer](),
+}
+
+type intPointer *int
+
+// oddKeys are the types of keys that may not come back.
+var oddKeys = []reflect.Type{
+	reflect.TypeFor[any](), reflect.TypeFor[*string](), reflect.TypeFor[*big.Int](), reflect.TypeFor[bool](),
+	reflect.TypeFor[float32](), reflect.TypeFor[float64](), reflect.TypeFor[json.Number](), reflect.TypeFor[code](),
+}
+
+var tagOptions = []string{
+	"", "", "", "", ",omitempty", ",omitzero", ",string", ",string ", ",omitempty!", ",case:strict", ",case:ignore", ",required",
+	",inline", ",unknown", ",embed", ",embed", ",embed", ",embed", ",embed,string",
 }
 
 func (m *maker) typ(depth int) reflect.Type {
@@ -39,15 +63,59 @@ func (m *maker) typ(depth int) reflect.Type {
 	case 2:
 		return reflect.ArrayOf(m.IntN(3), m.typ(depth-1))
 	case 3:
-		return reflect.MapOf(pick(m, reflect.TypeFor[string](), reflect.TypeFor[int64]()), m.typ(depth-1))
+		return reflect.MapOf(m.keyType(), m.typ(depth-1))
 	}
 	fields := make([]reflect.StructField, 1+m.IntN(4))
+	first := m.fields
+	if !m.lossy {
+		m.fields += len(fields)
+	}
 	for i := range fields {
-		name := pick(m, "", "", fmt.Sprint("f", i), fmt.Sprint("é&", i), fmt.Sprint("price€", i), fmt.Sprint("a", i, "'b"))
-		tag := fmt.Sprintf(`json:"%s%s"`, name, pick(m, "", "", "", ",omitempty", ",omitzero", ",string", ",case:strict", ",required"))
-		fields[i] = reflect.StructField{Name: fmt.Sprint("F", i), Type: m.typ(m.IntN(depth)), Tag: reflect.StructTag(tag)}
+		fields[i] = m.field(first+i, m.typ(m.IntN(depth)))
 	}
 	return reflect.StructOf(fields)
+}
+
+func (m *maker) keyType() reflect.Type {
+	odd := pick(m, oddKeys...)
+	if m.IntN(3) > 0 || m.noPointerKeys && odd.Kind() == reflect.Pointer {
+		return pick(m, reflect.TypeFor[string](), reflect.TypeFor[string](), reflect.TypeFor[int64]())
+	}
+	m.oddNames = true
+	return odd
+}
+
+func (m *maker) field(i int, t reflect.Type) reflect.StructField {
+	name := pick(m, "", "", "", "", fmt.Sprint("f", i), fmt.Sprint("é&", i), fmt.Sprint("price€", i), fmt.Sprint("a", i, "'b"))
+	option := pick(m, tagOptions...)
+	if m.IntN(100) == 0 {
+		option, m.risky = ",format:unix", true
+	}
+	if name == "" && strings.HasPrefix(option, ",embed") && !m.mayEmbed(t) {
+		option = ""
+	}
+	return reflect.StructField{Name: fmt.Sprint("F", i), Type: t, Tag: reflect.StructTag(`json:"` + name + option + `"`)}
+}
+
+// mayEmbed allows one rest, and the structs whose fields have names of their own.
+func (m *maker) mayEmbed(t reflect.Type) bool {
+	if restType(t) == nil {
+		return m.lossy || pointee(t).Kind() != reflect.Struct || pointee(t).Name() == ""
+	}
+	isFirst := !m.hasRest
+	m.hasRest, m.oddNames = true, true
+	return m.lossy || isFirst
+}
+
+// key returns a key of a map. Some are written alike, or like the name of a field.
+func (m *maker) key(t reflect.Type) reflect.Value {
+	if t.Kind() == reflect.Interface {
+		return reflect.ValueOf(pick[any](m, "1", "1", "secret", 1, 1.0, code(1)))
+	}
+	if t == reflect.TypeFor[string]() && m.IntN(3) == 0 {
+		return reflect.ValueOf(fmt.Sprint(pick(m, "f", "F"), m.IntN(3)))
+	}
+	return m.value(t, 1)
 }
 
 func (m *maker) integer() int64 {
@@ -102,7 +170,7 @@ func (m *maker) fill(v reflect.Value, depth int) {
 	case t.Kind() == reflect.Map:
 		v.Set(reflect.MakeMap(t))
 		for range m.IntN(3) {
-			v.SetMapIndex(m.value(t.Key(), 0), m.value(t.Elem(), depth-1))
+			v.SetMapIndex(m.key(t.Key()), m.value(t.Elem(), depth-1))
 		}
 	case t.NumMethod() == 0:
 		v.Set(m.value(m.typ(m.IntN(3)), depth-1))
@@ -128,6 +196,10 @@ func (m *maker) fillSpecial(p any) bool {
 		*p = time.Unix(m.Int64N(1e10), m.Int64N(1e9)).UTC()
 	case *hidden:
 		p.n = m.integer()
+	case sample:
+		*p.number() = m.integer()
+	case *json.RawMessage:
+		*p = pick(m, nil, []byte(`[true]`), []byte(`{"secret":true}`), []byte(`{"secret":true}`), []byte(`{"f1":null}`))
 	case *shown, *color:
 		m.risky = true
 		return false
