@@ -35,7 +35,7 @@ var differences = []struct {
 	{"a time to live is cut to 100 years", lines("SET k v EX 9500000000", "TTL k"), ":315", ":9"},
 	{"a script is atomic for one key only", eval("return redis.call('exists', KEYS[1]) + redis.call('exists', KEYS[2])", "a", "b"), "-STOPPED", ":0"},
 	{"a script's key decides where it runs, so it must be declared", eval("return redis.call('exists', 'k')"), "-STOPPED", ":0"},
-	{"the error names the command that a script lacks", eval("return redis.call('junk', KEYS[1])", "k"), "-UNSUPPORTED Unknown Redis command called from script: 'junk'", "-ERR Unknown Redis command called from script script"},
+	{"the error names the command that a script lacks", eval("return redis.call('llen', KEYS[1])", "k"), "-UNSUPPORTED Unknown Redis command called from script: 'llen'", ":0"},
 	{"another interpreter words Lua's own errors", eval("return 1 + {}"), "-ERR user_script:1: cannot perform", "-ERR user_script:1: attempt to perform"},
 	{"scripts have no bit, struct and cmsgpack", eval("return bit.band(1, 1)"), "-UNSUPPORTED", ":1"},
 	{"a script has a budget", eval("for i = 1, 3e6 do end return 1"), "-STOPPED", ":1"},

@@ -79,3 +79,29 @@ func TestNoCommandOfRedisIsUnknown(t *testing.T) {
 		}
 	}
 }
+
+// Libraries try what came after Redis 7.0, the version that INFO reports, and fall back only on Redis's own error.
+func TestLaterCommandsFailAsInRedis(t *testing.T) {
+	t.Parallel()
+	onlyPeercache(t)
+	const later = `DELEX k IFEQ v, DELIFEQ k v, DIGEST k, MSETEX 1 k v EX 9, WAITAOF 0 0 0, XACKDEL s g IDS 1 1-1, XDELEX s IDS 1 1-1,
+		HEXPIRE h 9 FIELDS 1 f, HPEXPIRE h 9 FIELDS 1 f, HEXPIREAT h 9 FIELDS 1 f, HPEXPIREAT h 9 FIELDS 1 f, HPERSIST h FIELDS 1 f,
+		HTTL h FIELDS 1 f, HPTTL h FIELDS 1 f, HEXPIRETIME h FIELDS 1 f, HPEXPIRETIME h FIELDS 1 f,
+		HGETEX h FIELDS 1 f, HSETEX h FIELDS 1 f v, HGETDEL h FIELDS 1 f, VCARD k, JSON.GET k,
+		SET k w IFEQ v, SET k w IFNE v, SET k w IFDEQ 0, SET k w IFDNE 0, ZRANK z m WITHSCORE, ZREVRANK z m WITHSCORE,
+		HSCAN h 0 NOVALUES, ZSCAN z 0 NOSCORES,
+		CLIENT NO-TOUCH ON, CLIENT CAPA redirect, CLIENT MAINT_NOTIFICATIONS ON, CLIENT LIST MAXAGE 9, CLIENT LIST NAME n, SCRIPT SHOW 0`
+	addr, nodes := startRedis(t), startPair(t)
+	compare := func(commands []command) {
+		commands = append(lines("SET k v", "HSET h f v", "ZADD z 1 m"), commands...)
+		ours, theirs := lastReply(t, nodes, commands), lastReply(t, pair{a: addr, b: addr}, commands)
+		if ours != theirs || !strings.HasPrefix(ours, "-ERR ") {
+			t.Errorf("%v:\npeercache: %s\nRedis:     %s", commands[len(commands)-1], ours, theirs)
+		}
+	}
+	for line := range strings.SplitSeq(later, ",") {
+		compare(lines(line))
+	}
+	compare(eval("return redis.call('delex', KEYS[1])", "k"))
+	compare(eval("return redis.pcall('hexpire', KEYS[1], 9, 'fields', 1, 'f')", "h"))
+}
