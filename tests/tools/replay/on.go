@@ -14,18 +14,27 @@ import (
 const On = true
 
 // Begin lets the seed decide all that happens in the next bubble. Only one bubble may run until end is called.
+// It fails the test if the overlay has broken the runtime.
 func Begin(t *testing.T, seed uint64) (end func()) {
 	processors := runtime.GOMAXPROCS(1)
 	percent := debug.SetGCPercent(-1)
-	runtime.GC()
-	runtime.GC() // pools are empty after the second collection
-	cryptotest.SetGlobalRandom(t, seed)
-	runtime.Replay(true, seed)
-	return func() {
+	end = func() {
 		runtime.Replay(false, 0)
 		debug.SetGCPercent(percent)
 		runtime.GOMAXPROCS(processors)
 	}
+	runtime.Replay(true, seed)
+	var err error
+	synctest.Test(t, func(*testing.T) { err = checkRuntime() })
+	if err != nil {
+		end()
+		t.Fatalf("replay: the overlay breaks %s, so this run would test another program: %v", runtime.Version(), err)
+	}
+	runtime.GC()
+	runtime.GC() // pools are empty after the second collection
+	cryptotest.SetGlobalRandom(t, seed)
+	runtime.Replay(true, seed) // again, because the check has drawn numbers
+	return end
 }
 
 // Collect frees memory while the rest of the bubble waits. After Begin, nothing else does.
