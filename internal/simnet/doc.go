@@ -5,7 +5,7 @@
 // net.Listener and a net.Conn, and Process.ForMemberlist returns a transport for memberlist.
 //
 // Between two hosts there are two routes, one for each direction. A [Link] sets the
-// latency, loss, bandwidth and cut of one route. A test can also kill, freeze and thaw a
+// latency, loss, bandwidth, cut, filter and MTU of one route. A test can also kill, freeze and thaw a
 // process, take a host's power, remove it like a pod, and restart it under another address.
 //
 // # What is like a real network

@@ -13,6 +13,10 @@ type Link struct {
 	Loss      float64       // probability for a packet or a segment; lost segments are sent again
 	Bandwidth int           // bytes a second; 0 means no limit
 	Cut       Cut
+	Filter    Filter
+	// MTU is the size of the longest packet or segment that arrives, with its headers. 0 means no limit. Nothing
+	// tells the sender of that limit, so a stream stalls at its first longer segment.
+	MTU int
 }
 
 // LAN returns a link like that between two machines in one room.
@@ -29,6 +33,34 @@ const (
 	// BlackHole drops everything silently.
 	BlackHole
 )
+
+// Filter says which streams an open route drops silently, as a firewall does. Packets still get through.
+type Filter uint8
+
+const (
+	// NoStreams drops none.
+	NoStreams Filter = iota
+	// PlainStreams drops all but those of a Transport.
+	PlainStreams
+	// AllStreams drops those too.
+	AllStreams
+)
+
+// The sizes of the headers, with that of IP.
+const (
+	packetHeader  = 28
+	segmentHeader = 52
+)
+
+func (l *Link) fits(size int) bool { return l.MTU == 0 || size <= l.MTU }
+
+// cutFor returns what the route does to a stream.
+func (l *Link) cutFor(c *conn) Cut {
+	if l.Cut == Open && (l.Filter == AllStreams || l.Filter == PlainStreams && !c.ofTransport) {
+		return BlackHole
+	}
+	return l.Cut
+}
 
 const (
 	// maxBacklog is how long packets wait for bandwidth at most. Then they are dropped.
@@ -165,23 +197,25 @@ func (n *Network) change(from, to string, f func(*Link)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	w := n.route(from, to)
-	before := w.Cut
+	before := w.Link
 	f(&w.Link)
-	if before == w.Cut {
+	if before.Cut == w.Cut && before.Filter == w.Filter {
 		return
 	}
 	w.epoch++
-	if w.Cut == Open { // the writers learn what their peers read in the meantime
-		for _, c := range n.streams(to, from) {
+	for _, c := range n.streams(to, from) {
+		if w.cutFor(c) == Open { // the writers learn what their peers read in the meantime
 			c.out.unacked = 0
 			c.notify()
 		}
+	}
+	if w.Cut == Open && w.Filter == NoStreams {
 		return
 	}
 	epoch := w.epoch
 	n.atTimeouts(func(idleOnly bool) {
-		if w.epoch == epoch {
-			for _, c := range append(n.streams(from, to), n.streams(to, from)...) { // a stream needs both routes
+		for _, c := range append(n.streams(from, to), n.streams(to, from)...) { // a stream needs both routes
+			if w.epoch == epoch && w.cutFor(c) != Open {
 				c.timeOut(idleOnly)
 			}
 		}

@@ -117,6 +117,10 @@ func (l *Listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.addr) }
 
 // Dial connects to an ip:port like net.Dialer.DialContext.
 func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	return p.dial(ctx, addr, false)
+}
+
+func (p *Process) dial(ctx context.Context, addr string, ofTransport bool) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
@@ -125,6 +129,7 @@ func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	c := &conn{net: n, proc: p, local: netip.AddrPortFrom(p.addr, p.host.freePort()), remote: to, changed: sync.Cond{L: &n.mu}}
+	c.ofTransport = ofTransport
 	p.dials = append(p.dials, c)
 	defer func() { p.dials = slices.DeleteFunc(p.dials, func(o *conn) bool { return o == c }) }()
 	for p.frozen {
@@ -179,10 +184,10 @@ func (c *conn) connect(again time.Duration) {
 		l := h.listeners[c.remote.Port()]
 		switch {
 		case c.peer != nil || c.gone():
-		case w.Cut == BlackHole || !h.reachable(to):
+		case w.cutFor(c) == BlackHole || !h.reachable(to):
 		case w.Cut == Refuse || l == nil:
 			n.at(back.travel(n.now(), 0), func() {
-				if back.Cut != BlackHole && c.peer == nil {
+				if back.cutFor(c) != BlackHole && c.peer == nil {
 					c.fail(syscall.ECONNREFUSED)
 				}
 			})
@@ -195,7 +200,7 @@ func (c *conn) connect(again time.Duration) {
 // add creates the accepting side of a stream.
 func (l *Listener) add(c *conn) {
 	o := &conn{net: c.net, proc: l.proc, local: l.addr, remote: c.local, peer: c, connected: true, changed: sync.Cond{L: &c.net.mu}}
-	c.peer = o
+	c.peer, o.ofTransport = o, c.ofTransport
 	o.proc.conns = append(o.proc.conns, o)
 	c.proc.conns = append(c.proc.conns, c)
 	l.backlog = append(l.backlog, o)

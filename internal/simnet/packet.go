@@ -67,7 +67,7 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 		return now, nil
 	}
 	w := n.route(t.proc.host.name, h.name)
-	if w.busyUntil-n.now() > maxBacklog || w.loses() {
+	if w.busyUntil-n.now() > maxBacklog || w.loses() || !w.fits(len(b)+packetHeader) {
 		return now, nil
 	}
 	p := &memberlist.Packet{Buf: slices.Clone(b), From: net.UDPAddrFromAddrPort(t.addr)}
@@ -111,7 +111,7 @@ func (t *Transport) StreamCh() <-chan net.Conn { return t.streams }
 func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.dials, timeout)
 	defer cancel()
-	return t.proc.Dial(ctx, "tcp", addr)
+	return t.proc.dial(ctx, addr, true)
 }
 
 // Shutdown implements memberlist.Transport. It may be called more than once.

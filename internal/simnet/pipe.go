@@ -1,6 +1,7 @@
 package simnet
 
 import (
+	"slices"
 	"syscall"
 	"time"
 
@@ -84,11 +85,14 @@ func (p *pipe) later(n *Network, at time.Duration, f func()) {
 func (c *conn) arrive(segments int) {
 	p, to, w := &c.out, c.peer, c.route()
 	switch {
-	case p.lost, w.Cut == BlackHole, w.Cut == Open && !to.proc.host.reachable(to.local.Addr()):
+	case p.lost, w.cutFor(c) == BlackHole, w.Cut == Open && !to.proc.host.reachable(to.local.Addr()):
 		c.stall()
 		return
 	case w.Cut == Refuse:
 		c.fail(syscall.ECONNRESET)
+		return
+	case !w.fits(len(p.queue[0].data) + segmentHeader):
+		c.stall()
 		return
 	case to.gone():
 		if p.size > 0 { // a closed side still accepts the end of the stream
@@ -97,6 +101,11 @@ func (c *conn) arrive(segments int) {
 		p.drop()
 		c.forgetIfDone()
 		return
+	}
+	tooLong := slices.IndexFunc(p.queue[:segments], func(s segment) bool { return !w.fits(len(s.data) + segmentHeader) })
+	if tooLong > 0 {
+		segments = tooLong
+		defer c.stall()
 	}
 	p.resendWait = 0
 	for _, s := range p.queue[:segments] {

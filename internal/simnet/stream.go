@@ -23,6 +23,7 @@ type conn struct {
 	local, remote netip.AddrPort
 	peer          *conn
 	out           pipe
+	ofTransport   bool // a Transport has dialed it
 
 	in           []byte    // arrived, and not read yet
 	eof          bool      // nothing more arrives after in
@@ -84,7 +85,7 @@ func (c *conn) take(b []byte) int {
 	if c.in = c.in[k:]; len(c.in) == 0 {
 		c.in = nil
 	}
-	if c.route().Cut == Open && !c.out.lost {
+	if c.route().cutFor(c) == Open && !c.out.lost {
 		c.peer.notify()
 	} else {
 		c.peer.out.unacked += k
@@ -222,7 +223,7 @@ func (c *conn) discard() {
 func (c *conn) sendReset() {
 	w := c.route()
 	c.net.at(w.travel(c.net.now(), 0), func() {
-		if w.Cut == Open && !c.out.lost && c.peer.proc.host.reachable(c.remote.Addr()) {
+		if w.cutFor(c) == Open && !c.out.lost && c.peer.proc.host.reachable(c.remote.Addr()) {
 			c.peer.fail(syscall.ECONNRESET)
 		}
 	})
