@@ -16,11 +16,15 @@ import (
 // In a partition, each host of Swarm or Consul lists only its own side. With any other name, that is an operator's word.
 func TestSimNameThatListsOneSideGivesNobodyUp(t *testing.T) {
 	for name, want := range map[string]error{
-		"tasks.app":           cluster.ErrUnavailable,
-		"app.service.consul":  cluster.ErrUnavailable,
-		"app.service.consul.": cluster.ErrUnavailable,
-		"Discover tasks.app":  cluster.ErrUnavailable,
-		"peers":               nil,
+		"tasks.app":                    cluster.ErrUnavailable,
+		"app.service.consul":           cluster.ErrUnavailable,
+		"app.service.consul.":          cluster.ErrUnavailable,
+		"Discover tasks.app":           cluster.ErrUnavailable,
+		"Tasks.app":                    cluster.ErrUnavailable,
+		"app.service.CONSUL":           cluster.ErrUnavailable,
+		"peers":                        nil,
+		"tasks.prod.svc":               nil,
+		"tasks.prod.svc.cluster.local": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
