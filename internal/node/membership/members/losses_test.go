@@ -2,6 +2,18 @@ package members
 
 import "testing"
 
+func TestMemberThatIsDroppedTwiceIsOneLoss(t *testing.T) {
+	var l losses
+	for range 2 {
+		if names := l.add("c", &View{Backups: 1}, 1); names != nil {
+			t.Errorf("entries are said to be lost with %v", names)
+		}
+	}
+	if names := l.add("b", &View{Backups: 1}, 1); len(names) != 2 {
+		t.Errorf("after two members are lost with one backup, the lost members are %v", names)
+	}
+}
+
 // The loss of the last older member raises the count of backups, but the entries still have the old number.
 func TestLossesCountAgainstTheBackupsThatWereMade(t *testing.T) {
 	var l losses
