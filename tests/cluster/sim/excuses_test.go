@@ -123,11 +123,11 @@ func hasOverlap(p plan) bool {
 	away := 0
 	for _, s := range p {
 		switch s.verb {
-		case "pause", "partition", "kill", "poweroff", "remove":
+		case "pause", "partition", "block", "mtu", "kill", "poweroff", "remove":
 			if away > 0 {
 				return true
 			}
-			if s.verb == "pause" || s.verb == "partition" {
+			if slices.Contains([]string{"pause", "partition", "block", "mtu"}, s.verb) {
 				away++
 			}
 		case "resume", "heal":
@@ -162,7 +162,7 @@ func TestSimOverlapsAreBinding(t *testing.T) {
 	slow.Test(t)
 	for seed := uint64(overlapsEvery); seed <= 2*overlapsEvery; seed += overlapsEvery {
 		w := play(t, read(t, "run shared;"+draw(seed).withoutSettings().String()))
-		faults := w.around(&incident{Span: harness.Always[0]}, partition|pause)
+		faults := w.around(&incident{Span: harness.Always[0]}, outage|pause)
 		overlap := harness.Span{From: faults[1].From, To: min(faults[0].To, faults[1].To)}
 		exceptions, binding := w.exceptions(), 0
 		for _, c := range w.claims {

@@ -61,6 +61,7 @@ func drawLasting(seed uint64) plan {
 	} else {
 		d.drawLastingSettings()
 	}
+	d.drawFilters(rand.New(rand.NewPCG(seed, 4)))
 	return d.plan()
 }
 

@@ -21,6 +21,7 @@
 //	draw_test.go        draws a plan from a seed
 //	draw_usual_test.go  draws what users run, and the faults that the guarantees cover
 //	draw_pods_test.go   adds the ends of pods and wrong lookups to a drawn plan
+//	draw_tcp_test.go    turns its partitions into faults that let gossip through
 //	lasting_test.go     draws plans whose faults never end
 //	world_test.go       one run, from its start to its verdict
 //	processes_test.go   starts, pauses and ends the nodes
@@ -31,6 +32,7 @@
 //	excuses_test.go     tests that those exceptions end where the guarantees do
 //	edges_test.go       plants a fault just inside and just outside each exception
 //	binding_test.go     counts the checks that no exception excuses
+//	symptoms_test.go    lists what has gone wrong, even with an excuse
 //	heal_test.go        checks that the cluster heals
 //	majority_test.go    heals only a majority, and checks that it serves
 //	census_test.go      says from the faults alone whether that majority has a quorum

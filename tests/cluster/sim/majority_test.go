@@ -52,6 +52,7 @@ func (w *world) healMajority(s step) error {
 	majority := w.chooseMajority(s.hosts)
 	w.say("only %v are healed", majority)
 	w.healOnly(majority)
+	w.revealMTU()
 
 	deadline := w.now() + w.patienceOrDefault() + healsWithin
 	time.Sleep(busyFor)
@@ -153,6 +154,26 @@ func (w *world) healOnly(hosts hostSet) {
 		w.start(w.host(name, false), false)
 	}
 	w.stir()
+}
+
+// revealMTU lets each member write long values. Until it sends one, a connection works despite a wrong MTU, so the fault
+// would otherwise begin at any later time.
+func (w *world) revealMTU() {
+	if !w.hasWrongMTU() {
+		return
+	}
+	for _, p := range w.all(func(p *process) bool { return p.state == serving && p.pause == nil }) {
+		c := openBytes(p, "long-values", cluster.Options[[]byte]{})
+		for i := range 32 {
+			w.tasks.Go(func() { _ = c.Set(w.life, fmt.Sprint(i), make([]byte, 2000)) })
+		}
+	}
+}
+
+func (w *world) hasWrongMTU() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.linkFaults, func(f *linkFault) bool { return f.limitsPackets })
 }
 
 // excusesOf lists the cases that apply to a majority now. It knows only the faults, and not what the nodes make of them.

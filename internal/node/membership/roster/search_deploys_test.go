@@ -84,7 +84,8 @@ type deployed struct {
 	goodbye    *Record
 	goodbyeIn  [mostNodes]int // beats until the goodbye of another node arrives; 0: none is on its way
 	linkedFor  [mostNodes]int
-	counts     nodeSet // the members when it last reached all, without those that it has seen leave
+	gossiped   [mostNodes]State // what passGossip has last told of each node
+	counts     nodeSet          // the members when it last reached all, without those that it has seen leave
 
 	toExchange nodeSet
 	toAsk      [mostNodes]uint64 // the round of an open question; 0: none
@@ -159,7 +160,7 @@ func (w *world) gossip(i int) {
 	n := &w.nodes[i]
 	for j := range w.nodes {
 		o := n.Members.others[idOf(j)]
-		if o == nil || o.watch.begun {
+		if o == nil || o.watch.begun || w.gossipPasses && w.running().has(j) {
 			continue
 		}
 		if o.listing == gossiped && w.unheard[i][j] >= gossipBeats || w.nodes[j].condition == left {
@@ -167,6 +168,19 @@ func (w *world) gossip(i int) {
 			n.Verified(w.now, o.ID, false)
 			w.apply(i)
 		}
+	}
+}
+
+// passGossip tells a node of each new state of the others, also across a partition.
+func (w *world) passGossip(i int) {
+	n := &w.nodes[i]
+	for j := range (w.running() | w.those(left)).all() {
+		rec := w.nodes[j].Self()
+		if j != i && n.gossiped[j] != rec.State {
+			n.Heard(w.now, FromGossip, rec)
+			w.apply(i)
+		}
+		n.gossiped[j] = rec.State
 	}
 }
 

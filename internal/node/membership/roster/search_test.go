@@ -58,6 +58,7 @@ type bounds struct {
 	hearsay           bool // a node hears of a member from the others before it dials that member
 	splitDNS          bool // with lookups: Join lists only the nodes in reach, so a minority serves after the patience
 	lookups           bool // Join lists the nodes that run, and an ended one for a while
+	gossipPasses      bool // a partition stops only connections
 	lateDials         bool // after a partition, signs of life arrive some beats before a dial finds a dropped member
 	dayAfter          int  // unless it is 0, a day passes in each phase after so many beats
 	conditions        string
@@ -92,6 +93,7 @@ var searches = []bounds{
 	{name: "three pods", founders: 3, lookups: true, backups: 1, conditions: ".pcvd", crashes: 2, phases: 2, lengths: []int{1, 10, 32}},
 	{name: "three pods and a joiner", founders: 3, joiners: 1, lookups: true, backups: 1, conditions: ".cv", crashes: 1, phases: 2, lengths: []int{10, 32}},
 	{name: "three cut for long", founders: 3, backups: 1, conditions: ".c", phases: 3, lengths: []int{1, 21, 22, 32}},
+	{name: "three without TCP", founders: 3, joiners: 1, backups: 1, gossipPasses: true, conditions: ".cl", leaves: 2, farewell: byWord, phases: 3, lengths: []int{32}},
 	{name: "five crash in a pause", founders: 5, backups: 1, conditions: ".px", crashes: 2, phases: 2, lengths: []int{1, 7, 16}},
 }
 

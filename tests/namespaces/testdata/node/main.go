@@ -47,6 +47,8 @@ func run(ctx context.Context) error {
 			fmt.Println(len(owners))
 		case "set":
 			fmt.Println(c.Set(ctx, key, "value"))
+		case "set-long":
+			fmt.Println(c.Set(ctx, key, strings.Repeat("long ", 1000)))
 		case "get":
 			_, err := c.Get(ctx, key)
 			fmt.Println(err)
