@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // A host keeps its UDP, so gossip still hears it. The others must go on as in a partition, and take it back afterwards.
@@ -23,10 +24,15 @@ func TestNamespacesMemberAnswersOnlyGossip(t *testing.T) {
 				chain in { type filter hook input priority 0; %[1]s drop; }
 				chain out { type filter hook postrouting priority 0; %[1]s drop; }
 			}`, match))
-			for _, p := range majority {
-				p.awaitSuccess("set-long")
+			for _, p := range majority { // a wrong MTU breaks a connection only at its first long packet
+				key := 0
+				harness.Eventually(t, "the member is dropped", func() bool {
+					key++
+					p.ask(fmt.Sprint("set-long k", key))
+					return p.ask("owners") == "2"
+				})
 			}
-			awaitOwners(t, majority...)
+			majority[0].awaitSuccess("set-long")
 
 			for i := range 5 * podKeys {
 				for _, command := range []string{"set-long", "get", "delete"} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -29,6 +30,7 @@ const (
 	comesAndGoes = "Another member comes and goes"
 	noRelay      = "Two members that they hear cannot reach each other"
 	hangingSeed  = "They all start while the last old member hangs"
+	besideGossip = "One of them starts while another member answers only gossip, and something else fails"
 	waitsForDir  = "They wait for a data directory"
 )
 
@@ -199,6 +201,9 @@ func (w *world) excusesOf(majority hostSet) (excuses []string) {
 	if w.findsOnlyPaused(majority) {
 		excuses = append(excuses, hangingSeed)
 	}
+	if w.startsBesideGossip(majority) {
+		excuses = append(excuses, besideGossip)
+	}
 	if slices.ContainsFunc(w.processes, func(p *process) bool { return majority.runs(p) && w.mayAwaitData(p) }) {
 		excuses = append(excuses, waitsForDir)
 	}
@@ -255,6 +260,29 @@ func (w *world) findsOnlyPaused(majority hostSet) bool {
 		return p.runs() && p.hasArrived.Load() && p.pause == nil && w.reaches(p, majority)
 	}
 	return slices.ContainsFunc(w.processes, isPaused) && !slices.ContainsFunc(w.processes, admits)
+}
+
+// startsBesideGossip reports whether only gossip connects a member of the majority with another member, since before its start,
+// and there has been a second fault meanwhile. The caller holds mu.
+func (w *world) startsBesideGossip(majority hostSet) bool {
+	for _, f := range w.linkFaults {
+		isBehind := func(p *process) bool {
+			return slices.ContainsFunc(w.processes, func(o *process) bool {
+				var l simnet.Link
+				f.apply(p.host.Name(), o.host.Name(), &l)
+				f.apply(o.host.Name(), p.host.Name(), &l)
+				return o.isAwakeMember() && (l.Filter != simnet.NoStreams || l.MTU > 0)
+			})
+		}
+		hasStarted := func(p *process) bool { return majority.runs(p) && p.listed.From >= f.From && isBehind(p) }
+		isSecondFault := func(i *incident) bool {
+			return i != f.incident && i.kind&(networkFault|pause|memberFailed|noQuorum|noMember) != 0 && i.To >= f.From
+		}
+		if slices.ContainsFunc(w.processes, hasStarted) && slices.ContainsFunc(w.incidents, isSecondFault) {
+			return true
+		}
+	}
+	return false
 }
 
 // mayAwaitData reports whether a process has started less than DataWait ago, when no member served. The caller holds mu.

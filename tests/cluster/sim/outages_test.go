@@ -154,6 +154,12 @@ var outageEdges = []outageEdge{
 		[]string{"kill a" + healBC},
 	},
 	{
+		"a start beside a member without TCP", besideGossip,
+		"fence 2;" + three + "block a peer-port; 5s; kill b c" + healBC,
+		[]string{"fence 2;" + three + "partition a; 5s; kill b c" + healBC, three + "block a; 40s; roll b c" + healBC},
+		[]string{"kill a" + healBC, "heal; heal majority a b c"},
+	},
+	{
 		"a directory is missing", waitsForDir,
 		"with disk; data-wait 1m;" + three + "stop; start b c" + healBC,
 		[]string{"with disk; data-wait 40s;" + three + "stop; start b c" + healBC},

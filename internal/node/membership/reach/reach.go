@@ -158,7 +158,7 @@ func (r *Reach) OnConnected(name string) {
 // AddressError returns an error if other nodes cannot reach this one at what it advertises.
 //
 // If some node has reached this one, a joining node that cannot is no reason. That one does not
-// start, and must not make a whole cluster unready.
+// start, and must not make a whole cluster unready. Nor must a member that was dropped because it answers only gossip.
 func (r *Reach) AddressError() error {
 	self, now := r.cfg.Self(), r.cfg.Now()
 	r.mu.Lock()
@@ -172,7 +172,7 @@ func (r *Reach) AddressError() error {
 		case w.reachedUs:
 		case w.at(now) >= sharedExchanges && w.peer == self.Peer:
 			return fmt.Errorf("cluster: this node and %s both advertise %s, so that one cannot reach this one: check Advertise", name, self.Peer)
-		case w.at(now) >= peerExchanges && w.state == roster.Active:
+		case w.at(now) >= peerExchanges && w.state == roster.Active && (!r.reached || r.isPeer(name)):
 			unreached = max(unreached, name)
 		}
 	}
@@ -183,6 +183,15 @@ func (r *Reach) AddressError() error {
 		return fmt.Errorf("cluster: no member reaches this node's gossip at %s: check Advertise, and that the port of Bind is open", self.Gossip)
 	}
 	return nil
+}
+
+func (r *Reach) isPeer(name string) bool {
+	for _, p := range r.cfg.Peers.All() {
+		if p.Name == name {
+			return true
+		}
+	}
+	return false
 }
 
 // Watch logs what the evidence says, until ctx ends. Gossip exchanges state only every ten
