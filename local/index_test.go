@@ -1,10 +1,12 @@
 package local
 
 import (
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/peercache/peercache/internal/node/state/registry"
 )
@@ -46,6 +48,106 @@ func TestIndexIsReadWhileItChanges(t *testing.T) {
 			t.Fatalf("key %d has the record %v", staying+i, r)
 		}
 	}
+}
+
+// addRecords adds the keys from first up to end. Those below 64 share one chain.
+func addRecords(x *index, first, end int) {
+	for key := first; key < end; key++ {
+		x.replace(nil, &record{key: chainedKey(key)})
+	}
+}
+
+func chainedKey(key int) anyKey {
+	if key < 64 {
+		return anyKey{boxed: key}
+	}
+	return anyKey{hash: uint64(key), boxed: key}
+}
+
+// The readers yield at each record of a long chain, so the index grows under them also on one processor.
+func TestReadersFindTheirKeysWhileTheIndexGrows(t *testing.T) {
+	for range 20 {
+		var x index
+		x.init()
+		addRecords(&x, 0, 64)
+		var over atomic.Bool
+		var readers sync.WaitGroup
+		for _, key := range []int{0, 31, 63} {
+			readers.Go(func() {
+				for !over.Load() {
+					r := x.search(0, func(r *record) bool {
+						runtime.Gosched()
+						return r.key.boxed == key
+					})
+					if r == nil {
+						t.Errorf("key %d was not found", key)
+						return
+					}
+				}
+			})
+		}
+		for first := 64; first < 2048; first += 64 {
+			runtime.Gosched()
+			addRecords(&x, first, first+64)
+		}
+		over.Store(true)
+		readers.Wait()
+	}
+}
+
+// After a second growth, a reader's side of the records has the chains of other buckets.
+func TestReaderLooksAgainAfterAnyGrowth(t *testing.T) {
+	for _, end := range []int{128, 256, 512} {
+		for key := range 64 {
+			var x index
+			x.init()
+			addRecords(&x, 0, 64)
+			grow := sync.OnceFunc(func() { addRecords(&x, 64, end) })
+			r := x.search(0, func(r *record) bool {
+				grow()
+				return r.key.boxed == key
+			})
+			if r == nil {
+				t.Fatalf("key %d was not found while the index grew to %d records", key, end)
+			}
+		}
+	}
+}
+
+func TestNextSweepVisitsWhatGrowthHasHidden(t *testing.T) {
+	var x index
+	x.init()
+	addRecords(&x, 0, 64)
+	grow := sync.OnceFunc(func() { addRecords(&x, 64, 256) })
+	x.buckets.Load().visitPart(0, 1, func(r *record) {
+		x.remove(r)
+		grow()
+	})
+	for part := range sweepParts {
+		x.buckets.Load().visitPart(part, sweepParts, x.remove)
+	}
+	if x.count != 0 {
+		t.Errorf("%d records are left", x.count)
+	}
+}
+
+func TestIndexKeepsNoRemovedRecordAfterGrowth(t *testing.T) {
+	var x index
+	x.init()
+	addRecords(&x, 0, 128)
+	var removed []weak.Pointer[record]
+	for key := 0; key < 64; key += 2 {
+		r := x.get(chainedKey(key))
+		removed = append(removed, weak.Make(r))
+		x.remove(r)
+	}
+	runtime.GC()
+	for i, r := range removed {
+		if r.Value() != nil {
+			t.Fatalf("the record of key %d is still in memory", 2*i)
+		}
+	}
+	runtime.KeepAlive(&x)
 }
 
 // A hit that found no record during a refresh would wait for a place.

@@ -1,0 +1,51 @@
+package local
+
+// ghosts remembers the hashes of recently evicted keys. It is a set-associative table: the low bits of a hash choose a set,
+// and the high bits tell its ghosts apart. A set is seldom full, and then it forgets its oldest ghost.
+type ghosts struct {
+	table []ghost // nil before the first eviction
+	last  uint32  // the number of the latest ghost
+}
+
+type ghost struct{ hash, number uint32 }
+
+// ghostSet is how many ghosts a set has. They fill one cache line.
+const ghostSet = 8
+
+// add remembers a hash in a table with so many places, which is a power of two. A table of a new size starts empty.
+func (all *ghosts) add(hash uint64, places int) {
+	if places := max(places, ghostSet); places != len(all.table) {
+		all.table = make([]ghost, places)
+	}
+	all.last++
+	g, _ := all.find(hash)
+	*g = ghost{uint32(hash >> 32), all.last}
+}
+
+// take forgets a hash, and reports whether it was among the latest count that were added.
+func (all *ghosts) take(hash uint64, count int) bool {
+	if all.table == nil {
+		return false
+	}
+	g, found := all.find(hash)
+	if !found || uint(all.last-g.number) >= uint(count) {
+		return false
+	}
+	g.number -= 1 << 31 // too old to count, and the next to be replaced
+	return true
+}
+
+// find returns the ghost of a hash, or else the oldest one of its set.
+func (all *ghosts) find(hash uint64) (place *ghost, found bool) {
+	set := all.table[int(hash)&(len(all.table)-ghostSet):][:ghostSet]
+	place = &set[0]
+	for i, g := range set {
+		if g.hash == uint32(hash>>32) {
+			return &set[i], true
+		}
+		if all.last-g.number > all.last-place.number {
+			place = &set[i]
+		}
+	}
+	return place, false
+}
