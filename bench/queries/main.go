@@ -122,7 +122,7 @@ func main() {
 	defer node.Close()
 	fmt.Println("| reads | `Size` | local | otter | golang-lru |\n| --- | ---: | ---: | ---: | ---: |")
 	for _, w := range all {
-		var ofOtter []int // only otter's count varies
+		var ofOtter []int // it varies most
 		for range rounds {
 			ofOtter = append(ofOtter, w.countQueries(openOtter))
 		}
