@@ -4,6 +4,7 @@
 package dist
 
 import (
+	"debug/buildinfo"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -89,6 +90,42 @@ func TestEveryProgramNamesTheRelease(t *testing.T) {
 	}
 }
 
+// checkNotices wants the terms of each module that a program says it has, and those of Go.
+func checkNotices(t *testing.T, program, folder string) {
+	t.Helper()
+	info, err := buildinfo.ReadFile(program)
+	if err != nil || len(info.Deps) == 0 {
+		t.Fatalf("%s names no modules: %v", program, err)
+	}
+	text, err := os.ReadFile(filepath.Join(folder, "THIRD-PARTY"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	titles := []string{"Go"}
+	for _, module := range info.Deps {
+		titles = append(titles, module.Path+"@"+module.Version)
+	}
+	for _, title := range titles {
+		_, terms, _ := strings.Cut(string(text), "\n==== "+title+" ====\n")
+		terms, _, _ = strings.Cut(terms, "\n==== ")
+		if !strings.Contains(strings.ToLower(terms), "copyright") {
+			t.Errorf("%s lacks the terms of %s", folder, title)
+		}
+	}
+	if !strings.Contains(string(text), "developed at\nSoundCloud") {
+		t.Errorf("%s lacks the file NOTICE of Prometheus", folder)
+	}
+}
+
+func TestEveryProgramHasItsNotices(t *testing.T) {
+	archive := unpack(t, "peercache_*64.tar.gz")
+	checkNotices(t, archive+"/peercache", archive)
+	npm := unpack(t, "peercache-vendure-linux-*.tgz") + "/package"
+	checkNotices(t, npm+"/peercache", npm)
+	debian := given(t, "PEERCACHE_ROOT")
+	checkNotices(t, debian+"/usr/bin/peercache", debian+"/usr/share/doc/peercache")
+}
+
 // The plugin that is installed from a file must not send npm to a registry, which may lack the program's package.
 func TestOnlyTheRegistrysPluginDependsOnTheProgram(t *testing.T) {
 	var program, fromFile, fromRegistry struct {
@@ -139,6 +176,10 @@ func TestImage(t *testing.T) {
 	}
 	if !openData {
 		t.Error("the image's user does not own /data, or another user id cannot write to it")
+	}
+	checkNotices(t, root+"/peercache", root)
+	if _, err := os.Stat(root + "/LICENSE"); err != nil {
+		t.Error(err)
 	}
 	if got := run(t, "", root+"/peercache", "-version"); !strings.Contains(got, " "+given(t, "VERSION")) {
 		t.Errorf("-version prints %q", got)

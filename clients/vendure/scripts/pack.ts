@@ -2,7 +2,8 @@
 //
 //     node build/scripts/pack.js OUT [PLATFORM...]
 //
-// For a release, ARTIFACTS names GoReleaser's list of the programs that it has built, and VERSION the release.
+// For a release, ARTIFACTS names GoReleaser's list of the programs that it has built, NOTICES the licences of what they
+// link, and VERSION the release.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +19,7 @@ interface Artifact {
     path: string;
 }
 
-const { ARTIFACTS, VERSION = '' } = process.env;
+const { ARTIFACTS, NOTICES, VERSION = '' } = process.env;
 const home = resolve(__dirname, '../..');
 const top = resolve(home, '../..');
 
@@ -52,6 +53,9 @@ function packBinary(platform: string, plugin: Manifest, stage: string, out: stri
     const { name, file } = packageOf(platform);
     const directory = join(stage, platform);
     writeProgram(platform, join(directory, file));
+    if (NOTICES) {
+        cpSync(NOTICES, join(directory, 'THIRD-PARTY'));
+    }
     const [os, cpu] = platform.split('-');
     const { version, license, repository } = plugin;
     const description = `The peercache node for ${platform}, which @peercache/vendure starts`;
