@@ -86,12 +86,12 @@ func missesSummary(all results) *report.Table {
 }
 
 func hitsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"ns per hit", "local", "otter", "otter with a TTL", "local ÷ otter"}}
+	t := &report.Table{Head: []string{"ns per hit", "local, copied", "with `local.Share`", "otter", "otter with a TTL", "`Share` ÷ otter"}}
 	for _, callers := range hitCallers {
 		rows := all.where(func(r report.Row) bool { return r.Callers == callers })
 		ours, otter := rows.row(local.LocalCache, ""), rows.row(local.Otter, "")
-		t.Add(fmt.Sprint(callers, " at a time"), cell(ours, hitFigure), cell(otter, hitFigure), cell(rows.row(local.OtterWithTTL, ""), hitFigure),
-			quotient(ours, otter, hitFigure))
+		t.Add(fmt.Sprint(callers, " at a time"), cell(rows.row(local.LocalCopies, ""), hitFigure), cell(ours, hitFigure),
+			cell(otter, hitFigure), cell(rows.row(local.OtterWithTTL, ""), hitFigure), quotient(ours, otter, hitFigure))
 	}
 	return t
 }

@@ -105,12 +105,13 @@ func TestHeadlineIsShortAndHasThePublishedFigures(t *testing.T) {
 func TestBenchmarksShowChangesAndHits(t *testing.T) {
 	kase := risingChanges()[0].name
 	ours, otter := recorded("local", local.LocalCache, "", hitFigure, 90), recorded("local", local.Otter, "", hitFigure, 60)
-	ours.Callers, otter.Callers = 2, 2
-	benchmarks, _ := pagesWith(t, ours, otter,
+	copied := recorded("local", local.LocalCopies, "", hitFigure, 200)
+	ours.Callers, otter.Callers, copied.Callers = 2, 2, 2
+	benchmarks, _ := pagesWith(t, ours, otter, copied,
 		recorded("changes12", storefront.NoCache, kase, cpuFigure, 400),
 		recorded("changes12", storefront.Local, kase, cpuFigure, 500))
 	wantIn(t, benchmarks, kase+" | | | | 400, n=1 | 500, n=1 | 1.25 |")
-	wantIn(t, benchmarks, "2 at a time | 90, n=1 | 60, n=1 | | 1.50 |")
+	wantIn(t, benchmarks, "2 at a time | 200, n=1 | 90, n=1 | 60, n=1 | | 1.50 |")
 }
 
 func TestBenchmarksShowThePageViewsAtAFixedRate(t *testing.T) {

@@ -40,7 +40,8 @@ const Base = "map + RWMutex"
 
 // The caches whose hits are published.
 const (
-	LocalCache   = "peercache, local"
+	LocalCache   = "peercache, local" // with local.Share
+	LocalCopies  = "peercache, local, copied"
 	Otter        = "otter v2"
 	OtterWithTTL = "otter v2 with a TTL"
 )
@@ -55,7 +56,8 @@ var makers = []maker{
 	{"peercache, owned", openOwned},
 	{"peercache, near", openNear},
 	{"peercache, typed", openTyped},
-	{LocalCache, openLocalCache},
+	{LocalCache, openLocalShares},
+	{LocalCopies, openLocalCopies},
 	{"golang-lru Cache", openLRU},
 	{"golang-lru 2Q", open2Q},
 	{"golang-lru expirable", openExpirable},

@@ -9,15 +9,21 @@ import (
 	"github.com/peercache/peercache/local"
 )
 
-// openLocalCache has one node, which owns the journal of changes.
-func openLocalCache(keys []string) (*store, error) {
+func openLocalCopies(keys []string) (*store, error) { return openLocalCache(keys, nil) }
+
+// openLocalShares gives all callers the same value, as the other libraries do.
+func openLocalShares(keys []string) (*store, error) { return openLocalCache(keys, local.Share[[]byte]) }
+
+// openLocalCache has one node, which owns the journal of changes. Without clone, each hit copies the value.
+func openLocalCache(keys []string, clone func([]byte) []byte) (*store, error) {
 	n, err := startNode("n0")
 	if err != nil {
 		return nil, err
 	}
 	var loads atomic.Int64
 	c, err := local.New(n, cacheName, local.Options[string, []byte]{
-		Size: 2 * len(keys),
+		Size:  2 * len(keys),
+		Clone: clone,
 		Load: func(_ context.Context, key string) ([]byte, error) {
 			loads.Add(1)
 			return load.Value(key), nil
