@@ -43,6 +43,7 @@ func must(t testing.TB, errs ...error) {
 
 func open(t testing.TB, node *cluster.Node, o Options) *Storage {
 	t.Helper()
+	o.Name = "fiber" // a test may open the storage again
 	s, err := New(node, o)
 	must(t, err)
 	return s

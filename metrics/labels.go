@@ -52,8 +52,8 @@ func (l *labels) read(node *cluster.Node) (cluster.Stats, map[string]sum) {
 		l.written, l.unwritten, l.waiting = make(map[string]bool), make(map[string]bool), make(map[string]cluster.CacheStats)
 	}
 	all := node.Stats() // under the lock, or an older reading could follow a newer one
-	hideReadsOfMarks(all.Caches)
-	hideReadsOfMarks(all.Unwritten)
+	hideOwnReads(all.Caches)
+	hideOwnReads(all.Unwritten)
 	names := slices.Sorted(maps.Keys(all.Caches))
 	for _, name := range names {
 		if before, waited := l.waiting[name]; waited && l.of(name, l.written, maxCaches) != otherCaches {
@@ -82,11 +82,13 @@ func (l *labels) read(node *cluster.Node) (cluster.Stats, map[string]sum) {
 	return all, sums
 }
 
-// hideReadsOfMarks keeps the reads that the node makes for Change out of every hit ratio.
-func hideReadsOfMarks(caches map[string]cluster.CacheStats) {
-	if marks, ok := caches[registry.MarksCache]; ok {
-		marks.HitsOwned, marks.HitsBackup, marks.HitsNear, marks.HitsPeer, marks.Misses = 0, 0, 0, 0, 0
-		caches[registry.MarksCache] = marks
+// hideOwnReads keeps the reads that the node makes for Change, and for the renewals of sessions, out of every hit ratio.
+func hideOwnReads(caches map[string]cluster.CacheStats) {
+	for _, name := range []string{registry.MarksCache, registry.SessionEndsCache} {
+		if own, ok := caches[name]; ok {
+			own.HitsOwned, own.HitsBackup, own.HitsNear, own.HitsPeer, own.Misses = 0, 0, 0, 0, 0
+			caches[name] = own
+		}
 	}
 }
 

@@ -45,6 +45,9 @@ type ender interface {
 type request struct {
 	user, cart string // that it has found
 	save       func(user, cart string) (token string, err error)
+	renew      func() error          // deletes the session, so that save stores it under a new token
+	ctx        context.Context       // as the handler has it
+	use        func(context.Context) // makes save and renew pass another context
 }
 
 // kind opens a store.
@@ -81,12 +84,17 @@ func newSCS(node *cluster.Node, alwaysWait bool) (store, error) {
 			if err != nil {
 				return nil, err
 			}
-			return &request{m.GetString(ctx, "user"), m.GetString(ctx, "cart"), func(user, cart string) (string, error) {
-				m.Put(ctx, "user", user)
-				m.Put(ctx, "cart", cart)
-				token, _, err := m.Commit(ctx)
-				return token, err
-			}}, nil
+			return &request{
+				user: m.GetString(ctx, "user"), cart: m.GetString(ctx, "cart"), ctx: ctx,
+				save: func(user, cart string) (string, error) {
+					m.Put(ctx, "user", user)
+					m.Put(ctx, "cart", cart)
+					token, _, err := m.Commit(ctx)
+					return token, err
+				},
+				renew: func() error { return m.RenewToken(ctx) },
+				use:   func(other context.Context) { ctx = other },
+			}, nil
 		},
 		list: func(ctx context.Context, user, current string) (map[string]bool, error) {
 			list, err := s.Sessions(ctx, user, current)
@@ -114,11 +122,16 @@ func newGorilla(node *cluster.Node, alwaysWait bool) (store, error) {
 			cookie, signing := securecookie.EncodeMulti("login", token, securecookie.CodecsFromPairs(key)...)
 			r.AddCookie(&http.Cookie{Name: "login", Value: cookie})
 			found, err := s.Get(r, "login")
-			return &request{text(found.Values["user"]), text(found.Values["cart"]), func(user, cart string) (string, error) {
-				found.Values["user"], found.Values["cart"] = user, cart
-				err := found.Save(r, httptest.NewRecorder())
-				return found.ID, err
-			}}, errors.Join(signing, err)
+			return &request{
+				user: text(found.Values["user"]), cart: text(found.Values["cart"]), ctx: r.Context(),
+				save: func(user, cart string) (string, error) {
+					found.Values["user"], found.Values["cart"] = user, cart
+					err := found.Save(r, httptest.NewRecorder())
+					return found.ID, err
+				},
+				renew: func() error { return s.Renew(r, found) },
+				use:   func(other context.Context) { r = r.WithContext(other) },
+			}, errors.Join(signing, err)
 		},
 		logout: func(ctx context.Context, token string) error {
 			return s.Renew(new(http.Request).WithContext(ctx), &sessions.Session{ID: token})

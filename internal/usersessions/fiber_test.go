@@ -10,11 +10,23 @@ import (
 	"github.com/peercache/peercache/fiberstore"
 )
 
-// fiberContext has locals and headers, as the context of Fiber v3 has.
+// locals are the values of a fiberContext.
+type locals = context.Context
+
+// fiberContext has locals, headers and a second context, as the context of Fiber v3 has.
 type fiberContext struct {
-	context.Context
+	locals
 	token string
+	user  context.Context
 }
+
+func newFiberContext(ctx context.Context, token string) context.Context {
+	return &fiberContext{ctx, token, ctx}
+}
+
+func (c *fiberContext) Context() context.Context { return c.user }
+
+func (c *fiberContext) SetContext(ctx context.Context) { c.user = ctx }
 
 func (c *fiberContext) Get(string, ...string) string { return "" }
 
@@ -23,12 +35,12 @@ func (c *fiberContext) GetReqHeaders() map[string][]string {
 }
 
 func (c *fiberContext) Locals(key any, value ...any) any {
-	c.Context = context.WithValue(c.Context, key, value[0])
+	c.locals = context.WithValue(c.locals, key, value[0])
 	return value[0]
 }
 
 func openFiber3(node *cluster.Node) (store, error) {
-	return openFiber(node, any("user"), any("cart"), func(ctx context.Context, token string) context.Context { return &fiberContext{ctx, token} })
+	return openFiber(node, any("user"), any("cart"), newFiberContext)
 }
 
 func openFiber2(node *cluster.Node) (store, error) {
@@ -49,13 +61,22 @@ func openFiber[K comparable](node *cluster.Node, userKey, cartKey K, wrap func(c
 			} else {
 				err = gob.NewDecoder(bytes.NewReader(data)).Decode(&values)
 			}
-			return &request{text(values[userKey]), text(values[cartKey]), func(user, cart string) (string, error) {
-				var b bytes.Buffer
-				if err := gob.NewEncoder(&b).Encode(map[K]any{userKey: user, cartKey: cart}); err != nil {
-					return "", err
-				}
-				return token, s.SetWithContext(ctx, token, b.Bytes(), idle)
-			}}, err
+			return &request{
+				user: text(values[userKey]), cart: text(values[cartKey]), ctx: ctx,
+				save: func(user, cart string) (string, error) {
+					var b bytes.Buffer
+					if err := gob.NewEncoder(&b).Encode(map[K]any{userKey: user, cartKey: cart}); err != nil {
+						return "", err
+					}
+					return token, s.SetWithContext(ctx, token, b.Bytes(), idle)
+				},
+				renew: func() error {
+					old := token
+					token = rand.Text()
+					return s.DeleteWithContext(ctx, old)
+				},
+				use: func(other context.Context) { ctx = other },
+			}, err
 		},
 		list: func(ctx context.Context, user, current string) (map[string]bool, error) {
 			list, err := s.Sessions(ctx, user, current)

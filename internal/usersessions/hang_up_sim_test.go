@@ -2,6 +2,7 @@ package usersessions_test
 
 import (
 	"context"
+	"runtime"
 	"testing"
 	"time"
 
@@ -55,6 +56,55 @@ func TestSimAbandonedViewUndoesNoLogout(t *testing.T) {
 			s.save(s.begin(s.b, token), "", "")
 		}
 		s.save(slow, "ada", "")
+		s.want("", "", token)
+	})
+}
+
+// derivations make the contexts with which a handler may save. With Fiber, they may also begin at c.Context().
+var derivations = map[string]func(*testing.T, context.Context) context.Context{
+	"the same":      func(_ *testing.T, ctx context.Context) context.Context { return ctx },
+	"WithoutCancel": func(_ *testing.T, ctx context.Context) context.Context { return context.WithoutCancel(ctx) },
+	"WithTimeout": func(t *testing.T, ctx context.Context) context.Context {
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		t.Cleanup(cancel)
+		return ctx
+	},
+	"a type of its own": func(_ *testing.T, ctx context.Context) context.Context { return struct{ context.Context }{ctx} },
+	"c.Context()": func(_ *testing.T, ctx context.Context) context.Context {
+		if c, isFiber := ctx.(*fiberContext); isFiber {
+			return c.Context()
+		}
+		return ctx
+	},
+}
+
+func TestSimDerivedContextUndoesNoLogout(t *testing.T) {
+	eachKind(t, cannotMatch, func(s *site) {
+		for name, derive := range derivations {
+			for _, cart := range []string{"", "tea"} {
+				s.t.Logf("%s, with the cart %q", name, cart)
+				token := s.login(s.a, "ada")
+				slow := s.begin(s.b, token)
+				slow.use(derive(s.t, slow.ctx))
+				s.save(s.begin(s.a, token), "", "")
+				s.save(slow, "ada", cart)
+				s.want("", "", token)
+			}
+		}
+	})
+}
+
+// The requests in between only read, so nothing tells them from one whose visitor has hung up.
+func TestSimAbandonedViewOutlastsOtherReads(t *testing.T) {
+	eachKind(t, cannotMatch, func(s *site) {
+		token := s.login(s.a, "ada")
+		slow := s.beginAndHangUp(token)
+		s.save(s.begin(s.a, token), "", "")
+		for range 100 {
+			s.beginAndHangUp(token)
+		}
+		runtime.GC()
+		s.save(slow, "ada", "tea")
 		s.want("", "", token)
 	})
 }

@@ -106,7 +106,7 @@ func fiberApp(encode func(*testing.T, values) []byte, decode func(*testing.T, []
 		storage, err := fiberstore.New(node, fiberstore.Options{Name: s.String(), UserKey: s.userKey, AlwaysWait: s.alwaysWait})
 		check(t, err)
 		return func(ctx context.Context, cookie string) visit {
-			ctx = &fiberContext{ctx, cookie}
+			ctx = newFiberContext(ctx, cookie)
 			data, err := storage.GetWithContext(ctx, cookie)
 			check(t, err)
 			v := visit{save: func(own values) (string, error) {

@@ -41,7 +41,7 @@ type accounts struct {
 func newAccounts(s *harness.Simulation, nodes []*harness.SimNode) *accounts {
 	a := &accounts{s: s}
 	for i, n := range []*harness.SimNode{nodes[0], nodes[1], nodes[1]} {
-		o := scsstore.Options{Codec: userCodec{}}
+		o := scsstore.Options{Name: "scs", Codec: userCodec{}}
 		if i < 2 {
 			o.User = scsstore.UserFunc(func(values map[string]any) string { return values["user"].(string) })
 		}

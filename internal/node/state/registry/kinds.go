@@ -5,13 +5,15 @@ import "slices"
 const (
 	// ProbeCache has the keys that the dashboard's sampler writes.
 	ProbeCache = "peercache-dashboard"
+	// SessionEndsCache has the notices with which the session stores keep an ended session from renewing its token.
+	SessionEndsCache = "peercache-session-ends"
 	// LocalCodec is the Opened.Codec of a local cache.
 	LocalCodec = "local"
 )
 
 // IsOwn reports whether peercache keeps a cache for itself, so that it has no values of the application.
 func IsOwn(name string) bool {
-	return name == ProbeCache || name == listenerCache || name == MarksCache
+	return name == ProbeCache || name == listenerCache || name == MarksCache || name == SessionEndsCache
 }
 
 // Known returns the caches that are listed, or that the application here has opened.
