@@ -3,8 +3,8 @@ package frameworks
 import (
 	"net/http"
 
-	"github.com/labstack/echo-contrib/session"
-	"github.com/labstack/echo/v4"
+	"github.com/labstack/echo-contrib/v5/session"
+	"github.com/labstack/echo/v5"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/gorillastore"
@@ -14,7 +14,7 @@ func echoRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *ech
 	store.UserKey = "user" // so that no overlapping save undoes a login or a logout
 	e := echo.New()
 	e.Use(session.Middleware(store))
-	e.POST("/login", func(c echo.Context) error { // check the password first
+	e.POST("/login", func(c *echo.Context) error { // check the password first
 		s, _ := session.Get("login", c) // a login and a logout work even if the read has failed
 		if err := store.Renew(c.Request(), s); err != nil {
 			return err
@@ -22,12 +22,12 @@ func echoRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *ech
 		s.Values["user"] = c.FormValue("user")
 		return s.Save(c.Request(), c.Response())
 	})
-	e.POST("/logout", func(c echo.Context) error {
+	e.POST("/logout", func(c *echo.Context) error {
 		s, _ := session.Get("login", c)
 		s.Options.MaxAge = -1
 		return s.Save(c.Request(), c.Response())
 	})
-	e.GET("/profiles/:id", func(c echo.Context) error {
+	e.GET("/profiles/:id", func(c *echo.Context) error {
 		s, err := session.Get("login", c)
 		if err != nil {
 			return err

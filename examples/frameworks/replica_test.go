@@ -21,11 +21,12 @@ import (
 	session2 "github.com/gofiber/fiber/v2/middleware/session"
 	"github.com/gofiber/fiber/v3"
 	"github.com/gofiber/fiber/v3/middleware/session"
-	echosession "github.com/labstack/echo-contrib/session"
-	"github.com/labstack/echo/v4"
+	echosession "github.com/labstack/echo-contrib/v5/session"
+	"github.com/labstack/echo/v5"
 	"github.com/valyala/fasthttp"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/fiberstore"
 	"github.com/peercache/peercache/gorillastore"
 )
 
@@ -126,7 +127,7 @@ func onGin(node *cluster.Node, profiles *cluster.Cache[string]) (server, error) 
 func onEcho(node *cluster.Node, profiles *cluster.Cache[string]) (server, error) {
 	store, err := gorillastore.New(node, "sessions", cookieKey)
 	e := echoRoutes(store, profiles)
-	e.POST("/slow", func(c echo.Context) error {
+	e.POST("/slow", func(c *echo.Context) error {
 		s, _ := echosession.Get("login", c) // Save returns the error too
 		s.Values["cart"] = "tea"
 		waitAtGate(s.Values["user"])
@@ -152,7 +153,7 @@ func onFiber(node *cluster.Node, profiles *cluster.Cache[string]) (server, error
 
 // onFiber2 is the manual's service for the older Fiber, whose sessions are no middleware.
 func onFiber2(node *cluster.Node, profiles *cluster.Cache[string]) (server, error) {
-	storage, err := openFiberStorage(node)
+	storage, err := fiberstore.New(node, fiberstore.Options{Name: "fiber", UserKey: "user"}) // as the last release has opened it
 	app, store := fiber2.New(), session2.New(session2.Config{Storage: storage})
 	handle := func(path string, handler func(*fiber2.Ctx, *session2.Session) error) {
 		app.All(path, func(c *fiber2.Ctx) error {

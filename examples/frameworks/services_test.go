@@ -134,7 +134,7 @@ func (b *browser) call(at *replica, method, path string, status int) string {
 	if err != nil || res.StatusCode != status {
 		b.t.Errorf("%s %s: status %d, want %d: %s, error %v", b.service, path, res.StatusCode, status, body, err)
 	}
-	if path == "/login" {
+	if path == "/login" || path == "/password" {
 		b.cookie, _, _ = strings.Cut(res.Header.Get("Set-Cookie"), ";")
 	}
 	return string(body)
