@@ -104,8 +104,9 @@ dist: vendure-build ## archives, Debian packages, images and npm packages in dis
 deb: ## only the Debian packages and the archives for Linux, without Node.js or a container engine
 	PLATFORMS="$(or $(PLATFORMS),linux-x64 linux-arm64)" ENGINE=none PLUGIN=none deploy/dist.sh
 
-vendure-build: ## compiles the Vendure plugin
-	cd $(VENDURE) && { $(NPM_INSTALL); } && npm run build
+vendure-build: ## compiles the Vendure plugin, if it has changed
+	cd $(VENDURE) && { $(NPM_INSTALL); }
+	cd $(VENDURE) && { [ -e build/.done ] && [ -z "$$(find src test scripts *.json -newer build/.done)" ] || { npm run build && touch build/.done; }; }
 
 vendure-packages: vendure-build ## the Vendure plugin's npm packages in OUT, with binaries for all PLATFORMS or a list like "linux-x64 darwin-arm64"
 	node $(VENDURE)/build/scripts/pack.js "$(or $(OUT),$(VENDURE)/packages)" $(PLATFORMS)

@@ -29,6 +29,8 @@ jobs:
             /go/pkg/mod
           key: nightly-${{ matrix.job }}-${{ github.sha }}
           restore-keys: nightly-${{ matrix.job }}-
+      - if: matrix.job == 'upgrade'
+        run: apt-get update && apt-get install -y --no-install-recommends postgresql
       - run: .ci/nightly ${{ matrix.job }}
 
   # The README's commands for a machine without make.

@@ -15,7 +15,7 @@ type kindOfValue struct {
 	newWorkload func(*lab) workload
 }
 
-// kindsOfValues has a row for each encoding. A release that adds one adds a row.
+// kindsOfValues has a row for each encoding. A release that adds one adds a row, here and in tests/stored.
 var kindsOfValues = []kindOfValue{
 	{anyRelease, newLedgers},
 	{redisListener, redisClientsOf("string", "counter", "hash", "set")},

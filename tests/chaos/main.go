@@ -67,7 +67,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	fs.SetOutput(stderr)
 	goTool := fs.String("go", "go", "the go command to build with")
 	var p plan
-	fs.BoolVar(&p.short, "short", false, "small clusters and short waits; most upgrades begin only with the last release that fits")
+	short := fs.Bool("short", false, "small clusters and short waits")
 	fs.BoolVar(&p.needSplit, "need-split", false, "fail if network namespaces cannot be created")
 	minutes := fs.Float64("minutes", 0, "repeat all trials for this long; 0 runs them once")
 	fs.Uint64Var(&p.seed, "seed", rand.Uint64(), "seed of all random choices: how many backups a trial has, which nodes are hit, and which keys are called")
@@ -95,7 +95,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "chaos: -only:", err)
 		return 2
 	}
-	all := slices.Concat(trials(p.short), fullTrials(), returnTrials(), quorumTrials(), slowTrials(*replicas, p.backups))
+	all := slices.Concat(trials(*short), fullTrials(), returnTrials(), quorumTrials(), slowTrials(*replicas, p.backups))
 	if *commits != "" {
 		all = upgradeTrials()
 	}

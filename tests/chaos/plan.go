@@ -22,7 +22,6 @@ type plan struct {
 	rounds    int
 	parallel  int
 	backups   int // of the trials that name none; 0: backupCounts in turn
-	short     bool
 	needSplit bool
 	logs      string // the folder for the logs of failed trials, or ""
 }
@@ -80,15 +79,14 @@ func (p *plan) startsOf(t trial) []*release {
 		return []*release{nil}
 	}
 	fitting := slices.DeleteFunc(slices.Clone(p.releases), func(r *release) bool {
-		return !r.has(t.needs) || t.lacks != "" && r.has(t.lacks)
+		isLast := r == p.releases[len(p.releases)-1]
+		return !r.has(t.needs) || t.lacks != "" && r.has(t.lacks) || t.later && isLast
 	})
 	switch {
 	case len(fitting) == 0:
 		return nil
 	case t.onlyFirst:
 		return fitting[:1]
-	case p.short && !t.everyRelease:
-		return fitting[len(fitting)-1:]
 	}
 	return fitting
 }

@@ -17,7 +17,7 @@ import (
 func tooOldTrials() []trial {
 	all := []trial{
 		// An old member that misses the new node's goodbye holds its writes back for up to 5 s.
-		{name: "too old for a new node", args: []string{"-request-timeout", "8s"}, everyRelease: true, nodes: 2, play: newNodesFail},
+		{name: "too old for a new node", args: []string{"-request-timeout", "8s"}, nodes: 2, play: newNodesFail},
 		{name: "too old as a member", play: oldNodeNeverServes()},
 		{name: "too old as a client", needs: clientNodes, play: oldNodeNeverServes("-client")},
 		{name: "too old amid an upgrade", needs: protocol12, later: true, play: oldNodeAmidUpgrade},
