@@ -12,7 +12,7 @@ import (
 )
 
 // The roster inquires into a departure that this node has not witnessed. This file asks its questions. The roster
-// repeats one that has failed, and bounds the whole by the patience.
+// repeats one that has failed, and decides when the inquiry ends.
 
 // The pauses after a question and after a lookup that have failed.
 const (
