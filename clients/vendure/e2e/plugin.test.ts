@@ -108,8 +108,10 @@ describe('three servers and a worker with the plugin', () => {
 
     describe('when processes end', () => {
         const logins: Login[] = [];
+        let leavers: Login[];
 
         before(async () => {
+            leavers = [await shop.newLogin(a), await shop.newLogin(a)];
             // So many that each node owns some.
             logins.push(await shop.newLogin(a));
             while (logins.length < 30) {
@@ -118,7 +120,7 @@ describe('three servers and a worker with the plugin', () => {
         });
 
         it('a server dies just after the commit of a logout: that holds, no orphan is left, and no other session is lost', async () => {
-            const [node, leaving] = [await b.node(), await shop.newLogin(b)];
+            const [node, leaving] = [await b.node(), leavers[0]];
             await shop.untilCached(a, leaving);
             const resume = await b.hold('commit', () => shop.logOut(b, leaving).then(() => 'answered', () => 'died'));
             // The plugin holds the transaction for only 50 ms, which a busy machine may exceed.
@@ -135,7 +137,8 @@ describe('three servers and a worker with the plugin', () => {
         });
 
         it('a killed node is started again, a logout meanwhile holds, and no other session is lost', async () => {
-            const [killed, leaving] = [await a.node(), await shop.newLogin(a)];
+            const [killed, leaving] = [await a.node(), leavers[1]];
+            await shop.untilCached(b, leaving);
             process.kill(killed, 'SIGKILL');
             await shop.logOut(a, leaving);
             assert.equal(await b.userOf(leaving.token), undefined);

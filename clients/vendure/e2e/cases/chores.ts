@@ -3,6 +3,7 @@ import { before, describe, it } from 'node:test';
 
 import type { Instance } from '../harness/instance';
 import type { Login, Shop } from '../harness/shop';
+import { Visitor } from '../harness/visitor';
 
 /** Adds the tests of what plugins and scheduled tasks do. */
 export function testChores(shop: Shop, a: Instance, b: Instance): void {
@@ -22,6 +23,8 @@ export function testChores(shop: Shop, a: Instance, b: Instance): void {
         }
 
         it('importing 110 customers with savepoints clears no cache', () => assertClearsNothing(() => a.ask('importCustomers', 110)));
+
+        it("a buyer's registration, login and payment clear no cache", () => assertClearsNothing(() => new Visitor(shop).buy([a, b])));
 
         it('the nightly cleaning of sessions clears no cache', () =>
             assertClearsNothing(async () => assert.equal(await a.ask('cleanSessions', 150), 150)));

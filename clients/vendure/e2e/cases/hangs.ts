@@ -35,7 +35,9 @@ export function testHangs(shop: Shop, [a, b, c]: Instance[], settle: () => Promi
 
     it("a logout holds everywhere once it has its response, although its instance's node hangs", async t => {
         const logins = [await shop.newLogin(a), await shop.newLogin(a)];
-        await shop.assertCached(b, ...logins);
+        for (const login of logins) {
+            await shop.untilCached(b, login);
+        }
         const [before, logged] = [await a.ask('stats'), a.child.lines.length];
         await whileHanging([await a.node()], b, async () => {
             for (const login of logins) {

@@ -118,7 +118,7 @@ export class Shop {
         });
     }
 
-    /** Makes an administrator, and logs in. A logout ends all sessions of a user, so tests share none. */
+    /** Makes an administrator, which clears the plugin's sessions, and logs in. A logout ends all sessions of a user, so tests share none. */
     async newLogin(instance: Instance, roleIds: string[] = ['1']): Promise<Login> {
         const user = `user${String(++this.users)}@shop.example`;
         const input = `{ firstName: "A", lastName: "User", emailAddress: "${user}", password: "${this.password}",

@@ -8,6 +8,8 @@ import {
     DefaultSchedulerPlugin,
     dummyPaymentHandler,
     LogLevel,
+    type PasswordHashingStrategy,
+    RandomBytesApiKeyStrategy,
     type VendureConfig,
 } from '@vendure/core';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
@@ -41,6 +43,12 @@ export interface Answer {
     error?: string;
 }
 
+// With bcrypt, logins and API keys would take most of the test's time.
+const hashingStrategy: PasswordHashingStrategy = {
+    hash: password => Promise.resolve(password),
+    check: (password, hash) => Promise.resolve(password === hash),
+};
+
 let probe: Probe;
 
 function configure(settings: Settings, queries: SessionQueries): VendureConfig {
@@ -51,11 +59,8 @@ function configure(settings: Settings, queries: SessionQueries): VendureConfig {
             tokenMethod: ['bearer', 'api-key'],
             requireVerification: false,
             superadminCredentials: settings.superadmin,
-            // With bcrypt, logins would take most of the test's time.
-            passwordHashingStrategy: {
-                hash: password => Promise.resolve(password),
-                check: (password, hash) => Promise.resolve(password === hash),
-            },
+            passwordHashingStrategy: hashingStrategy,
+            adminApiKeyStrategy: new RandomBytesApiKeyStrategy({ hashingStrategy }),
             // Vendure reads a session again when its copy is older than this. No test takes so long.
             sessionCacheTTL: '1h',
             ...(settings.redis && { sessionCacheStrategy: new RedisSessions(settings.redis) }),
