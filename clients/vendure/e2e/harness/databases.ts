@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type { Settings } from '../shop/main';
-import { Child, run } from './child';
+import { Child } from './child';
 import { endsWithInput, nobody } from './postgres';
 
 export interface Database {
@@ -15,7 +15,7 @@ export interface Database {
 /** SQLite in the memory of one server. */
 export const sqlite: Database = { address: { type: 'sqljs' }, start: () => Promise.resolve(), stop: () => Promise.resolve() };
 
-/** A MariaDB server with an empty database. It listens only on a socket in its own directory. */
+/** A MariaDB server with an empty database. It has no system tables, and listens only on a socket in its own directory. */
 export class MariaDB implements Database {
     private readonly directory = mkdtempSync(join(tmpdir(), 'mariadb-'));
     readonly address = { type: 'mariadb' as const, socketPath: join(this.directory, 'socket'), username: 'shop', database: 'shop' };
@@ -30,8 +30,6 @@ export class MariaDB implements Database {
         }
         const options = { cwd: this.directory, ...user };
         const files = ['--no-defaults', `--datadir=${data}`, `--tmpdir=${this.directory}`];
-        await run('mariadb-install-db', [...files, '--force', '--skip-test-db'], options);
-
         const program = existsSync('/usr/sbin/mariadbd') ? '/usr/sbin/mariadbd' : 'mariadbd';
         const flags = [`--socket=${this.address.socketPath}`, '--skip-networking', '--skip-grant-tables', '--innodb-flush-log-at-trx-commit=0'];
         const server = new Child('mariadb', 'sh', ['-c', endsWithInput, 'sh', program, ...files, ...flags], options);
