@@ -33,6 +33,7 @@ type cacheState struct {
 	byTag                  atomic.Pointer[tagIndex] // nil until the cache is listed by tag
 	bySlot                 atomic.Pointer[tallies]  // nil until its keys are counted
 	expired                atomic.Uint64            // the expirations of owned values
+	clears                 atomic.Uint64            // its own part of Store.clears, raised after that
 }
 
 // of returns the state of a cache. Its number is below MaxCaches.
@@ -82,8 +83,18 @@ func raise(count *atomic.Uint64, to uint64) bool {
 // entry that was owned leaves a tombstone, until ClearedEverywhere is called.
 func (s *Store) RaiseGeneration(cacheNumber uint32, generation uint64) {
 	if cacheNumber < MaxCaches && raise(&s.caches.of(cacheNumber).generation, generation) {
-		s.clears.Add(1)
+		s.countClear(cacheNumber)
 		s.changed(CacheTopic(cacheNumber))
+	}
+}
+
+// countClear follows a clear of a cache, or the invalidation of a tag. The cache may be AnyCache.
+func (s *Store) countClear(cacheNumber uint32) {
+	s.clears.Add(1)
+	if cacheNumber == AnyCache {
+		s.clearsOfAll.Add(1)
+	} else {
+		s.caches.of(cacheNumber).clears.Add(1)
 	}
 }
 

@@ -24,26 +24,30 @@ func (s *Store) lockForPut(hash uint64, bytes int64) *shard {
 	if free >= wanted || int64(sh.now()) < s.nextSearch.Load() {
 		return sh
 	}
+	now := sh.now()
 	sh.unlock()
-	s.freeExpired(hash, min(wanted, max(free, 0)+bytes+headroomStep))
+	wanted = min(wanted, max(free, 0)+bytes+headroomStep)
+	if !s.freeExpired(hash, func() bool { return s.free.Load() >= wanted }) {
+		s.nextSearch.Store(int64(now + searchPause))
+	}
 	return s.lock(hash)
 }
 
-// freeExpired frees expired entries until so many bytes are free. It begins in the shard of a hash.
-func (s *Store) freeExpired(hash uint64, wanted int64) {
+// freeExpired frees expired entries until that is enough, and reports whether it was. It begins in the shard of a hash.
+func (s *Store) freeExpired(hash uint64, isEnough func() bool) bool {
 	now := s.clock()
 	for done := 0; done < len(s.shards); {
 		sh := s.lock(hash + uint64(done))
 		hasMore := sh.kinds[Owned].someExpired(now, func(r *record) { sh.removeEnded(r, sh.ended(r)) })
 		sh.unlock()
-		if s.free.Load() >= wanted {
-			return
+		if isEnough() {
+			return true
 		}
 		if !hasMore {
 			done++
 		}
 	}
-	s.nextSearch.Store(int64(now + searchPause))
+	return false
 }
 
 // noteEnd puts a record's end into its element.

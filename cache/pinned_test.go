@@ -103,93 +103,96 @@ func TestPinnedEntriesStayBeyondTheBudget(t *testing.T) {
 type stream struct {
 	*Store
 	clock                 *handClock
-	calls, refused, reads int
+	calls, refused, reads int // reads are of records
 }
 
-// newStream returns a stream whose reserve holds about so many entries.
-func newStream(t *testing.T, entries int) *stream {
+// newStream returns a stream whose reserve holds about so many entries. Cache 2 has the other pinned entries.
+func newStream(t *testing.T, entries, others int) *stream {
 	t.Helper()
-	budget := 2 * int64(entries) * costOf(6, 0)
+	budget := 2 * int64(entries+others) * costOf(6, 0)
 	s, clock := open(t, Config{Budget: budget, MaxValue: int(budget / 64)})
-	reserveFor(t, s, 1, 0.5)
-	return &stream{Store: s, clock: clock}
+	reserveFor(t, s, 1, 0.5*float64(entries)/float64(entries+others))
+	for i := range others {
+		put(t, s, numbered(2, i), Entry{Version: 1, Pinned: true})
+	}
+	x := &stream{Store: s, clock: clock}
+	for i := range s.shards {
+		owned := &s.shards[i].kinds[Owned]
+		find := owned.find
+		owned.find = func(hash uint64, n uint32) *record {
+			x.reads++
+			return find(hash, n)
+		}
+	}
+	return x
 }
 
-// offer counts the reads of a search by the note that it leaves in its shard.
 func (x *stream) offer(t *testing.T, pause, ttl time.Duration) {
 	x.clock.at += pause
 	x.calls++
-	before := make([]pins, len(x.shards))
-	for i := range x.shards {
-		before[i] = x.shards[i].pins
-	}
-	ref := numbered(1, x.calls)
-	fits := x.Admits(ref, 0)
-	for i := range x.shards {
-		if x.shards[i].pins != before[i] {
-			x.reads += int(x.shards[i].kinds[Owned].lens[pinned])
-		}
-	}
-	if fits {
+	if ref := numbered(1, x.calls); x.Admits(ref, 0) {
 		put(t, x.Store, ref, Entry{Version: 1, Pinned: true, Expires: x.clock.at + ttl})
 	} else {
 		x.refused++
 	}
 }
 
-// 450 keys come each second, a fifth more than fit.
+// 450 keys come each second, a fifth more than fit. Then an entry ends for each new key.
 func TestFullReserveCostsFewReadsForAKey(t *testing.T) {
-	const pause = time.Second / 450
-	for name, row := range map[string]struct {
-		entries int
-		clears  bool
-	}{
-		"default":                  {entries: 45_000},
-		"larger":                   {entries: 120_000},
-		"another cache is cleared": {entries: 45_000, clears: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			x, lifetime := newStream(t, row.entries), row.entries*6/5
-			for range lifetime {
-				x.offer(t, pause, time.Duration(lifetime)*pause)
+	const pause, entries, lifetime = time.Second / 450, 10_000, 12_000
+	for _, clearsAnother := range []bool{false, true} {
+		x := newStream(t, entries, 0)
+		for range lifetime {
+			x.offer(t, pause, lifetime*pause)
+		}
+		const calls = entries / 2
+		x.reads, x.refused = 0, 0
+		for i := range calls {
+			if clearsAnother {
+				x.RaiseGeneration(2, uint64(i+1))
 			}
-			const calls, readsForEach = 15_000, 25
-			x.reads, x.refused = 0, 0
-			for i := range calls {
-				if row.clears {
-					x.RaiseGeneration(2, uint64(i+1))
-				}
-				x.offer(t, pause, time.Hour)
-				if x.reads > calls*readsForEach {
-					t.Fatalf("%d keys have cost %d reads", i+1, x.reads)
-				}
+			x.offer(t, pause, time.Hour)
+			if x.reads > 2*calls {
+				t.Fatalf("%d keys have cost %d reads", i+1, x.reads)
 			}
-			if x.reads == 0 || x.refused > row.entries/10 { // the entries that have ended, and are not found yet
-				t.Errorf("after %d reads, %d of %d keys are refused, although an entry has ended for each", x.reads, x.refused, calls)
-			}
-		})
+		}
+		if x.reads == 0 || x.refused > 0 {
+			t.Errorf("after %d reads, %d of %d keys are refused", x.reads, x.refused, calls)
+		}
 	}
 }
 
-// The entries that are alive take nine tenths of the reserve.
+// The entries that are alive take nine tenths of the reserve, as locks may beside a limiter's many counts.
 func TestEntriesThatEndFastMakeRoomAtOnce(t *testing.T) {
-	x := newStream(t, 20_000)
-	for range 60_000 {
-		x.offer(t, time.Second/18_000, time.Second)
+	x := newStream(t, 2000, 20_000)
+	for range 10_000 {
+		x.offer(t, time.Second/1800, time.Second)
 	}
 	if x.refused > 0 {
 		t.Errorf("%d keys are refused", x.refused)
 	}
 }
 
-func TestClearOfALargeReserveMakesRoomAtOnce(t *testing.T) {
-	x := newStream(t, 20_000)
-	for i := uint64(1); x.refused < 10; i++ {
-		x.RaiseGeneration(2, i) // so each refusal follows searches in vain
-		x.offer(t, time.Millisecond, time.Hour)
+func TestEachClearOfAFullReserveMakesRoomAtOnce(t *testing.T) {
+	s, _ := withPinnedReserve(t)
+	fill := func(version uint64) (count int) {
+		e := Entry{Version: version, Generation: s.NewestGeneration(1), Pinned: true, Tags: []uint64{7}}
+		for ; s.Admits(numbered(1, int(version)*1000+count), 0); count++ {
+			put(t, s, numbered(1, int(version)*1000+count), e)
+		}
+		return count
 	}
-	clearEverywhere(x.Store, 1, 1)
-	if !x.Admits(numbered(1, 0), 0) {
-		t.Error("there is no room")
+	want := fill(1)
+	for i, end := range []func(version uint64){
+		func(uint64) { clearEverywhere(s, 1, 1) },
+		func(version uint64) { s.InvalidateTagIn(1, 7, version) },
+		func(version uint64) { s.InvalidateTagIn(AnyCache, 7, version) },
+		func(version uint64) { s.InvalidateTagIn(1, AllTags, version) },
+	} {
+		version := uint64(i + 1)
+		end(version)
+		if got := fill(version + 1); got != want {
+			t.Errorf("after clear %d, %d entries fit, want %d", i, got, want)
+		}
 	}
 }

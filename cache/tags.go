@@ -89,7 +89,7 @@ func (s *Store) InvalidateTagIn(cacheNumber uint32, tag, version uint64) bool {
 		largest := t.largest()
 		s.forgetTags(largest, t.oldestQuarter(largest))
 	}
-	s.clears.Add(1)
+	s.countClear(cacheNumber)
 	s.changed(tag)
 	s.changed(TagsTopic(cacheNumber))
 	return true
