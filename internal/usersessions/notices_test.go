@@ -3,6 +3,7 @@ package usersessions_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,6 +49,28 @@ func TestUnfinishedCallRefusesRenewalsForAMinute(t *testing.T) {
 		s.wantRefusal(s.begin(s.a, s.login(s.a, "ada")), "ada")
 		time.Sleep(time.Minute)
 		s.wantRenewal(s.begin(s.a, s.login(s.a, "ada")), "ada")
+	})
+}
+
+// A handler's deadline passes while a replica hangs. Its user logs in again, and repeats the change of the password.
+func TestUnfinishedCallRefusesRenewalsOnlyUntilItsDeadline(t *testing.T) {
+	withCalls(t, func(s *site, call func(context.Context, func()) error) {
+		stolen := s.login(s.a, "ada")
+		ctx, cancel := context.WithTimeout(s.ctx, 2*time.Second)
+		defer cancel()
+		var thief *request
+		err := call(ctx, sync.OnceFunc(func() {
+			time.Sleep(1900 * time.Millisecond)
+			thief = s.begin(s.a, stolen)
+			<-ctx.Done()
+		}))
+		if err == nil {
+			t.Error("a call without its last notice returns nil")
+		}
+		s.wantRefusal(thief, "ada")
+		owner := s.begin(s.a, s.login(s.a, "ada"))
+		s.must(s.a.EndSessions(owner.ctx, "ada"))
+		s.wantRenewal(owner, "ada")
 	})
 }
 
