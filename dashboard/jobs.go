@@ -1,37 +1,79 @@
 package dashboard
 
 import (
-	"fmt"
+	"cmp"
+	"maps"
 	"slices"
-	"strings"
+	"time"
 
-	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
-// judgeJobs says when the jobs of this node last succeeded, on any replica. The verdict is empty if there is no job.
-func judgeJobs(jobs []symptoms.Job, cluster health.Verdict) verdict {
-	const most = 10
-	if len(jobs) == 0 {
-		return verdict{}
-	}
-	v := verdict{Level: "good", Title: "This node schedules " + words.Plural(len(jobs), "job")}
-	if slices.ContainsFunc(cluster.Conditions, func(c health.Condition) bool { return c.Name == "job_failing" }) {
-		v.Level = "warn"
-	}
-	slices.SortFunc(jobs, func(a, b symptoms.Job) int { return strings.Compare(a.Name, b.Name) })
-	var lines []string
-	for _, job := range jobs[:min(len(jobs), most)] {
-		success := "has no recorded success"
+// jobState is a row of the table of jobs.
+type jobState struct {
+	Name    string         `json:"name"`
+	Trouble string         `json:"trouble,omitempty"`
+	Age     *time.Duration `json:"age,omitempty"` // of the last success on any replica, or nil if none is recorded
+	Success string         `json:"success"`       // the same in words
+}
+
+// ownJobs returns the jobs that this node schedules.
+func (d *dashboard) ownJobs() (list []jobState) {
+	for _, job := range symptoms.Of(d.node).Report().Jobs {
+		row := jobState{Name: job.Name, Trouble: job.Trouble(), Success: "none recorded"}
 		if !job.Succeeded.IsZero() {
-			success = "last succeeded " + words.Ago(job.Now.Sub(job.Succeeded))
+			row.Age = new(job.Now.Sub(job.Succeeded))
+			row.Success = words.Ago(*row.Age)
 		}
-		lines = append(lines, fmt.Sprintf("%q %s.", job.Name, success))
+		list = append(list, row)
 	}
-	if len(jobs) > most {
-		lines = append(lines, "The metrics have the others.")
+	return list
+}
+
+// mergeJobs returns one row for each name, with any trouble and the latest success. The failing jobs come first.
+func mergeJobs(rows []jobState) []jobState {
+	byName := make(map[string]jobState)
+	for _, row := range rows {
+		other := byName[row.Name]
+		row.Trouble = cmp.Or(other.Trouble, row.Trouble)
+		if other.Age != nil && (row.Age == nil || *other.Age < *row.Age) {
+			row.Age, row.Success = other.Age, other.Success
+		}
+		byName[row.Name] = row
 	}
-	v.Text = strings.Join(lines, " ")
-	return v
+	rank := func(row jobState) int {
+		if row.Trouble != "" {
+			return 0
+		}
+		return 1
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b jobState) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+// judgeJobs fills in the jobs of all members. This node's own are given apart, because a report has only maxJobs.
+func (s *state) judgeJobs(jobs []jobState, here []*member) {
+	for _, m := range here {
+		jobs = append(jobs, m.Jobs...)
+	}
+	s.JobTable = mergeJobs(jobs)
+	if len(s.JobTable) == 0 {
+		return
+	}
+	s.Jobs = verdict{Level: "good", Title: "The nodes schedule " + words.Plural(len(s.JobTable), "job"), Text: "None is in trouble."}
+	failing := slices.DeleteFunc(slices.Clone(s.JobTable), func(row jobState) bool { return row.Trouble == "" })
+	if len(failing) > 0 {
+		s.Jobs.Level, s.Jobs.Text = "warn", "There is trouble with "+words.Plural(len(failing), "job")+"."
+	}
+}
+
+// jobRows returns the table of jobs for a terminal.
+func jobRows(list []jobState) [][]string {
+	all := [][]string{{"job", "last success", "trouble"}}
+	for _, job := range list {
+		all = append(all, []string{words.Printable(job.Name), words.Printable(job.Success), words.Printable(job.Trouble)})
+	}
+	return all
 }

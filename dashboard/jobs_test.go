@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -31,15 +32,14 @@ func TestLineOfTheJobs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		await(t, all[0], "a success", func(s *state) bool { return s.Jobs.Level == "good" && strings.Contains(s.Jobs.Text, "0 s ago") })
+		await(t, all[0], "a success", func(s *state) bool { return s.Jobs.Level == "good" && strings.Contains(s.String(), "0 s ago") })
 
 		time.Sleep(time.Until(began.Add(30500 * time.Millisecond)))
-		const want = `"invoices" has no recorded success. "report" last succeeded 30 s ago.`
-		if s := all[0].state(0); s.Jobs.Level != "warn" || s.Jobs.Text != want || !strings.Contains(s.String(), "schedules 2 jobs") {
-			t.Errorf("the line of the jobs is %+v in\n%s", s.Jobs, s)
-		}
-		if s := expectTrouble(t, all[1], "Trouble with the job report", "has failed"); s.Jobs.Title != "" {
-			t.Errorf("a node without jobs has the line %+v", s.Jobs)
+		want := regexp.MustCompile(`(?s)schedule 2 jobs.*\nreport +30 s ago +has failed.*\ninvoices +none recorded *\n`)
+		for _, d := range all { // also on the node without jobs
+			if s := expectTrouble(t, d, "Trouble with the job report", "has failed"); s.Jobs.Level != "warn" || !want.MatchString(s.String()) {
+				t.Errorf("the line of the jobs is %+v in\n%s", s.Jobs, s)
+			}
 		}
 	})
 }

@@ -44,23 +44,27 @@ func inBothViews(t *testing.T, scenario func(t *testing.T, open func(http.Handle
 func textView(t *testing.T, d *dashboard) view {
 	return func(section, words string) string {
 		t.Helper()
-		var text strings.Builder
-		await(t, d, words, func(s *state) bool {
-			sections := map[string][]verdict{
-				"#headline": append([]verdict{s.Headline}, s.Troubles...), "#benefit": {s.Benefit}, "#capacity": {s.Capacity}, "#safety": {s.Safety},
-			}
-			text.Reset()
-			for _, v := range sections[section] {
-				v.print(&text)
-			}
-			if section == "#table" {
-				align(&text, cacheRows(s.Table), 1)
-				align(&text, benefitRows(s.Table), 1)
-			}
-			return strings.Contains(text.String(), words)
-		})
-		return text.String()
+		return await(t, d, words, func(s *state) bool { return strings.Contains(s.textOf(section), words) }).textOf(section)
 	}
+}
+
+// textOf returns the part of the text for a terminal that matches a section of the page.
+func (s *state) textOf(section string) string {
+	var text strings.Builder
+	sections := map[string][]verdict{
+		"#headline": append([]verdict{s.Headline}, s.Troubles...), "#benefit": {s.Benefit}, "#capacity": {s.Capacity}, "#safety": {s.Safety},
+	}
+	for _, v := range sections[section] {
+		v.print(&text)
+	}
+	switch section {
+	case "#table":
+		align(&text, cacheRows(s.Table), 1)
+		align(&text, benefitRows(s.Table), 1)
+	case "#jobs", "#local":
+		return s.String()
+	}
+	return text.String()
 }
 
 func smallN3(c *cluster.Config) {

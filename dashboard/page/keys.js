@@ -36,30 +36,42 @@ function showPlace(p, target) {
 
 const tell = (words, className = '') => result.replaceChildren(make('p', { className }, words))
 
+// Only the latest search or delete may fill the result.
+let newest = 0
+
 $('#find form').addEventListener('submit', async e => {
   e.preventDefault()
   const form = e.target.elements
   const target = { cache: form.cache.value, key: form.key.value }
+  const own = ++newest
   try {
-    showPlace(await post('find', target), target)
+    const place = await post('find', target)
+    if (own === newest) showPlace(place, target)
   } catch (err) {
+    if (own !== newest) return
     tell(err.refused ? `The key was not looked up: ${err.message}.` : `The search has failed, so the key may be there: ${err.message}.`, 'error')
   }
 })
 
+const nameOf = target => [make('bdi', {}, target.cache), ' / ', make('bdi', {}, target.key)]
+
 function remove(target) {
   const sure = $('#sure')
-  sure.querySelector('code').replaceChildren(make('bdi', {}, target.cache), ' / ', make('bdi', {}, target.key))
+  sure.querySelector('code').replaceChildren(...nameOf(target))
   sure.returnValue = ''
   sure.addEventListener('close', async () => {
     if (sure.returnValue !== 'delete') return
     $('#find form').elements.key.focus() // the button that has it goes away
+    const own = ++newest
+    const report = (words, className = '') => own === newest
+      ? tell(words, className)
+      : $('#find .late').append(make('p', { className }, make('code', {}, ...nameOf(target)), ': ', words))
     try {
       tell('Deleting…')
       await post('delete', target)
-      tell('Deleted on all nodes.')
+      report('Deleted on all nodes.')
     } catch (err) {
-      tell(err.refused ? `Nothing was deleted: ${err.message}.` : `The key may still be there: ${err.message}. Try again.`, 'error')
+      report(err.refused ? `Nothing was deleted: ${err.message}.` : `The key may still be there: ${err.message}. Try again.`, 'error')
     }
   }, { once: true })
   sure.showModal()

@@ -1,6 +1,7 @@
 // The page asks for the state every second while it can be seen. Otherwise it only keeps its tab's title true.
 
 const EVERY = 1000, EVERY_IF_HIDDEN = 10_000
+const LONGEST_TOKEN = 64_000 // servers refuse that, but a browser fails to store or send a much longer one
 let mark = 0, self = '', lastAnswer = 0, timer = 0, asking = false
 
 // request returns the JSON of an answer, or throws an error in plain words. Its field refused says that nothing was done.
@@ -15,7 +16,8 @@ async function request(path, options = {}, seconds = 5) {
   const answer = await fetch(path, { ...options, headers, signal: AbortSignal.timeout(seconds * 1000) }).catch(err => {
     throw new Error(err.name === 'TimeoutError' ? `the server has not answered within ${seconds} s` : 'the server cannot be reached')
   })
-  if (answer.status === 401) {
+  const isTooLong = answer.status === 431 || answer.status === 400 && answer.headers.get('Content-Type') !== 'application/json' // Go, nginx
+  if (answer.status === 401 || token && isTooLong) {
     await login(token ? 'The server has refused that token.' : '')
     return request(path, options, seconds)
   }
@@ -32,7 +34,7 @@ function login(complaint) {
   text(dialog.querySelector('.error'), complaint)
   if (!dialog.open) dialog.showModal()
   return new Promise(done => dialog.addEventListener('close', () => {
-    sessionStorage.setItem('peercache-token', field.value.trim())
+    sessionStorage.setItem('peercache-token', field.value.trim().slice(0, LONGEST_TOKEN))
     done()
   }, { once: true }))
 }

@@ -47,6 +47,7 @@ func Start(t testing.TB) *Browser {
 	args := []string{
 		"--headless", "--remote-debugging-pipe", "--user-data-dir=" + t.TempDir(), "--disable-gpu", "--disable-quic", "--no-first-run",
 		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--hide-scrollbars",
+		"--no-proxy-server", "--host-resolver-rules=MAP shop.test 127.0.0.1", // a site without HTTPS, which unlike localhost is not trusted
 	}
 	if os.Geteuid() == 0 { // Chromium refuses to start otherwise
 		args = append(args, "--no-sandbox")
