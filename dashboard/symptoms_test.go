@@ -92,12 +92,12 @@ func TestSymptomsAreTroubleAndThenPast(t *testing.T) {
 		}
 		time.Sleep(2 * step)
 		s := expectTrouble(t, all[1], "A Redis client was disconnected", "It was closed (2 times)", "a:1 on n1", " s ago")
-		if s.Headline.Title != "Deleted keys of logins are written again" || len(s.Troubles) != 1 {
+		if s.Headline.Title != "Deleted keys of logins are written again" || len(s.Troubles) != 2 || s.Troubles[0].Past || !s.Troubles[1].Past {
 			t.Errorf("what lasts does not come first, or something is there twice:\n%s", s)
 		}
 		time.Sleep(5 * time.Minute)
 		s = expectTrouble(t, all[1], "Deleted keys of logins are written again", "Most deletions", "session.use_strict_mode")
-		if len(s.Troubles) != 2 || !s.Troubles[0].Past || !s.Troubles[1].Past {
+		if len(s.Troubles) != 3 || !s.Troubles[0].Past || !s.Troubles[1].Past || !s.Troubles[2].Past {
 			t.Errorf("what is over is not marked as past:\n%s", s)
 		}
 		time.Sleep(kept)
