@@ -167,6 +167,24 @@ func TestSimRenewalLongAfterTheEnd(t *testing.T) {
 	})
 }
 
+// The sessions have a reserve, so other caches must not push out what keeps them ended.
+func TestNoticeOutlastsAFullNode(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		node := harness.StartNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 2<<20, 32<<10 })[0]
+		at, err := kinds["gorilla"](node)
+		check(t.T, err)
+		s := &site{t: t.T, ctx: t.Context(), a: at, b: at, cache: harness.OpenBytes(t.T, node, cacheName)}
+		thief := s.begin(at, s.login(at, "ada"))
+		s.must(at.EndSessions(s.ctx, "ada"))
+		pages := harness.OpenBytes(t.T, node, "pages")
+		for i := range 2500 {
+			s.must(pages.Set(s.ctx, fmt.Sprint(i), make([]byte, 4000)))
+			_, _ = pages.Get(s.ctx, fmt.Sprint(i))
+		}
+		s.wantRefusal(thief, "ada")
+	})
+}
+
 // Applications test with clustertest in virtual time, where no message takes any time.
 func TestRenewalsAtOneInstant(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {

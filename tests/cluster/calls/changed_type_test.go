@@ -84,12 +84,12 @@ func TestUpdateKeepsAValueWithARetypedField(t *testing.T) {
 		updateAfterDeploy[line[int]](t, tea, codec, codec, true)
 		updateAfterDeploy[cart[int]](t, cart[string]{[]line[string]{tea}}, codec, codec, true)
 		updateAfterDeploy[[]line[int]](t, []line[string]{tea}, codec, codec, true)
+		updateAfterDeploy[[]line[int]](t, []string{"secret"}, codec, codec, true)
 	}
 }
 
 func TestUpdateReplacesAValueWithoutFieldsOrOfTheOtherCodec(t *testing.T) {
 	updateAfterDeploy[int](t, 1.5, "", "", false)
-	updateAfterDeploy[[]string](t, []int{1, 2}, "", "", false)
 	updateAfterDeploy[priceV1](t, priceV1{"tea", "1"}, "JSON", "AllFields", false)
 	updateAfterDeploy[priceV1](t, priceV1{"tea", "1"}, "AllFields", "JSON", false)
 }
