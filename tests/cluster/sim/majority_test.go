@@ -30,7 +30,7 @@ const (
 	comesAndGoes = "Another member comes and goes"
 	noRelay      = "Two members that they hear cannot reach each other"
 	hangingSeed  = "They all start while the last old member hangs"
-	besideGossip = "One of them starts while another member answers only gossip, and something else fails"
+	besideGossip = "Another member answers only gossip, and is not dropped"
 	waitsForDir  = "They wait for a data directory"
 )
 
@@ -201,7 +201,7 @@ func (w *world) excusesOf(majority hostSet) (excuses []string) {
 	if w.findsOnlyPaused(majority) {
 		excuses = append(excuses, hangingSeed)
 	}
-	if w.startsBesideGossip(majority) {
+	if w.waitsBesideGossip(majority) {
 		excuses = append(excuses, besideGossip)
 	}
 	if slices.ContainsFunc(w.processes, func(p *process) bool { return majority.runs(p) && w.mayAwaitData(p) }) {
@@ -262,23 +262,25 @@ func (w *world) findsOnlyPaused(majority hostSet) bool {
 	return slices.ContainsFunc(w.processes, isPaused) && !slices.ContainsFunc(w.processes, admits)
 }
 
-// startsBesideGossip reports whether only gossip connects a member of the majority with another member, since before its start,
-// and there has been a second fault meanwhile. The caller holds mu.
-func (w *world) startsBesideGossip(majority hostSet) bool {
+// waitsBesideGossip reports whether only gossip connects a member of the majority with another member, and it may wait for that
+// one: because it has no patience, or because it has started since, beside a second fault. The caller holds mu.
+func (w *world) waitsBesideGossip(majority hostSet) bool {
 	for _, f := range w.linkFaults {
 		isBehind := func(p *process) bool {
-			return slices.ContainsFunc(w.processes, func(o *process) bool {
+			return majority.runs(p) && slices.ContainsFunc(w.processes, func(o *process) bool {
 				var l simnet.Link
 				f.apply(p.host.Name(), o.host.Name(), &l)
 				f.apply(o.host.Name(), p.host.Name(), &l)
 				return o.isAwakeMember() && (l.Filter != simnet.NoStreams || l.MTU > 0)
 			})
 		}
-		hasStarted := func(p *process) bool { return majority.runs(p) && p.listed.From >= f.From && isBehind(p) }
 		isSecondFault := func(i *incident) bool {
 			return i != f.incident && i.kind&(networkFault|pause|memberFailed|noQuorum|noMember) != 0 && i.To >= f.From
 		}
-		if slices.ContainsFunc(w.processes, hasStarted) && slices.ContainsFunc(w.incidents, isSecondFault) {
+		mayWait := func(p *process) bool {
+			return isBehind(p) && (w.isImpatient() || p.listed.From >= f.From && slices.ContainsFunc(w.incidents, isSecondFault))
+		}
+		if slices.ContainsFunc(w.processes, mayWait) {
 			return true
 		}
 	}

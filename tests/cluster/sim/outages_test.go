@@ -160,6 +160,12 @@ var outageEdges = []outageEdge{
 		[]string{"kill a" + healBC, "heal; heal majority a b c"},
 	},
 	{
+		"no patience beside a member without TCP", besideGossip,
+		"patience -1s;" + three + "block a" + healBC,
+		[]string{three + "block a" + healBC},
+		[]string{"kill a" + healBC},
+	},
+	{
 		"a directory is missing", waitsForDir,
 		"with disk; data-wait 1m;" + three + "stop; start b c" + healBC,
 		[]string{"with disk; data-wait 40s;" + three + "stop; start b c" + healBC},
