@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [clusters, seeds, search, mistakes, race, upgrade, fuzz, others]
+        job: [clusters, seeds, search, mistakes, race, upgrade, vendure, fuzz, others]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container: golang:1-bookworm
@@ -31,6 +31,11 @@ jobs:
           restore-keys: nightly-${{ matrix.job }}-
       - if: matrix.job == 'upgrade'
         run: apt-get update && apt-get install -y --no-install-recommends postgresql
+      - if: matrix.job == 'vendure'
+        run: apt-get update && apt-get install -y --no-install-recommends postgresql mariadb-server-core procps
+      - if: matrix.job == 'vendure'
+        uses: actions/setup-node@v7
+        with: { node-version: 26 }
       - run: .ci/nightly ${{ matrix.job }}
 
   # The README's commands for a machine without make.
