@@ -53,8 +53,9 @@ func (c *Cluster) EndOtherSessions(ctx context.Context, userID, current string) 
 	return wrap("end sessions", cmp.Or(c.kept.EndOthers(ctx, userID, current), leaseErr))
 }
 
-// EndSession is Delete for the session with this UserSession.ID. It does nothing if the cache has no such
-// session of the user, so id may come from a form.
+// EndSession is Delete for the session with this UserSession.ID. It ends no session of another user, so
+// id may come from a form. Whatever id is, it removes the leases of all sessions that the shop is loading, which
+// are then read from the database once more.
 func (c *Cluster) EndSession(ctx context.Context, userID, id string) error {
 	leaseErr := c.removeLeases(ctx)
 	return wrap("end session", cmp.Or(c.kept.EndOne(ctx, userID, id), leaseErr))
