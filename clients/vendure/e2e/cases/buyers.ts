@@ -92,16 +92,27 @@ export function testRaces(shop: Shop, a: Instance, b: Instance): void {
         }
     });
 
-    it('a slow request overlaps with the end of a promotion: the product does not stay on sale', async () => {
-        const { product, variant } = shop.catalog.onSale;
-        const [slow, next] = [new Visitor(shop), new Visitor(shop)];
-        const resume = await b.hold('facets', () => slow.add(b, variant));
+    async function setFacetValues(ids: string[]): Promise<void> {
         const removals = await a.ask('cacheDeletes');
-        await shop.administer(a, `mutation { updateProduct(input: { id: "${product}", facetValueIds: [] }) { id } }`);
+        await shop.administer(a, `mutation { updateProduct(input: { id: "${shop.catalog.onSale.product}", facetValueIds: ${JSON.stringify(ids)} }) { id } }`);
         await a.child.until('has deleted the cached facet values', async () => (await a.ask('cacheDeletes')) > removals);
-        await shop.observe(resume);
-        assert.equal((await slow.cart(b))?.subTotal, price / 2, 'the slow request must have read the old facet values');
-        await next.add(b, variant);
-        assert.equal((await next.cart(b))?.subTotal, price);
-    });
+    }
+
+    // On MariaDB, a request that is held before its lease still reads the old facet values, from its transaction's snapshot.
+    for (const held of ['before', 'after']) {
+        it(`a promotion ends while a request is held ${held} its lease: the product does not stay on sale`, async () => {
+            const { variant } = shop.catalog.onSale;
+            const [slow, next] = [new Visitor(shop), new Visitor(shop)];
+            await setFacetValues([shop.catalog.sale]);
+            await slow.cart(b);
+            const resume = await b.hold(held === 'before' ? `change ${slow.token}` : 'facets', () => slow.add(b, variant));
+            await setFacetValues([]);
+            await shop.observe(resume);
+            if (held === 'after') {
+                assert.equal((await slow.cart(b))?.subTotal, price / 2, 'the slow request must have read the old facet values');
+            }
+            await next.add(b, variant);
+            assert.equal((await next.cart(b))?.subTotal, price);
+        });
+    }
 }

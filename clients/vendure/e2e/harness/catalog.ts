@@ -3,6 +3,7 @@ export interface Catalog {
     /** The variant that buyers put into their carts. */
     plain: string;
     onSale: { product: string; variant: string };
+    sale: string;
     shippingMethod: string;
 }
 
@@ -45,5 +46,5 @@ export async function fillCatalog(administer: Administer): Promise<Catalog> {
         const input = `[{ productId: "${product}", sku: "${name}", price: ${String(price)}, trackInventory: FALSE, ${named(name)} }]`;
         return { product, variant: await create('createProductVariants', input) };
     };
-    return { plain: (await sell('hat', [])).variant, onSale: await sell('shoe', [sale]), shippingMethod };
+    return { plain: (await sell('hat', [])).variant, onSale: await sell('shoe', [sale]), sale, shippingMethod };
 }
