@@ -155,7 +155,7 @@ func TestSimNodeThatReachesNobodySaysSo(t *testing.T) {
 			if got := log.String(); strings.Count(got, "reaches no other") != warnings || !strings.Contains(got, text) {
 				s.Errorf("want %d warnings and %q in the log:\n%s", warnings, text, got)
 			}
-			status := fmt.Sprint(monitor.Verdict(context.Background()))
+			status := fmt.Sprint(monitor.Verdict(context.Background()).Conditions)
 			if strings.Contains(status, "node_alone") != (text != "") || !strings.Contains(status, text) {
 				s.Errorf("want %q in the status: %s", text, status)
 			}
