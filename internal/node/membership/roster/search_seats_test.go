@@ -65,7 +65,7 @@ func (w *world) checkOneSide() {
 	}
 	for i := range serving.all() {
 		for j := range serving.all() {
-			mayBeRestored := w.outwaits && (w.nodes[i].members|w.nodes[j].members)>>w.founders != 0
+			mayBeRestored := w.outwaits && (w.nodes[i].members|w.nodes[j].members|w.those(left))>>w.founders != 0
 			if w.nodes[i].members&w.nodes[j].members == 0 && !mayBeRestored {
 				w.fail(twoSides)
 			}
