@@ -23,10 +23,6 @@ import (
 // Its page answers when the test enters a line.
 const readmeApplication = `
 func main() {
-	if slices.Contains(os.Args, "cart") {
-		fmt.Println("tryCart returns", tryCart(context.Background()))
-		return
-	}
 	if err := run(); err != nil {
 		log.Fatal(err)
 	}
@@ -107,22 +103,22 @@ func (d *database) Commit() error {
 }
 `
 
-// readmeBlocks returns the README's Go code: one cache, the service, and its write.
-func readmeBlocks(t *testing.T) (cache, service, write string) {
+// readmeBlocks returns the README's Go code that follows its first program: the service, and its write.
+func readmeBlocks(t *testing.T) (service, write string) {
 	t.Helper()
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, "../../README.md"), -1)
 	if len(blocks) != 4 || !usesGoRedis(blocks[3][1]) {
-		t.Fatalf("the README has %d Go blocks: want one cache, the service, its write, and go-redis", len(blocks))
+		t.Fatalf("the README has %d Go blocks: want a program, the service, its write, and go-redis", len(blocks))
 	}
-	return blocks[0][1], blocks[1][1], blocks[2][1]
+	return blocks[1][1], blocks[2][1]
 }
 
-// buildReadmeService makes a program of the README's Go code. With the argument "cart" it runs the first example.
+// buildReadmeService makes a program of the README's service.
 func buildReadmeService(t *testing.T, addr string) string {
 	t.Helper()
-	cache, service, write := readmeBlocks(t)
+	service, write := readmeBlocks(t)
 	service = strings.Replace(service, `":8080"`, `"`+addr+`"`, 1)
-	source := withImports(cache + service + write + readmeApplication)
+	source := withImports(service + write + readmeApplication)
 	page := filepath.Join(t.TempDir(), "README.md")
 	if err := os.WriteFile(page, []byte("```go\npackage main"+strings.TrimPrefix(source, "package doc")+"```"), 0o600); err != nil {
 		t.Fatal(err)
@@ -140,20 +136,23 @@ func TestReadmeQuotesItsTable(t *testing.T) {
 	}
 }
 
+// The first example runs exactly as a reader pastes it.
+func TestReadmeProgram(t *testing.T) {
+	slow.Test(t)
+	slow.Programs(t)
+	p := startProgram(t, buildProgram(t, "../../README.md"))
+	p.expect(t, "[tea]", "cluster: left")
+	if err := p.cmd.Wait(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestReadmeService(t *testing.T) {
 	testutil.NeedsUnix(t, "signals")
 	slow.Test(t)
 	slow.Programs(t)
 	addr := testutil.Loopback(testutil.FreePort(t))
 	binary := buildReadmeService(t, addr)
-
-	t.Run("begins with one cache", func(t *testing.T) {
-		p := startProgram(t, binary, "cart")
-		p.expect(t, "[tea]", "cluster: left", "tryCart returns <nil>")
-		if err := p.cmd.Wait(); err != nil {
-			t.Error(err)
-		}
-	})
 
 	t.Run("has its features", func(t *testing.T) {
 		p := startProgram(t, binary)

@@ -67,7 +67,7 @@ func httpCall(t *testing.T, method, url string) string {
 }
 
 // Every Go code block of the documents compiles. The blocks of a document that are no programs are one package
-// together, so later ones may use what earlier ones declare. TestReadmeService runs those of the README.
+// together, so later ones may use what earlier ones declare. Other tests run those of the README.
 func TestDocumentCode(t *testing.T) {
 	slow.Long(t)
 	slow.Programs(t)
