@@ -13,7 +13,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// hangUpWait is how long nodes wait for a seed that hangs up. docs/reference.md states it.
+// hangUpWait is how long nodes wait for a seed that hangs up.
 const hangUpWait = 5 * time.Second
 
 // proxy accepts connections at a host's gossip port, and passes each to serve.
