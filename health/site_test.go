@@ -35,10 +35,10 @@ const (
 // site has the nodes a, b and c in virtual time, without a dashboard. It records their metrics as Prometheus would.
 type site struct {
 	*harness.Simulation
-	folders string
-	hosts   map[string]*simnet.Host
-	nodes   map[string]*harness.SimNode // those that run
-	log     harness.NodeLog
+	dataDirs string
+	hosts    map[string]*simnet.Host
+	nodes    map[string]*harness.SimNode // those that run
+	log      harness.NodeLog
 
 	targets map[string]*prometheus.Registry
 	scrapes []map[string]float64 // by series
@@ -48,7 +48,7 @@ type site struct {
 // incident runs a story, and then lets Prometheus evaluate the shipped rules on its metrics.
 func incident(t *testing.T, story func(s *site)) {
 	s := &site{
-		folders: t.TempDir(), hosts: make(map[string]*simnet.Host),
+		dataDirs: t.TempDir(), hosts: make(map[string]*simnet.Host),
 		nodes: make(map[string]*harness.SimNode), targets: make(map[string]*prometheus.Registry),
 	}
 	harness.Simulate(t, 1, harness.Gigabit(), func(simulation *harness.Simulation) {
@@ -63,8 +63,8 @@ func incident(t *testing.T, story func(s *site)) {
 	}
 }
 
-func (s *site) withFolder(c *cluster.Config) {
-	c.DataDir, c.DataWait = filepath.Join(s.folders, c.Name), 10*time.Second
+func (s *site) withDataDir(c *cluster.Config) {
+	c.DataDir, c.DataWait = filepath.Join(s.dataDirs, c.Name), 10*time.Second
 }
 
 // begin starts a node, and does not wait until it serves.
@@ -279,7 +279,7 @@ func (s *site) runPromtool(t *testing.T) {
 		"rule_files": []string{rules}, "evaluation_interval": scrapeEvery.String(),
 		"tests": []any{map[string]any{"interval": scrapeEvery.String(), "input_series": input, "promql_expr_test": s.checks}},
 	})
-	file := filepath.Join(s.folders, "incident.yaml")
+	file := filepath.Join(s.dataDirs, "incident.yaml")
 	if err := errors.Join(err, os.WriteFile(file, test, 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -80,12 +80,12 @@ func TestMissingFile(t *testing.T) {
 }
 
 func testMissingFile(t *testing.T) {
-	folders := t.TempDir()
-	withFolder := func(c *cluster.Config) {
-		c.DataDir = filepath.Join(folders, c.Name)
+	dataDirs := t.TempDir()
+	withDataDir := func(c *cluster.Config) {
+		c.DataDir = filepath.Join(dataDirs, c.Name)
 		c.DataWait = time.Second
 	}
-	nodes := clustertest.Start(t, 2, withFolder)
+	nodes := clustertest.Start(t, 2, withDataDir)
 	if got, ok := scraper(t, nodes[0])()["files_missing"]; !ok || got != 0 {
 		t.Errorf("before the stop, %v files are missing (exported: %v)", got, ok)
 	}
@@ -98,7 +98,7 @@ func testMissingFile(t *testing.T) {
 		})
 	}
 	leaving.Wait()
-	alone := clustertest.Start(t, 1, withFolder)[0]
+	alone := clustertest.Start(t, 1, withDataDir)[0]
 	if got := scraper(t, alone)()["files_missing"]; got != 1 {
 		t.Errorf("%v files are missing, want 1", got)
 	}

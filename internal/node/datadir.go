@@ -24,8 +24,8 @@ func (n *Node) reportWait(w restart.Waiting) {
 	}
 }
 
-// openFolder opens DataDir, if there is one. A node that was not given a name gets that of its last run.
-func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
+// openDataDir opens DataDir, if there is one. A node that was not given a name gets that of its last run.
+func (c *Config) openDataDir(named bool) (*datadir.Dir, error) {
 	if c.DataDir == "" {
 		return nil, nil
 	}
@@ -38,25 +38,25 @@ func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
 	}
 	var err error
 	if c.Secret != "" {
-		if cfg.Keys.Secrets, err = deriveKeys(folderKeys, c.Secret, c.OldSecrets); err != nil {
+		if cfg.Keys.Secrets, err = deriveKeys(dataDirKeys, c.Secret, c.OldSecrets); err != nil {
 			return nil, err
 		}
 	}
-	folder, err := datadir.Open(cfg)
+	dataDir, err := datadir.Open(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: DataDir %s: %w", c.DataDir, err)
 	}
 	timing.WarnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
 	timing.WarnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
-	if err := folder.Unlocked(); err != nil {
+	if err := dataDir.Unlocked(); err != nil {
 		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this directory", "err", err)
 	}
-	note, _ := folder.Found()
+	note, _ := dataDir.Found()
 	if !named {
 		c.Name = cmp.Or(note.Name, c.Name)
 	}
-	if c.DataOverride != "" && !note.Overridden && !folder.NamesAside() {
+	if c.DataOverride != "" && !note.Overridden && !dataDir.NamesAside() {
 		c.Logger.Warn("cluster: DataOverride has no effect: the data directory has no usable snapshot of that name", "file", c.DataOverride)
 	}
-	return folder, nil
+	return dataDir, nil
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// folderKeys is the label of the keys of the data folder.
-const folderKeys = "peercache data folder"
+// dataDirKeys is the label of the keys of the data folder.
+const dataDirKeys = "peercache data folder"
 
 // GossipKeys derives the keys of gossip from the secrets. It returns an error if one of them can
 // be guessed.
@@ -46,9 +46,9 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 	if err := n.Peers.Credentials().Change(secret, old); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
-	if n.folder != nil {
-		derived, _ := deriveKeys(folderKeys, secret, old) // GossipKeys has checked them
-		n.folder.SetSecrets(derived)
+	if n.dataDir != nil {
+		derived, _ := deriveKeys(dataDirKeys, secret, old) // GossipKeys has checked them
+		n.dataDir.SetSecrets(derived)
 	}
 	if n.Config.Client {
 		n.Follower.SetKeys(keys)

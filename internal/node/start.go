@@ -44,13 +44,13 @@ func Start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 
 // listen makes a node that listens and looks for others, and is yet to join them.
 func listen(ctx context.Context, cfg Config) (*Node, error) {
-	folder, err := cfg.openFolder(cfg.Named)
+	dataDir, err := cfg.openDataDir(cfg.Named)
 	if err != nil {
 		return nil, err
 	}
-	n, err := newNode(cfg, folder)
+	n, err := newNode(cfg, dataDir)
 	if err != nil {
-		folder.Close()
+		dataDir.Close()
 		return nil, err
 	}
 	if err := n.open(ctx); err != nil {

@@ -46,7 +46,7 @@ func (n *Node) undoJoin(ctx context.Context) {
 	ctx, cancel := n.undoContext(ctx)
 	defer cancel()
 	_ = n.Leave(ctx) // Start has an error already
-	if n.folder != nil {
+	if n.dataDir != nil {
 		<-n.hasLeft
 	}
 }
@@ -60,7 +60,7 @@ func (n *Node) undoContext(ctx context.Context) (context.Context, context.Cancel
 		return n.Config.Env.LeaveContext()
 	case hasCopies:
 		return context.WithCancel(context.WithoutCancel(ctx))
-	case n.folder != nil:
+	case n.dataDir != nil:
 		return context.WithTimeout(context.WithoutCancel(ctx), undoFor)
 	}
 	return context.WithTimeout(ctx, closeFor)

@@ -26,7 +26,7 @@
 //   - quorum.go has the trials in which the nodes need a majority, and no logout may come back.
 //   - networks.go cuts the network, and table.go prints the results.
 //   - upgrade.go replaces the nodes with another version, which release.go builds.
-//     folders.go starts this version on the data folders of a release. too_old.go has the releases that it refuses.
+//     datadirs.go starts this version on the data folders of a release. too_old.go has the releases that it refuses.
 //   - kinds.go lists the kinds of values that an upgrade must keep.
 //   - ledgers.go calls the program replica during an upgrade. ledger.go and logins.go judge
 //     its answers. redis.go and redis_model.go do both for Redis clients, and messages.go

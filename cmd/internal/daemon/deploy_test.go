@@ -52,7 +52,7 @@ func TestManifests(t *testing.T) {
 			if needs, has := seconds(manifestSleep)+c.leaveTimeout+drainTimeout, seconds(manifestGrace); needs >= has {
 				t.Errorf("ending takes up to %v, and the pod has %v", needs, has)
 			}
-			if c.hasFolder() {
+			if c.hasDataDir() {
 				if left := seconds(manifestGrace) - seconds(manifestSleep) - c.leaveTimeout; left < time.Minute {
 					t.Errorf("%v are left for saving", left)
 				}
@@ -100,14 +100,14 @@ func checkSidecar(t *testing.T, c config, find func(*regexp.Regexp) string) {
 
 // A supervisor must not give up on a start that the node itself still allows.
 func TestSupervisorsOutlastTheLongestStart(t *testing.T) {
-	const withoutFolder = node.StartFor + node.ProgressFor
+	const withoutDataDir = node.StartFor + node.ProgressFor
 	for _, c := range []struct {
 		file, seconds string
 		needs         time.Duration
 	}{
-		{"Dockerfile", `--start-period=(\d+)s`, withoutFolder + cluster.DefaultDataWait},
-		{"debian/peercache.service", `TimeoutStartSec=(\d+)`, withoutFolder + cluster.DefaultDataWait},
-		{"kubernetes/sidecar.yaml", `periodSeconds: 1\n +failureThreshold: (\d+)`, withoutFolder},
+		{"Dockerfile", `--start-period=(\d+)s`, withoutDataDir + cluster.DefaultDataWait},
+		{"debian/peercache.service", `TimeoutStartSec=(\d+)`, withoutDataDir + cluster.DefaultDataWait},
+		{"kubernetes/sidecar.yaml", `periodSeconds: 1\n +failureThreshold: (\d+)`, withoutDataDir},
 	} {
 		b, err := os.ReadFile("../../../deploy/" + c.file)
 		m := regexp.MustCompile(c.seconds).FindSubmatch(b)

@@ -52,14 +52,14 @@ func (p *process) leaveAndSave(halt context.Context, cfg config, leave func(cont
 	defer cancel()
 	err := leave(handover)
 	timedOut := err != nil && handover.Err() != nil && halt.Err() == nil
-	if !timedOut || !cfg.hasFolder() {
+	if !timedOut || !cfg.hasDataDir() {
 		return err
 	}
 	p.log.Info(p.program.says("-leave-timeout is over: waiting until the snapshot is written"))
 	return leave(halt) // a later call waits for the work of the first, and has its result
 }
 
-func (c config) hasFolder() bool { return c.DataDir != "" && !c.Client }
+func (c config) hasDataDir() bool { return c.DataDir != "" && !c.Client }
 
 // slowDisk is the speed that a supervisor is asked to allow for, in bytes a second.
 const slowDisk = 2 << 20

@@ -44,7 +44,7 @@ func TestOnlyInterruptCutsALeaveShort(t *testing.T) {
 func TestOnlyASaveOutlastsTheLeaveTimeout(t *testing.T) {
 	errDiskFull := errors.New("the disk is full")
 	for name, c := range map[string]struct {
-		folder       string
+		dataDir      string
 		haltAfter    time.Duration
 		result, want error
 		takes        time.Duration
@@ -58,7 +58,7 @@ func TestOnlyASaveOutlastsTheLeaveTimeout(t *testing.T) {
 			halt, cancel := context.WithTimeout(t.Context(), c.haltAfter)
 			defer cancel()
 			cfg := config{leaveTimeout: 10 * time.Second}
-			cfg.DataDir = c.folder
+			cfg.DataDir = c.dataDir
 			p := process{log: slog.New(slog.DiscardHandler)}
 			begin, over := time.Now(), time.After(5*time.Minute)
 			err := p.leaveAndSave(halt, cfg, func(ctx context.Context) error {

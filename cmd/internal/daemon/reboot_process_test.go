@@ -19,8 +19,8 @@ import (
 // packagedMachine runs a node with the settings of the Debian package. Flags replace only its addresses and its
 // folder, and make the memory and the wait small.
 type packagedMachine struct {
-	name, bind, folder string
-	join               string
+	name, bind, dataDir string
+	join                string
 	*program
 }
 
@@ -40,7 +40,7 @@ func (m *packagedMachine) boot(t *testing.T) {
 	}
 	m.program = startAs(t, Peercache, withSettings,
 		"-name", m.name, "-bind", m.bind, "-peer", "127.0.0.1:0", "-join", m.join, "-http", "off", "-redis", "127.0.0.1:0",
-		"-data-dir", m.folder, "-memory", "32MiB", "-data-wait", "2s", "-request-timeout", "30s")
+		"-data-dir", m.dataDir, "-memory", "32MiB", "-data-wait", "2s", "-request-timeout", "30s")
 }
 
 // fixedAddress returns a free address whose port is below those that the system hands out, so that it stays free.
@@ -106,8 +106,8 @@ func (v *visitors) check(c *redisClient) {
 func TestProcessesRebootAndOneIsLate(t *testing.T) {
 	slow.Long(t)
 	slow.Programs(t)
-	a := &packagedMachine{name: "a", bind: fixedAddress(t), folder: t.TempDir()}
-	b := &packagedMachine{name: "b", bind: fixedAddress(t), folder: t.TempDir()}
+	a := &packagedMachine{name: "a", bind: fixedAddress(t), dataDir: t.TempDir()}
+	b := &packagedMachine{name: "b", bind: fixedAddress(t), dataDir: t.TempDir()}
 	a.join, b.join = a.bind+","+b.bind, a.bind+","+b.bind
 	a.boot(t)
 	a.accepts(t)

@@ -79,7 +79,7 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	prog.warnOfVariables(log, os.Environ(), env)
 	cfg.warnOfSlips(log)
 	systemd := newNotifier(cfg, env, log)
-	if cfg.hasFolder() {
+	if cfg.hasDataDir() {
 		systemd.extendTimeout(cfg.DataWait + cfg.diskTime())
 	}
 	node.Behind(&cfg.Config).LeaveContext = func() (context.Context, context.CancelFunc) {
@@ -99,7 +99,7 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	systemd.tell("READY=1") // also below the fence, or the first node of a cluster could never start
 	p.wait(stop, cfg, hangUps)
 	systemd.tell("STOPPING=1")
-	if cfg.hasFolder() {
+	if cfg.hasDataDir() {
 		systemd.extendTimeout(cfg.leaveTimeout + cfg.diskTime())
 	}
 	if !p.leave(halt, cfg) {

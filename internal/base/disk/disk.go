@@ -9,11 +9,11 @@ import (
 )
 
 // Check returns why a file of that size could not be written in a folder, or nil. It leaves nothing there.
-func Check(folder string, size int64) error {
-	if free, known := freeBytes(folder); known && free < uint64(size) {
-		return fmt.Errorf("%s has %d MiB free, and the entries need up to %d MiB", folder, free>>20, size>>20+1)
+func Check(dir string, size int64) error {
+	if free, known := freeBytes(dir); known && free < uint64(size) {
+		return fmt.Errorf("%s has %d MiB free, and the entries need up to %d MiB", dir, free>>20, size>>20+1)
 	}
-	path := filepath.Join(folder, "peercache-probe")
+	path := filepath.Join(dir, "peercache-probe")
 	_ = os.Remove(path) // a crash may have left it
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

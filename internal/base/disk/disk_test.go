@@ -8,20 +8,20 @@ import (
 )
 
 func TestCheck(t *testing.T) {
-	folder := t.TempDir()
-	if err := Check(folder, 1000); err != nil {
+	dir := t.TempDir()
+	if err := Check(dir, 1000); err != nil {
 		t.Error(err)
 	}
-	if left, _ := os.ReadDir(folder); len(left) > 0 {
+	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("it has left %v", left)
 	}
-	if Check(filepath.Join(folder, "unmounted"), 0) == nil {
+	if Check(filepath.Join(dir, "unmounted"), 0) == nil {
 		t.Error("a folder that is gone takes a file")
 	}
-	if _, known := freeBytes(folder); !known {
+	if _, known := freeBytes(dir); !known {
 		t.Skip("this file system does not tell its free space")
 	}
-	if err := Check(folder, 1<<62); err == nil || !strings.Contains(err.Error(), "MiB free") {
+	if err := Check(dir, 1<<62); err == nil || !strings.Contains(err.Error(), "MiB free") {
 		t.Errorf("for a file that is too large it returns %v", err)
 	}
 }

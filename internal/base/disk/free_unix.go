@@ -4,9 +4,9 @@ package disk
 
 import "syscall"
 
-func freeBytes(folder string) (free uint64, known bool) {
+func freeBytes(dir string) (free uint64, known bool) {
 	var fs syscall.Statfs_t
-	if err := syscall.Statfs(folder, &fs); err != nil {
+	if err := syscall.Statfs(dir, &fs); err != nil {
 		return 0, false
 	}
 	return freeIn(&fs), fs.Blocks > 0 // some file systems report no size

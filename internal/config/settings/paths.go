@@ -25,7 +25,7 @@ func FromHome(path string) bool {
 
 // ExpandHome replaces a leading ~ with the home folder. It keeps the path if a folder ~ exists, which may have the node's data.
 func ExpandHome(path string) (string, error) {
-	if !FromHome(path) || isFolder(tilde) {
+	if !FromHome(path) || isDir(tilde) {
 		return path, nil
 	}
 	home, err := os.UserHomeDir()
@@ -35,18 +35,18 @@ func ExpandHome(path string) (string, error) {
 	return home + strings.TrimPrefix(path, tilde), nil
 }
 
-func isFolder(path string) bool {
+func isDir(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.IsDir()
 }
 
-// FolderName takes the name of a folder that the node may create.
-func FolderName(to *string) func(string) error {
+// DirName takes the name of a folder that the node may create.
+func DirName(to *string) func(string) error {
 	return func(v string) error {
 		if err := FileName(to)(v); err != nil {
 			return err
 		}
-		if typed.OpensQuote(*to) && !isFolder(*to) {
+		if typed.OpensQuote(*to) && !isDir(*to) {
 			return errOpenQuote
 		}
 		return nil

@@ -73,7 +73,7 @@ func (m *Machine) compareHistory(s *datadir.Status) {
 	if own.Phase < datadir.Resuming {
 		return
 	}
-	if s.Folder == own.Folder && s.File == own.File && own.Renamed && len(own.Needs) == 0 {
+	if s.DirID == own.DirID && s.File == own.File && own.Renamed && len(own.Needs) == 0 {
 		// This node has restored the file of an image. One that others have stopped with has only moved.
 		m.lateFiles.DropUpTo = max(m.lateFiles.DropUpTo, m.restoredAt)
 	}
@@ -88,7 +88,7 @@ func (m *Machine) compareHistory(s *datadir.Status) {
 		m.outcome.Fault, m.skipped = nil, false
 	}
 	if m.lateFiles.Came(&s.Note) {
-		m.late.came[s.Folder] = true
+		m.late.came[s.DirID] = true
 	}
 	m.lateFiles.DropUpTo = max(m.lateFiles.DropUpTo, s.DropUpTo)
 	if missed := m.lateFiles.Returned(s); missed != nil {

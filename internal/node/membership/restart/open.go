@@ -32,7 +32,7 @@ func (m *Machine) adopt(d datadir.Decision, others []datadir.Status) {
 // join takes over what the members know.
 func (m *Machine) join(others []datadir.Status) {
 	members := slices.DeleteFunc(slices.Clone(others), func(o datadir.Status) bool { return o.Phase < datadir.Serving })
-	m.lateFiles = datadir.NewLateFiles(m.status.Folder) // an earlier attempt may have seen other members
+	m.lateFiles = datadir.NewLateFiles(m.status.DirID) // an earlier attempt may have seen other members
 	for i := range members {
 		if i == 0 {
 			m.lateFiles.Inherit(&members[i].History, m.Now.Uptime)
@@ -46,7 +46,7 @@ func (m *Machine) join(others []datadir.Status) {
 		m.status.LoseMemory()
 	}
 	m.lateFiles.Came(&m.status.Note)
-	m.lateFiles.Member(datadir.Need{Name: m.status.Name, Folder: m.status.Folder, Run: m.status.Run + 1})
+	m.lateFiles.Member(datadir.Need{Name: m.status.Name, DirID: m.status.DirID, Run: m.status.Run + 1})
 	for i := range members {
 		m.status.Lineage = max(m.status.Lineage, members[i].Lineage)
 		m.status.Era = max(m.status.Era, members[i].Era)
@@ -59,7 +59,7 @@ func (m *Machine) begin(d datadir.Decision, others []datadir.Status) {
 	m.status.LoseMemory()
 	m.status.Lineage = cmp.Or(m.status.Lineage, m.cfg.Lineage)
 	m.beginEra(others)
-	m.lateFiles = datadir.NewLateFiles(m.status.Folder)
+	m.lateFiles = datadir.NewLateFiles(m.status.DirID)
 	for _, former := range m.roster.Formers() {
 		if former.Stopped {
 			m.outcome.Stopped = append(m.outcome.Stopped, former.Name)
@@ -75,7 +75,7 @@ func (m *Machine) resume(d datadir.Decision, others []datadir.Status) {
 	m.inheritNeeds(files)
 	m.roster.Await(d.With)
 	m.beginEra(others)
-	m.lateFiles = datadir.NewLateFiles(m.status.Folder)
+	m.lateFiles = datadir.NewLateFiles(m.status.DirID)
 	if !m.HasFile() {
 		m.status.LoseMemory()
 		return
@@ -112,7 +112,7 @@ func (m *Machine) useFile(d datadir.Decision, others []datadir.Status) {
 	m.lateFiles.Expect(withFiles, datadir.Late, now)
 	m.lateFiles.Trust(d.Trusted, m.restoredAt, found.Era, now)
 	for i := range others {
-		if o := &others[i]; slices.Contains(d.Keepers, o.Folder) {
+		if o := &others[i]; slices.Contains(d.Keepers, o.DirID) {
 			m.out.Missed = append(m.out.Missed, found.Missed(&o.History))
 			if o.Phase != datadir.Going { // a node that is still joining has nothing yet
 				m.merge.keepers = append(m.merge.keepers, o.ID)
@@ -133,7 +133,7 @@ func (m *Machine) inheritNeeds(from []datadir.Status) {
 			m.needs.Inherit(s.Needs, m.Now.Uptime-s.Age)
 		}
 		if s.Phase < datadir.Serving && s.Run > 0 { // its last run has ended, whatever the notes say
-			m.needs.Inherit([]datadir.Need{{Name: s.Name, Folder: s.Folder, Run: s.Run, Fate: datadir.Stopped, For: datadir.NeededFor}}, m.Now.Uptime)
+			m.needs.Inherit([]datadir.Need{{Name: s.Name, DirID: s.DirID, Run: s.Run, Fate: datadir.Stopped, For: datadir.NeededFor}}, m.Now.Uptime)
 		}
 	}
 }
@@ -154,7 +154,7 @@ func (m *Machine) Opening(d Decision, usesAside bool, unreadable *datadir.Fault)
 	return fault
 }
 
-// Note returns the note of the last run, for datadir.Folder.Void.
+// Note returns the note of the last run, for datadir.Dir.Void.
 func (m *Machine) Note() datadir.Note { return m.status.Note }
 
 // Restored notes that the slots have their copies. It reports whether the start has to wait until the cluster has merged them.

@@ -34,16 +34,16 @@ func (r *timedRoster) Name(id protocol.Member) string {
 }
 
 // partner is the other member of servingPair.
-var partner = member{id: maxNodes + 1, state: roster.Active, folder: 20, run: 1}
+var partner = member{id: maxNodes + 1, state: roster.Active, dirID: 20, run: 1}
 
 // servingPair returns the machine of a node that has served beside partner for an hour.
 func servingPair(fence int) (*Machine, *timedRoster) {
 	r := new(timedRoster)
 	r.fence = fence
-	r.self = member{id: maxNodes, state: roster.Active, folder: 10, run: 1}
+	r.self = member{id: maxNodes, state: roster.Active, dirID: 10, run: 1}
 	r.others[placeOf(partner.id)] = partner
 	r.switchTable()
-	m := New(Config{Found: newNote(r.self.folder)}, r)
+	m := New(Config{Found: newNote(r.self.dirID)}, r)
 	m.Now.Uptime = time.Hour
 	m.Changed(&roster.Effects{Table: r.Table()})
 	return m, r
@@ -55,7 +55,7 @@ func (r *timedRoster) losePartner(now time.Duration) *roster.Effects {
 	r.gone = append(r.gone, former{member: partner})
 	r.goneAt = now
 	r.switchTable()
-	departure := roster.Departure{Name: nameOf(partner.id), Folder: partner.folder, Run: partner.run}
+	departure := roster.Departure{Name: nameOf(partner.id), DirID: partner.dirID, Run: partner.run}
 	return &roster.Effects{Table: r.Table(), Departed: []roster.Departure{departure}}
 }
 
@@ -105,8 +105,8 @@ func TestLostMemberCountsAsStoppedAfterItsQuorumLease(t *testing.T) {
 			m.Now.Uptime += c.after
 			m.Track()
 			needs := m.Status().Needs
-			if len(needs) != 1 || needs[0].Folder != partner.folder || needs[0].Fate != c.want {
-				t.Errorf("the node needs %+v, want folder %d with the fate %v", needs, partner.folder, c.want)
+			if len(needs) != 1 || needs[0].DirID != partner.dirID || needs[0].Fate != c.want {
+				t.Errorf("the node needs %+v, want folder %d with the fate %v", needs, partner.dirID, c.want)
 			}
 		})
 	}

@@ -141,7 +141,7 @@ func (w *world) waitOut(i int) {
 func (w *world) commands() (list []event) {
 	add := func(place int, what string, do func(*world)) { list = append(list, event{place, what, do, false}) }
 	for i, n := range w.nodes[:w.bounds.nodes] {
-		if n.stage == down && w.spent.starts < w.starts && (n.hasFolder() && n.launches > 0 || w.images || w.owner() != nil) {
+		if n.stage == down && w.spent.starts < w.starts && (n.hasDataDir() && n.launches > 0 || w.images || w.owner() != nil) {
 			add(i, "starts", func(w *world) { w.spent.starts++; w.apart = true; w.start(i) })
 		}
 		if n.stage != serving || !n.started {

@@ -26,8 +26,8 @@ const (
 	parting   // says goodbye, and saves
 )
 
-// folder is what outlasts a process.
-type folder struct {
+// dataDir is what outlasts a process.
+type dataDir struct {
 	note     datadir.Note // its Folder is 0 if the node has no folder
 	hasFile  bool
 	saved    version
@@ -36,7 +36,7 @@ type folder struct {
 
 // node is a machine, and the process on it. States share their nodes: see world.edit.
 type node struct {
-	folder
+	dataDir
 	stage    stage
 	m        Machine
 	members  members
@@ -55,7 +55,7 @@ type node struct {
 	started  bool    // it has done so once, so Start has returned
 }
 
-func (n *node) hasFolder() bool { return n.note.Folder != 0 }
+func (n *node) hasDataDir() bool { return n.note.DirID != 0 }
 
 func (n *node) dropUnmerged() {
 	if n.unmerged {
@@ -63,12 +63,12 @@ func (n *node) dropUnmerged() {
 	}
 }
 
-func newNote(folder uint64) datadir.Note {
-	return datadir.Note{Folder: folder, History: datadir.History{From: 1}}
+func newNote(dir uint64) datadir.Note {
+	return datadir.Note{DirID: dir, History: datadir.History{From: 1}}
 }
 
-// found is datadir.Folder.Found.
-func (f *folder) found() (datadir.Note, *datadir.Fault) {
+// found is datadir.Dir.Found.
+func (f *dataDir) found() (datadir.Note, *datadir.Fault) {
 	n := f.note
 	switch n.Stage {
 	case datadir.Unused, datadir.Left, datadir.Saved:
@@ -89,8 +89,8 @@ func (w *world) start(i int) {
 	id := protocol.Member(n.launches*maxNodes + i)
 	n.members = members{fence: w.fence, backups: w.backups, self: member{id: id, state: roster.Joining}}
 	n.stage = voiding
-	if n.hasFolder() {
-		n.members.SetFolder(n.note.Folder, n.note.Run+1)
+	if n.hasDataDir() {
+		n.members.SetDirID(n.note.DirID, n.note.Run+1)
 		found, fault := n.found()
 		n.m = *New(Config{DataWait: dataWait, Found: found, Fault: fault, Lineage: uint64(id)}, &n.members)
 		n.stage = asking
@@ -101,14 +101,14 @@ func (w *world) start(i int) {
 		n.members.others[j] = w.nodes[j].members.self
 	}
 	w.spread(i)
-	if n.hasFolder() {
+	if n.hasDataDir() {
 		w.machine(n).Prepared()
 	}
 }
 
 // swap lets node i ask node j for its status, and reports whether that has answered.
 func (w *world) swap(i, j int) bool {
-	if !w.reaches(i, j) || !w.nodes[i].hasFolder() || !w.nodes[j].hasFolder() {
+	if !w.reaches(i, j) || !w.nodes[i].hasDataDir() || !w.nodes[j].hasDataDir() {
 		return false
 	}
 	n, o := w.edit(i), w.edit(j)
@@ -143,7 +143,7 @@ func (w *world) ask(i, j int) {
 func (w *world) askAll(i int) {
 	n := w.edit(i)
 	for j, o := range n.members.others {
-		n.asks[j] = o.folder != 0
+		n.asks[j] = o.dirID != 0
 		if n.asks[j] && w.grain != messages {
 			w.ask(i, j)
 		}
@@ -190,7 +190,7 @@ func (w *world) step(i int) {
 		w.machine(n).Loaded(nil)
 	case voiding:
 		w.void(i)
-		if n.hasFolder() && n.m.HasFile() {
+		if n.hasDataDir() && n.m.HasFile() {
 			n.holds, n.unmerged = true, true
 			w.machine(n).Restored(0, false)
 		}
@@ -199,7 +199,7 @@ func (w *world) step(i int) {
 	case lingering:
 		w.nextWait(i)
 	case turning:
-		if n.hasFolder() {
+		if n.hasDataDir() {
 			w.machine(n).Leave()
 		}
 		n.members.self.state, n.stage = roster.Leaving, handing
@@ -248,14 +248,14 @@ func (w *world) decide(i int) {
 	}
 }
 
-// void is datadir.Folder.Void.
+// void is datadir.Dir.Void.
 func (w *world) void(i int) {
 	w.tick()
 	n := w.edit(i)
 	n.answered = [maxNodes]protocol.Member{}
-	if n.hasFolder() {
+	if n.hasDataDir() {
 		last := n.m.Note()
-		n.note = datadir.Note{Name: last.Name, Folder: last.Folder, Run: last.Run + 1, Stage: datadir.Voided, At: w.wall()}
+		n.note = datadir.Note{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: datadir.Voided, At: w.wall()}
 		n.hasFile, n.saved = false, none
 	}
 }
@@ -276,7 +276,7 @@ func (w *world) waitIsOver(i int) bool {
 // nextWait ends a wait of a node that was told to leave. After the last one, it lets the others copy its entries unless all leave.
 func (w *world) nextWait(i int) {
 	n := w.edit(i)
-	for n.hasFolder() && int(n.m.stop.wait) < Waits {
+	for n.hasDataDir() && int(n.m.stop.wait) < Waits {
 		w.machine(n).NextWait(time.Minute)
 		w.carryOut(n)
 		n.stage = lingering
@@ -285,11 +285,11 @@ func (w *world) nextWait(i int) {
 		}
 	}
 	n.stage = turning
-	if n.hasFolder() && n.m.AllLeave() {
+	if n.hasDataDir() && n.m.AllLeave() {
 		return
 	}
 	for _, j := range w.reachedBy(i) {
-		if w.nodes[j].hasFolder() {
+		if w.nodes[j].hasDataDir() {
 			w.edit(j).m.HandsOver(n.members.self.id)
 		}
 	}
@@ -298,7 +298,7 @@ func (w *world) nextWait(i int) {
 func (w *world) takeFarewell(i int) {
 	n := w.edit(i)
 	n.stage = parting
-	if !n.hasFolder() {
+	if !n.hasDataDir() {
 		w.faulted = w.faulted || n.holds
 		return
 	}
@@ -317,10 +317,10 @@ func (w *world) sayGoodbye(i int) {
 	}
 }
 
-// writeNote is datadir.Folder.Leave, as far as a stage of the file.
+// writeNote is datadir.Dir.Leave, as far as a stage of the file.
 func (w *world) writeNote(i int, upTo datadir.Stage) {
 	n := w.edit(i)
-	if !n.hasFolder() {
+	if !n.hasDataDir() {
 		return
 	}
 	n.note.Stage, n.note.At, n.note.File = datadir.Left, w.wall(), uint64(n.members.self.id)
@@ -333,5 +333,5 @@ func (w *world) writeNote(i int, upTo datadir.Stage) {
 // end ends a process.
 func (w *world) end(i int) {
 	n := w.edit(i)
-	*n = node{folder: n.folder}
+	*n = node{dataDir: n.dataDir}
 }

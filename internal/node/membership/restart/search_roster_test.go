@@ -10,10 +10,10 @@ import (
 
 // member is what counts here of a roster.Record. Its zero value is no member.
 type member struct {
-	id          protocol.Member
-	state       roster.State
-	folder, run uint64
-	together    bool
+	id         protocol.Member
+	state      roster.State
+	dirID, run uint64
+	together   bool
 }
 
 // A process's ID says on which machine it runs.
@@ -41,7 +41,7 @@ type members struct {
 
 func (r *members) record(o member) roster.Record {
 	return roster.Record{
-		Speaks: codec.Protocol, ID: o.id, State: o.state, Name: nameOf(o.id), Folder: o.folder, Run: o.run, Together: o.together,
+		Speaks: codec.Protocol, ID: o.id, State: o.state, Name: nameOf(o.id), Folder: o.dirID, Run: o.run, Together: o.together,
 		Settings: roster.Settings{Fence: r.fence, Backups: r.backups},
 	}
 }
@@ -60,7 +60,7 @@ func (r *members) Others() []roster.Record {
 
 func (r *members) Formers() (list []roster.Former) {
 	for _, g := range r.gone {
-		if g.folder != 0 && g.inTable() {
+		if g.dirID != 0 && g.inTable() {
 			stopped, died := g.goodbye || g.state == roster.Leaving, g.goodbye || g.refused && r.fence == 0
 			list = append(list, roster.Former{Record: r.record(g.member), Stopped: stopped, Died: died})
 		}
@@ -88,7 +88,7 @@ func (r *members) Table() *roster.Table {
 	return t
 }
 
-func (r *members) SetFolder(folder, run uint64) { r.self.folder, r.self.run = folder, run }
+func (r *members) SetDirID(dirID, run uint64)   { r.self.dirID, r.self.run = dirID, run }
 func (r *members) Await(list []protocol.Member) { r.awaited = list }
 func (r *members) WillLeave()                   { r.willLeave = true }
 
@@ -127,7 +127,7 @@ func (w *world) update(n *node, departed ...roster.Departure) {
 	if n.members.switchTable() {
 		e.Table, n.settled = n.members.Table(), false
 	}
-	if n.hasFolder() {
+	if n.hasDataDir() {
 		if _, abandons := w.machine(n).Changed(&e); abandons {
 			n.dropUnmerged()
 		}
@@ -164,7 +164,7 @@ func (w *world) drop(j, i int, goodbye, refused bool) {
 	n.members.gone = append(slices.Clip(n.members.gone), former{o, goodbye, refused})
 	slices.SortFunc(n.members.gone, func(a, b former) int { return int(a.id) - int(b.id) })
 	if o.inTable() {
-		w.update(n, roster.Departure{Name: nameOf(o.id), Left: goodbye, Folder: o.folder, Run: o.run})
+		w.update(n, roster.Departure{Name: nameOf(o.id), Left: goodbye, DirID: o.dirID, Run: o.run})
 	} else {
 		w.update(n)
 	}

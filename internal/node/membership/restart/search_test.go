@@ -60,8 +60,8 @@ type bounds struct {
 	images   bool // all nodes have copies of one folder
 
 	// These nodes start only beside a cluster that serves. docs/internals/protocol.md has the risk of any other start.
-	fresh      int    // the last so many, which have never served
-	folderless string // the name of one that has no folder
+	fresh          int    // the last so many, which have never served
+	withoutDataDir string // the name of one that has no folder
 }
 
 // The first events of some cases. The old value is on a, and on its backups.
@@ -97,7 +97,7 @@ var searches = []bounds{
 	},
 	{
 		name: "three folderless", nodes: 3, grain: operator, first: threeStop + "; c starts; c has waited for DataWait",
-		budget: budget{stops: 1, starts: 3}, expiry: true, folderless: "a",
+		budget: budget{stops: 1, starts: 3}, expiry: true, withoutDataDir: "a",
 	},
 }
 
@@ -112,7 +112,7 @@ var longSearches = []bounds{
 	{name: "two and a new one", nodes: 3, grain: rounds, first: "a is told to leave", budget: budget{stops: 1, starts: 1}, fresh: 1},
 	{name: "three fenced", nodes: 3, fence: 2, backups: 1, grain: operator, first: threeStop, budget: budget{stops: 1, starts: 4, crashes: 1}, late: true},
 	{name: "three fenced cut", nodes: 3, fence: 2, grain: operator, first: aIsCutOff, budget: budget{stops: 2, starts: 2}, late: true},
-	{name: "three folderless cut", nodes: 3, grain: operator, first: "a is cut off", budget: budget{stops: 3, starts: 2}, late: true, folderless: "c"},
+	{name: "three folderless cut", nodes: 3, grain: operator, first: "a is cut off", budget: budget{stops: 3, starts: 2}, late: true, withoutDataDir: "c"},
 	{name: "two listed", nodes: 2, grain: operator, budget: budget{stops: 3, starts: 3, crashes: 1}, late: true, listings: true, expiry: true},
 	{name: "two listed late", nodes: 2, first: twoInTurn, budget: budget{starts: 3, crashes: 1}, late: true, listings: true, expiry: true},
 	{name: "three late", nodes: 3, grain: operator, first: threeStop, budget: budget{starts: 4, crashes: 1}, late: true, listings: true, expiry: true},

@@ -56,7 +56,7 @@ func newWorld(b *bounds) *world {
 	w := &world{bounds: b}
 	for i := range w.nodes {
 		w.nodes[i] = new(node)
-		if i < b.nodes && b.folderless != names[i] {
+		if i < b.nodes && b.withoutDataDir != names[i] {
 			w.nodes[i].note = newNote(uint64(1 + i))
 		}
 	}
@@ -71,7 +71,7 @@ func newWorld(b *bounds) *world {
 	for _, i := range w.holders() {
 		w.edit(i).entry = old
 	}
-	w.facts = facts{apart: b.folderless != ""}
+	w.facts = facts{apart: b.withoutDataDir != ""}
 	return w
 }
 
@@ -81,10 +81,10 @@ func (w *world) copyImage() *world {
 	w.edit(0).entry = old
 	w.nextWait(0)
 	w = w.rest()
-	image := w.nodes[0].folder
+	image := w.nodes[0].dataDir
 	image.note.Name = "image"
 	for i := range w.bounds.nodes {
-		w.edit(i).folder = image
+		w.edit(i).dataDir = image
 	}
 	w.written, w.faulted = true, true
 	return w
@@ -289,7 +289,7 @@ func (w *world) list() {
 	x.Tag = tag
 	_, active := w.cluster()
 	for _, i := range active {
-		if n := w.edit(i); n.hasFolder() && !w.machine(n).Listed(&x, nil) {
+		if n := w.edit(i); n.hasDataDir() && !w.machine(n).Listed(&x, nil) {
 			return
 		}
 	}

@@ -66,7 +66,7 @@ func (m *Machine) BeginRound() {
 	m.status.Late = m.Now.Uptime >= m.waitEnds
 }
 
-// Decide ends a round in which these nodes have answered. wrongAge and early are the results of datadir.Folder.CheckAge.
+// Decide ends a round in which these nodes have answered. wrongAge and early are the results of datadir.Dir.CheckAge.
 // The phase changes in the same event, so no other node gets an answer in between.
 func (m *Machine) Decide(answered map[protocol.Member]bool, wrongAge *datadir.Fault, early bool) Decision {
 	switch {
@@ -159,5 +159,5 @@ func (m *Machine) refuse(fault *datadir.Fault) Decision {
 // one image. Nothing that the folder says is true of this node then. The roster has effects afterwards.
 func (m *Machine) Renumber(fresh datadir.Note) {
 	m.copied, m.status.Note = false, fresh
-	m.roster.SetFolder(fresh.Folder, 1)
+	m.roster.SetDirID(fresh.DirID, 1)
 }

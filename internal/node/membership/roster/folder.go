@@ -7,8 +7,8 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// folders is what nodes with data folders have agreed on.
-type folders struct {
+// dataDirs is what nodes with data folders have agreed on.
+type dataDirs struct {
 	startsWith []protocol.Member // see Await
 	willLeave  bool              // see WillLeave
 }
@@ -17,10 +17,10 @@ type folders struct {
 // together: none gives its slots a table before all the others are in it, or gone.
 
 // Await names the members that this node resumes with. Call it before the node turns active.
-func (r *Roster) Await(members []protocol.Member) { r.folders.startsWith = members }
+func (r *Roster) Await(members []protocol.Member) { r.dataDirs.startsWith = members }
 
 // holdTable reports whether the next table has to wait for such a member.
-func (f *folders) holdTable(d *Directory) bool {
+func (f *dataDirs) holdTable(d *Directory) bool {
 	if !d.self.InTable() {
 		return false
 	}
@@ -35,7 +35,7 @@ func (f *folders) holdTable(d *Directory) bool {
 // hears that. So no node is ever active in a table in which another one leaves, and every copy stays where it is.
 
 // WillLeave lets this node turn leaving as soon as another one calls LeaveTogether.
-func (r *Roster) WillLeave() { r.folders.willLeave = true }
+func (r *Roster) WillLeave() { r.dataDirs.willLeave = true }
 
 // LeaveTogether turns an active node leaving, and with it all that have called WillLeave.
 func (r *Roster) LeaveTogether() {
@@ -45,9 +45,9 @@ func (r *Roster) LeaveTogether() {
 	}
 }
 
-// SetFolder gives this node's folder another number. The node must still be joining.
-func (r *Roster) SetFolder(folder, run uint64) {
-	r.Members.self.Folder, r.Members.self.Run, r.out.Spread = folder, run, true
+// SetDirID gives this node's folder another number. The node must still be joining.
+func (r *Roster) SetDirID(dirID, run uint64) {
+	r.Members.self.Folder, r.Members.self.Run, r.out.Spread = dirID, run, true
 }
 
 // Former is a member that is gone.

@@ -35,7 +35,7 @@ type aside struct {
 func (a *aside) file() string { return asidePrefix + a.name }
 
 // findAside looks for the file that an earlier run has set aside.
-func (f *Folder) findAside() error {
+func (f *Dir) findAside() error {
 	list, err := os.ReadDir(f.cfg.Path)
 	if err != nil {
 		return err
@@ -56,20 +56,20 @@ func (f *Folder) findAside() error {
 }
 
 // Aside returns the name of the file that is set aside, and when it expires, from now. The name is empty if there is none.
-func (f *Folder) Aside() (name string, left time.Duration) {
+func (f *Dir) Aside() (name string, left time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.aside.name, f.cfg.MaxAge - max(f.cfg.Wall().Sub(f.aside.savedAt), 0)
 }
 
 // RemoveAside removes the file that is set aside.
-func (f *Folder) RemoveAside() error {
+func (f *Dir) RemoveAside() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.removeAside()
 }
 
-func (f *Folder) removeAside() error {
+func (f *Dir) removeAside() error {
 	if f.aside.name == "" {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (f *Folder) removeAside() error {
 //
 // Of two files it keeps the later, but a smaller one must be readable and of a run that has lasted. After a start with a
 // wrong secret, or without the others, the node has saved again. That file must not replace the one with all the sessions.
-func (f *Folder) setAside(why *Fault) error {
+func (f *Dir) setAside(why *Fault) error {
 	info, err := os.Lstat(f.path(entriesFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -113,14 +113,14 @@ func (f *Folder) setAside(why *Fault) error {
 }
 
 // NamesAside reports whether the override names the file that is set aside.
-func (f *Folder) NamesAside() bool {
+func (f *Dir) NamesAside() bool {
 	name, _ := f.Aside()
 	return name != "" && strings.EqualFold(f.cfg.Override, name)
 }
 
 // LoadAside adds the entries of the file that is set aside to an image. For each key the newer entry stays. The file may
 // be from before the node got its first secret. Void then removes it. A file that is damaged adds nothing.
-func (f *Folder) LoadAside(ctx context.Context, image *Image) *Fault {
+func (f *Dir) LoadAside(ctx context.Context, image *Image) *Fault {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	keys := *f.keys.Load()

@@ -64,7 +64,7 @@ func Decide(s Situation) Decision {
 	me := s.Me
 	ahead := s.some(func(o *Status) bool { return o.Phase != Stopping && o.servesWithout(me.ID) })
 	switch {
-	case s.some(func(o *Status) bool { return o.Folder == me.Folder }):
+	case s.some(func(o *Status) bool { return o.DirID == me.DirID }):
 		return Decision{} // one of the two takes another number
 	case ahead && me.hasFile():
 		return s.withLateFile()
@@ -228,13 +228,13 @@ func (s *Situation) notes() (all []Note) {
 
 // absent returns the nodes that one of these needs, and that are not among them.
 func absent(present []Note) (list []Need) {
-	folders, named := make(map[uint64]bool), make(map[string]bool)
+	dirIDs, named := make(map[uint64]bool), make(map[string]bool)
 	for _, n := range present {
-		folders[n.Folder], named[n.Name] = true, true
+		dirIDs[n.DirID], named[n.Name] = true, true
 	}
 	for _, n := range present {
 		for _, x := range n.Needs {
-			if !folders[x.Folder] && !named[x.Name] {
+			if !dirIDs[x.DirID] && !named[x.Name] {
 				list, named[x.Name] = append(list, x), true
 			}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // step does one thing on the disk. Like all functions of this file, it is called with the folder's lock held.
-func (f *Folder) step(name string, do func() error) error {
+func (f *Dir) step(name string, do func() error) error {
 	if f.lock == nil {
 		return fs.ErrClosed
 	}
@@ -21,7 +21,7 @@ func (f *Folder) step(name string, do func() error) error {
 	return do()
 }
 
-func (f *Folder) remove(name string) error {
+func (f *Dir) remove(name string) error {
 	return f.step("remove "+name, func() error {
 		if err := os.Remove(f.path(name)); !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -31,13 +31,13 @@ func (f *Folder) remove(name string) error {
 }
 
 // sync makes the names in the folder durable.
-func (f *Folder) sync() error {
-	return f.step("sync", func() error { return syncFolder(f.cfg.Path) })
+func (f *Dir) sync() error {
+	return f.step("sync", func() error { return syncDir(f.cfg.Path) })
 }
 
 // stepper makes a step of each read or write of a file.
 type stepper struct {
-	f    *Folder
+	f    *Dir
 	name string
 	do   func([]byte) (int, error)
 }
@@ -53,7 +53,7 @@ func (s stepper) Read(b []byte) (n int, err error) {
 }
 
 // writeFile makes a new file with the frames of content, durably.
-func (f *Folder) writeFile(name string, content func(*frameWriter) error) error {
+func (f *Dir) writeFile(name string, content func(*frameWriter) error) error {
 	if err := f.remove(name); err != nil { // so that it has this mode, and is no link
 		return err
 	}
@@ -65,7 +65,7 @@ func (f *Folder) writeFile(name string, content func(*frameWriter) error) error 
 }
 
 // overwriteFile is like writeFile, but keeps the file if there is one. Without content it leaves the file empty.
-func (f *Folder) overwriteFile(name string, content func(*frameWriter) error) error {
+func (f *Dir) overwriteFile(name string, content func(*frameWriter) error) error {
 	var file *os.File
 	err := f.step("truncate "+name, func() (err error) {
 		file, err = os.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -81,7 +81,7 @@ func (f *Folder) overwriteFile(name string, content func(*frameWriter) error) er
 }
 
 // fill writes the frames of content into an empty file, syncs it and closes it.
-func (f *Folder) fill(file *os.File, name string, content func(*frameWriter) error) error {
+func (f *Dir) fill(file *os.File, name string, content func(*frameWriter) error) error {
 	w, err := newFrameWriter(stepper{f, "write " + name, file.Write}, strings.TrimSuffix(name, ".new"), *f.keys.Load())
 	if err == nil {
 		err = content(w)
@@ -96,7 +96,7 @@ func (f *Folder) fill(file *os.File, name string, content func(*frameWriter) err
 }
 
 // readFile reads a file that had the name written when it was made.
-func (f *Folder) readFile(name, written string, keys Keys, content func(*frameReader) *Fault) *Fault {
+func (f *Dir) readFile(name, written string, keys Keys, content func(*frameReader) *Fault) *Fault {
 	file, err := os.Open(f.path(name))
 	if err != nil {
 		return unreadable(name, err)

@@ -16,5 +16,5 @@ func lock(*os.File) error {
 func isUnsupported(err error) bool { return errors.Is(err, errors.ErrUnsupported) }
 
 func rename(from, to string) error { return os.Rename(from, to) }
-func syncFolder(string) error      { return errors.ErrUnsupported }
+func syncDir(string) error         { return errors.ErrUnsupported }
 func isFull(error) bool            { return false }

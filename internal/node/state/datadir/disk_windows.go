@@ -35,7 +35,7 @@ func rename(from, to string) error {
 	return os.NewSyscallError("MoveFileEx", windows.MoveFileEx(source, target, windows.MOVEFILE_REPLACE_EXISTING|windows.MOVEFILE_WRITE_THROUGH))
 }
 
-func syncFolder(string) error { return nil }
+func syncDir(string) error { return nil }
 
 func isFull(err error) bool {
 	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL)

@@ -11,7 +11,7 @@
 //   - status.go: what starting nodes tell each other. decide.go: what such a node does next.
 //   - fault.go: why a file is not used. aside.go: what becomes of it.
 //   - open.go: the checks at the start.
-//   - folder.go: the steps on the disk, in an order that survives a crash between any two.
+//   - dir.go: the steps on the disk, in an order that survives a crash between any two.
 //   - disk.go: one such step; the files named after systems have the lock.
 //   - frames.go: the form that both files share: format, keys and checksums.
 //   - save.go: the entries, from memory to the file.

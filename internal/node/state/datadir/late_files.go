@@ -34,13 +34,13 @@ type absentee struct {
 }
 
 // NewLateFiles returns the LateFiles of the node with that folder. It expects nothing.
-func NewLateFiles(folder uint64) LateFiles {
-	return LateFiles{expected: make(absentees), trusted: make(absentees), returned: map[uint64]bool{folder: true}}
+func NewLateFiles(dirID uint64) LateFiles {
+	return LateFiles{expected: make(absentees), trusted: make(absentees), returned: map[uint64]bool{dirID: true}}
 }
 
 func (l absentees) put(x Absentee, since time.Duration) {
-	if _, known := l[x.Folder]; known || len(l) < maxNeeds {
-		l[x.Folder] = absentee{x, since + x.For}
+	if _, known := l[x.DirID]; known || len(l) < maxNeeds {
+		l[x.DirID] = absentee{x, since + x.For}
 	}
 }
 
@@ -51,7 +51,7 @@ func (l absentees) list(now time.Duration) (list []Absentee) {
 			list = append(list, x.Absentee)
 		}
 	}
-	slices.SortFunc(list, func(a, b Absentee) int { return cmp.Compare(a.Folder, b.Folder) })
+	slices.SortFunc(list, func(a, b Absentee) int { return cmp.Compare(a.DirID, b.DirID) })
 	return list
 }
 
@@ -65,8 +65,8 @@ func (l *LateFiles) Inherit(h *History, since time.Duration) {
 
 // Meet combines this node's history with that of another member. A file stays expected only if both expect it.
 func (l *LateFiles) Meet(h *History, now time.Duration) {
-	maps.DeleteFunc(l.expected, func(folder uint64, x absentee) bool {
-		theirs := func(y Absentee) bool { return y.Folder == folder }
+	maps.DeleteFunc(l.expected, func(dirID uint64, x absentee) bool {
+		theirs := func(y Absentee) bool { return y.DirID == dirID }
 		return x.absence.lacksFile() && !slices.ContainsFunc(h.Expected, theirs)
 	})
 	l.Learn(h, now)
@@ -75,10 +75,10 @@ func (l *LateFiles) Meet(h *History, now time.Duration) {
 // Learn adds the trusted runs and the listings of another memory.
 func (l *LateFiles) Learn(h *History, since time.Duration) {
 	for _, x := range h.trusted {
-		if l.returned[x.Folder] {
+		if l.returned[x.DirID] {
 			continue
 		}
-		x.version = max(x.version, l.trusted[x.Folder].version)
+		x.version = max(x.version, l.trusted[x.DirID].version)
 		l.trusted.put(x, since)
 	}
 	l.listed.merge(&h.Listed)
@@ -87,25 +87,25 @@ func (l *LateFiles) Learn(h *History, since time.Duration) {
 // Expect notes that the cluster serves without the files of these runs, and will merge them when they come.
 func (l *LateFiles) Expect(needs []Need, why Absence, now time.Duration) {
 	for _, x := range needs {
-		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: why, For: LostFor}, now)
+		l.expected.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: why, For: LostFor}, now)
 	}
 }
 
 // Trust notes that the cluster serves entries up to a version, although later runs of these nodes may have deleted some.
 func (l *LateFiles) Trust(needs []Need, version, era uint64, now time.Duration) {
 	for _, x := range needs {
-		if old, known := l.trusted[x.Folder]; !known || old.Run != x.Run {
-			l.trusted.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, version: version, era: era, For: LostFor}, now)
-			l.keepExpecting(x.Folder, now+LostFor)
+		if old, known := l.trusted[x.DirID]; !known || old.Run != x.Run {
+			l.trusted.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, version: version, era: era, For: LostFor}, now)
+			l.keepExpecting(x.DirID, now+LostFor)
 		}
 	}
 }
 
 // keepExpecting keeps the deletions for a node that has parted before the stop. A later run of it may bring a file.
-func (l *LateFiles) keepExpecting(folder uint64, until time.Duration) {
-	if x, known := l.expected[folder]; known && x.absence == Departed {
+func (l *LateFiles) keepExpecting(dirID uint64, until time.Duration) {
+	if x, known := l.expected[dirID]; known && x.absence == Departed {
 		x.until = until
-		l.expected[folder] = x
+		l.expected[dirID] = x
 	}
 }
 
@@ -113,27 +113,27 @@ func (l *LateFiles) keepExpecting(folder uint64, until time.Duration) {
 // earlier stop is safe any more. The member itself may have saved, like one side of a partition.
 func (l *LateFiles) Lost(x Need, era uint64, now time.Duration) {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.absence.lacksFile() })
-	if x.Folder != 0 {
-		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: CutOff, era: era, For: LostFor}, now)
+	if x.DirID != 0 {
+		l.expected.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: CutOff, era: era, For: LostFor}, now)
 	}
 }
 
 // Left notes that a member with a folder has said goodbye.
 func (l *LateFiles) Left(x Need, era uint64, now time.Duration) {
-	l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: Departed, era: era, For: NeededFor}, now)
+	l.expected.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: Departed, era: era, For: NeededFor}, now)
 }
 
 // ExpectOnly stops expecting all other files, because the memory lacks deletions for them.
-func (l *LateFiles) ExpectOnly(folders ...uint64) {
-	maps.DeleteFunc(l.expected, func(folder uint64, _ absentee) bool { return !slices.Contains(folders, folder) })
+func (l *LateFiles) ExpectOnly(dirIDs ...uint64) {
+	maps.DeleteFunc(l.expected, func(dirID uint64, _ absentee) bool { return !slices.Contains(dirIDs, dirID) })
 }
 
 // Resumed notes that a node was present when the cluster resumed, so that no file is to come from it.
 func (l *LateFiles) Resumed(n *Note) {
-	if x, known := l.expected[n.Folder]; known && x.absence == CutOff && n.From > x.Run {
+	if x, known := l.expected[n.DirID]; known && x.absence == CutOff && n.From > x.Run {
 		l.dropParted()
 	}
-	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.Folder == n.Folder || x.Name == n.Name })
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.DirID == n.DirID || x.Name == n.Name })
 }
 
 // dropParted stops expecting the runs that have parted from this memory, because a lost run has taken deletions with it.
@@ -145,22 +145,22 @@ func (l *LateFiles) dropParted() {
 // Member notes that a run is in the cluster, so that no file is to come from its folder or under its name. If it
 // replaces a lost run whose memory has not come back, that run's deletions are gone.
 func (l *LateFiles) Member(run Need) {
-	for folder, x := range l.expected {
-		if folder != run.Folder && x.Name != run.Name {
+	for dirID, x := range l.expected {
+		if dirID != run.DirID && x.Name != run.Name {
 			continue
 		}
-		if x.absence == CutOff && (folder != run.Folder || x.Run != run.Run) {
+		if x.absence == CutOff && (dirID != run.DirID || x.Run != run.Run) {
 			l.dropParted()
 		}
-		delete(l.expected, folder)
+		delete(l.expected, dirID)
 	}
 }
 
 // Came notes that a node serves with the memory of a note. It reports whether that is a file which the cluster has lacked.
 func (l *LateFiles) Came(n *Note) (lacked bool) {
-	x, known := l.expected[n.Folder]
+	x, known := l.expected[n.DirID]
 	if known && x.absence == CutOff && n.From <= x.Run && n.Run >= x.Run {
-		delete(l.expected, n.Folder)
+		delete(l.expected, n.DirID)
 	}
 	return known && x.absence.lacksFile() && n.Stage == Saved
 }
@@ -169,13 +169,13 @@ func (l *LateFiles) Came(n *Note) (lacked bool) {
 // trusted not to exist, DropUpTo rises. If it has such a run, Returned returns that run's listings.
 func (l *LateFiles) Returned(s *Status) *Missed {
 	if len(l.returned) < maxNeeds {
-		l.returned[s.Folder] = true
+		l.returned[s.DirID] = true
 	}
-	x, known := l.trusted[s.Folder]
+	x, known := l.trusted[s.DirID]
 	if !known {
 		return nil
 	}
-	delete(l.trusted, s.Folder)
+	delete(l.trusted, s.DirID)
 	if s.From > x.Run+1 {
 		l.DropUpTo = max(l.DropUpTo, x.version)
 	}

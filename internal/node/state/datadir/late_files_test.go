@@ -19,7 +19,7 @@ func TestLateFilesExpects(t *testing.T) {
 	}{
 		"a late node":             {func(*LateFiles) {}, []string{"b"}},
 		"it has come":             {func(l *LateFiles) { l.Member(need("b", 2, MayServe)) }, nil},
-		"its name is taken":       {func(l *LateFiles) { l.Member(Need{Name: "b", Folder: 7}) }, nil},
+		"its name is taken":       {func(l *LateFiles) { l.Member(Need{Name: "b", DirID: 7}) }, nil},
 		"a day later":             {func(l *LateFiles) { l.Prune(LostFor) }, nil},
 		"another member is lost":  {func(l *LateFiles) { l.Lost(c, 1, 0) }, []string{"c"}},
 		"a member expects it too": {func(l *LateFiles) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},

@@ -27,25 +27,25 @@ type needed struct {
 // Inherit takes in needs whose For counts from the time since. A later run wins, and then one whose end is known.
 func (l Needs) Inherit(list []Need, since time.Duration) {
 	for _, x := range list {
-		if old, ok := l[x.Folder]; !ok || x.Run > old.Run || x.Run == old.Run && old.Fate == MayServe && x.Fate != MayServe {
-			l[x.Folder] = needed{Need: x, until: since + x.For}
+		if old, ok := l[x.DirID]; !ok || x.Run > old.Run || x.Run == old.Run && old.Fate == MayServe && x.Fate != MayServe {
+			l[x.DirID] = needed{Need: x, until: since + x.For}
 		}
 	}
 }
 
 // Member notes a run that is in the cluster now. It replaces every other folder of its name. Its own Folder may be 0.
 func (l Needs) Member(x Need, now time.Duration) {
-	known := l[x.Folder]
-	if x.Folder != 0 && x.Run >= known.Run {
-		l[x.Folder] = needed{x, now + NeededFor, true}
+	known := l[x.DirID]
+	if x.DirID != 0 && x.Run >= known.Run {
+		l[x.DirID] = needed{x, now + NeededFor, true}
 	}
 	if known.member && known.Run == x.Run {
 		return
 	}
-	for folder, old := range l {
-		if old.Name == x.Name && folder != x.Folder && old.until > now {
+	for dirID, old := range l {
+		if old.Name == x.Name && dirID != x.DirID && old.until > now {
 			old.Fate, old.until = Stopped, now
-			l[folder] = old
+			l[dirID] = old
 		}
 	}
 }
@@ -56,8 +56,8 @@ func (l Needs) Gone(x Need, at time.Duration) {
 	if x.Fate == MayServe {
 		until = at + LostFor
 	}
-	if old := l[x.Folder]; x.Folder != 0 && (x.Run > old.Run || x.Run == old.Run && old.Fate != Stopped) {
-		l[x.Folder] = needed{Need: x, until: until}
+	if old := l[x.DirID]; x.DirID != 0 && (x.Run > old.Run || x.Run == old.Run && old.Fate != Stopped) {
+		l[x.DirID] = needed{Need: x, until: until}
 	}
 }
 
@@ -69,7 +69,7 @@ func (l Needs) Prune(now time.Duration) {
 // List returns those that are needed now, without the node's own folder. The most recent come first.
 func (l Needs) List(own uint64, now time.Duration) (list []Need) {
 	for _, x := range l {
-		if x.For = x.until - now; x.For > 0 && x.Folder != own {
+		if x.For = x.until - now; x.For > 0 && x.DirID != own {
 			list = append(list, x.Need)
 		}
 	}

@@ -25,13 +25,13 @@ const (
 
 // Note is what a folder says about the last run that has served from it.
 type Note struct {
-	Name   string // of the node
-	Folder uint64 // random, and never 0
-	Run    uint64 // how many runs have served from the folder
-	Stage  Stage
-	At     time.Time // when the run left, or when it began if it is Voided
-	File   uint64    // random: the name of the file for an override
-	Needs  []Need
+	Name  string // of the node
+	DirID uint64 // random, and never 0
+	Run   uint64 // how many runs have served from the folder
+	Stage Stage
+	At    time.Time // when the run left, or when it began if it is Voided
+	File  uint64    // random: the name of the file for an override
+	Needs []Need
 	// failure says why the file was not completed, if the node lived to say so.
 	failure string
 	// Overridden: an operator has named this file. It is never true on the disk.
@@ -53,10 +53,10 @@ const (
 
 // Need names a run of another node. That node has to show that it has not served since.
 type Need struct {
-	Name        string
-	Folder, Run uint64
-	Fate        Fate
-	For         time.Duration // how much longer it is needed, from the time of the note
+	Name       string
+	DirID, Run uint64
+	Fate       Fate
+	For        time.Duration // how much longer it is needed, from the time of the note
 }
 
 // maxNeeds bounds the list in a note: twice the limit of members.
@@ -66,35 +66,35 @@ const maxNeeds = 2048
 func (n *Note) FileName() string { return fmt.Sprintf("%016x", n.File) }
 
 // knows reports whether a run is the note's own or one that it needs or expects, or an earlier one of these folders.
-func (n *Note) knows(folder, run uint64) bool {
-	return run == 0 || folder == n.Folder && run <= n.Run ||
-		slices.ContainsFunc(n.Needs, func(x Need) bool { return x.Folder == folder && run <= x.Run }) ||
-		slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == folder && run <= x.Run })
+func (n *Note) knows(dirID, run uint64) bool {
+	return run == 0 || dirID == n.DirID && run <= n.Run ||
+		slices.ContainsFunc(n.Needs, func(x Need) bool { return x.DirID == dirID && run <= x.Run }) ||
+		slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.DirID == dirID && run <= x.Run })
 }
 
 // MayHaveFile reports whether a needed run may have saved copies at this note's stop. One that was not in the last table
 // has handed them over, or the others have failed over.
 func (n *Note) MayHaveFile(need Need) bool {
-	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == need.Folder && x.era == 0 })
+	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.DirID == need.DirID && x.era == 0 })
 }
 
 // Skipped reports whether the note's memory has begun empty without a needed run, and still waits for its file.
 func (n *Note) Skipped(need Need) bool {
 	return slices.ContainsFunc(n.Expected, func(x Absentee) bool {
-		return x.absence == Skipped && x.Folder == need.Folder && x.Run == need.Run
+		return x.absence == Skipped && x.DirID == need.DirID && x.Run == need.Run
 	})
 }
 
 // Lacks reports whether the note's memory has begun to serve without the file of a needed node.
 func (n *Note) Lacks(need Need) bool {
-	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.absence.lacksFile() && x.Folder == need.Folder })
+	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.absence.lacksFile() && x.DirID == need.DirID })
 }
 
 // Missed returns the listings that another memory has answered without the entries of this note's file.
 func (n *Note) Missed(by *History) *Missed {
 	missed := &Missed{Listings: by.Listed, era: n.Era, version: math.MaxUint64}
 	for _, x := range by.Expected {
-		if x.Folder == n.Folder && x.era != 0 { // they have parted before the stop
+		if x.DirID == n.DirID && x.era != 0 { // they have parted before the stop
 			missed.era = x.era
 		}
 	}
@@ -114,22 +114,22 @@ func bits(flags ...bool) uint64 { return uint64(codec.Flags(flags...)) }
 // append encodes all but the History.
 func (n *Note) append(b []byte) []byte {
 	b = codec.AppendString(codec.AppendString(b, n.Name), n.failure)
-	b = appendNumbers(b, n.Folder, n.Run, uint64(n.Stage), uint64(n.At.UnixMicro()), n.File, uint64(len(n.Needs)))
+	b = appendNumbers(b, n.DirID, n.Run, uint64(n.Stage), uint64(n.At.UnixMicro()), n.File, uint64(len(n.Needs)))
 	for _, x := range n.Needs {
-		b = codec.AppendDuration(appendNumbers(codec.AppendString(b, x.Name), x.Folder, x.Run, uint64(x.Fate)), x.For)
+		b = codec.AppendDuration(appendNumbers(codec.AppendString(b, x.Name), x.DirID, x.Run, uint64(x.Fate)), x.For)
 	}
 	return b
 }
 
 func decodeNote(d *codec.Decoder) Note {
 	n := Note{
-		Name: d.String(), failure: d.String(), Folder: d.Uvarint(), Run: d.Uvarint(), Stage: Stage(d.UpTo(int(Reading))),
+		Name: d.String(), failure: d.String(), DirID: d.Uvarint(), Run: d.Uvarint(), Stage: Stage(d.UpTo(int(Reading))),
 		At: time.UnixMicro(int64(d.Uvarint())), File: d.Uvarint(),
 	}
 	for range d.UpTo(maxNeeds) {
-		n.Needs = append(n.Needs, Need{Name: d.String(), Folder: d.Uvarint(), Run: d.Uvarint(), Fate: Fate(d.UpTo(int(Died))), For: d.Duration()})
+		n.Needs = append(n.Needs, Need{Name: d.String(), DirID: d.Uvarint(), Run: d.Uvarint(), Fate: Fate(d.UpTo(int(Died))), For: d.Duration()})
 	}
-	if n.Folder == 0 {
+	if n.DirID == 0 {
 		d.Fail()
 	}
 	return n

@@ -21,7 +21,7 @@ const maxEarly = time.Minute
 var errInUse = errors.New("another node uses this directory")
 
 // Open makes a folder if there is none, locks it, and reads its note. It changes nothing that an earlier run has left.
-func Open(cfg Config) (*Folder, error) {
+func Open(cfg Config) (*Dir, error) {
 	var err error
 	if cfg.Path, err = filepath.Abs(cfg.Path); err != nil { // the application may change its working directory
 		return nil, err
@@ -29,7 +29,7 @@ func Open(cfg Config) (*Folder, error) {
 	if err := os.MkdirAll(cfg.Path, 0o700); err != nil {
 		return nil, err
 	}
-	f := &Folder{cfg: cfg}
+	f := &Dir{cfg: cfg}
 	f.keys.Store(&cfg.Keys)
 	if f.lock, err = os.OpenFile(f.path(lockFile), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func Open(cfg Config) (*Folder, error) {
 	return f, nil
 }
 
-func (f *Folder) open() error {
+func (f *Dir) open() error {
 	if err := f.step("lock", func() error { return lock(f.lock) }); isUnsupported(err) {
 		f.unlocked = err
 	} else if err != nil {
@@ -52,7 +52,7 @@ func (f *Folder) open() error {
 	}
 	f.inPlace = isUnsupported(f.sync())
 	f.note, f.fault = f.readNote()
-	if f.note.Folder == 0 {
+	if f.note.DirID == 0 {
 		f.note = NewNote("")
 	}
 	var err error
@@ -70,10 +70,10 @@ func (f *Folder) open() error {
 }
 
 // NewNote returns the note of a new folder. It also replaces that of a folder which is a copy of another node's.
-func NewNote(name string) Note { return Note{Name: name, Folder: random(), History: History{From: 1}} }
+func NewNote(name string) Note { return Note{Name: name, DirID: random(), History: History{From: 1}} }
 
 // checkFiles returns an error if the node may not read a file of the folder, or if one is somebody else's. Neither is damage.
-func (f *Folder) checkFiles() error {
+func (f *Dir) checkFiles() error {
 	ours := make(map[string]bool)
 	var others []string
 	for _, name := range []string{noteFile, nextNote, entriesFile} {
@@ -101,7 +101,7 @@ func (f *Folder) checkFiles() error {
 }
 
 // isDamaged reports whether the other file shows that a file with a wrong beginning is a node's all the same.
-func (f *Folder) isDamaged(name string, ours map[string]bool) bool {
+func (f *Dir) isDamaged(name string, ours map[string]bool) bool {
 	if info, err := os.Lstat(f.path(name)); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
@@ -130,7 +130,7 @@ func beginsLikeOurs(path string) (bool, error) {
 }
 
 // readNote returns the zero Note if there is none.
-func (f *Folder) readNote() (n Note, failed *Fault) {
+func (f *Dir) readNote() (n Note, failed *Fault) {
 	if _, err := os.Lstat(f.path(noteFile)); errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Lstat(f.path(entriesFile)); err == nil {
 			return n, fault(Damaged, "the file %q is gone", noteFile)
@@ -162,7 +162,7 @@ func (f *Folder) readNote() (n Note, failed *Fault) {
 }
 
 // assess sets found and fault from the note alone.
-func (f *Folder) assess() {
+func (f *Dir) assess() {
 	n := &f.found
 	switch n.Stage {
 	case Unused:
@@ -191,7 +191,7 @@ func (f *Folder) assess() {
 }
 
 // CheckAge returns a fault if the file is too old now, or early: from the future. That may change when the clock is set.
-func (f *Folder) CheckAge() (failed *Fault, early bool) {
+func (f *Dir) CheckAge() (failed *Fault, early bool) {
 	age := f.cfg.Wall().Sub(f.found.At)
 	switch {
 	case age > f.cfg.MaxAge:

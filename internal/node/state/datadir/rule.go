@@ -21,7 +21,7 @@ type verdict struct {
 func judgeFile(file *Note, others []Note) verdict {
 	j := judge{file: file, others: others, needs: slices.Clone(file.Needs)}
 	j.overridden = file.Overridden || slices.ContainsFunc(others, func(o Note) bool {
-		return o.Overridden && !o.serves && o.knows(file.Folder, file.Run)
+		return o.Overridden && !o.serves && o.knows(file.DirID, file.Run)
 	})
 	for i := range others {
 		if f := j.stranger(&others[i]); f != nil {
@@ -47,7 +47,7 @@ type judge struct {
 
 // stranger judges a node that the file does not need. Only the clocks tell whether it has served since.
 func (j *judge) stranger(o *Note) *Fault {
-	needed := slices.ContainsFunc(j.file.Needs, func(x Need) bool { return x.Folder == o.Folder })
+	needed := slices.ContainsFunc(j.file.Needs, func(x Need) bool { return x.DirID == o.DirID })
 	if needed || !o.serves && (o.Run == 0 || !o.At.After(j.file.At)) {
 		return nil
 	}
@@ -59,9 +59,9 @@ func (j *judge) stranger(o *Note) *Fault {
 
 // need judges a node that may have outlasted the file.
 func (j *judge) need(need Need) *Fault {
-	i := slices.IndexFunc(j.others, func(o Note) bool { return o.Folder == need.Folder && o.Name == need.Name })
+	i := slices.IndexFunc(j.others, func(o Note) bool { return o.DirID == need.DirID && o.Name == need.Name })
 	if i < 0 { // with another name and an earlier run, it is a machine that was made from an image of that node
-		i = slices.IndexFunc(j.others, func(o Note) bool { return o.Folder == need.Folder && o.Run >= need.Run })
+		i = slices.IndexFunc(j.others, func(o Note) bool { return o.DirID == need.DirID && o.Run >= need.Run })
 	}
 	if i < 0 {
 		j.absent(need)
@@ -108,17 +108,17 @@ func (j *judge) keeper(o *Note) *Fault {
 	why, ok := o.expects(j.file)
 	wanted := why.lacksFile() || o.lacksRun(j.file)
 	if !ok || o.serves && !wanted { // a cluster that has failed over does not need the file
-		if i := slices.IndexFunc(j.file.Needs, func(x Need) bool { return x.Folder == o.Folder && x.Run == o.Run }); i >= 0 {
+		if i := slices.IndexFunc(j.file.Needs, func(x Need) bool { return x.DirID == o.DirID && x.Run == o.Run }); i >= 0 {
 			return lostBefore(o)
 		}
 		return servedSince(o)
 	}
-	if o.Stage == Saved && !slices.Contains(j.Keepers, o.Folder) {
-		j.Keepers = append(j.Keepers, o.Folder)
+	if o.Stage == Saved && !slices.Contains(j.Keepers, o.DirID) {
+		j.Keepers = append(j.Keepers, o.DirID)
 	}
 	for _, x := range o.Expected {
 		if x.absence != Departed {
-			j.needUnknown(x.Name, x.Folder, x.Run)
+			j.needUnknown(x.Name, x.DirID, x.Run)
 		}
 	}
 	return nil
@@ -129,23 +129,23 @@ func (j *judge) needJoiners(need Need, o *Note) {
 	for _, x := range o.Needs {
 		// The file would name a run that ended so shortly before it, unless that run began after it.
 		if need.For+x.For > NeededFor*3/2 {
-			j.needUnknown(x.Name, x.Folder, x.Run)
+			j.needUnknown(x.Name, x.DirID, x.Run)
 		}
 	}
 }
 
 // needUnknown adds a run to the needs, unless the file knows it.
-func (j *judge) needUnknown(name string, folder, run uint64) {
-	listed := slices.ContainsFunc(j.needs, func(x Need) bool { return x.Folder == folder && x.Run >= run })
-	if !listed && !j.file.knows(folder, run) {
-		j.needs = append(j.needs, Need{Name: name, Folder: folder, Run: run, Fate: MayServe})
+func (j *judge) needUnknown(name string, dirID, run uint64) {
+	listed := slices.ContainsFunc(j.needs, func(x Need) bool { return x.DirID == dirID && x.Run >= run })
+	if !listed && !j.file.knows(dirID, run) {
+		j.needs = append(j.needs, Need{Name: name, DirID: dirID, Run: run, Fate: MayServe})
 	}
 }
 
 // expects reports whether the memory of a note has kept its deletions for a file, and why.
 func (n *Note) expects(file *Note) (why Absence, ok bool) {
 	for _, x := range n.Expected {
-		if x.Folder == file.Folder && x.Run <= file.Run {
+		if x.DirID == file.DirID && x.Run <= file.Run {
 			return x.absence, true
 		}
 	}
@@ -155,7 +155,7 @@ func (n *Note) expects(file *Note) (why Absence, ok bool) {
 // lacksRun reports whether a file is from a run that the memory of a note has trusted not to exist. The file has the only
 // record of that run's deletions, so without it the memory would have to drop all that it has restored.
 func (n *Note) lacksRun(file *Note) bool {
-	return slices.ContainsFunc(n.trusted, func(x Absentee) bool { return x.Folder == file.Folder && x.Run < file.Run })
+	return slices.ContainsFunc(n.trusted, func(x Absentee) bool { return x.DirID == file.DirID && x.Run < file.Run })
 }
 
 func servedSince(o *Note) *Fault {

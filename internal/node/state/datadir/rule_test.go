@@ -11,11 +11,11 @@ var stop = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // need and note describe the node whose name is a letter. That letter is also the number of its folder.
 func need(name string, run uint64, fate Fate) Need {
-	return Need{Name: name, Folder: uint64(name[0]), Run: run, Fate: fate, For: NeededFor}
+	return Need{Name: name, DirID: uint64(name[0]), Run: run, Fate: fate, For: NeededFor}
 }
 
 func note(name string, run uint64, stage Stage, needs ...Need) Note {
-	n := Note{Name: name, Folder: uint64(name[0]), Run: run, Stage: stage, At: stop, Needs: needs}
+	n := Note{Name: name, DirID: uint64(name[0]), Run: run, Stage: stage, At: stop, Needs: needs}
 	n.guessHistory()
 	return n
 }
@@ -24,7 +24,7 @@ func note(name string, run uint64, stage Stage, needs ...Need) Note {
 func (n Note) keeps(from uint64, why Absence, files ...Need) Note {
 	n.History = History{From: from}
 	for _, x := range files {
-		n.Expected = append(n.Expected, Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, absence: why, For: LostFor})
+		n.Expected = append(n.Expected, Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: why, For: LostFor})
 	}
 	return n
 }
@@ -38,7 +38,7 @@ func (n Note) later(d time.Duration) Note {
 }
 
 func (n Note) overridden() Note         { n.Overridden = true; return n }
-func (n Note) in(folder uint64) Note    { n.Folder = folder; return n }
+func (n Note) in(dirID uint64) Note     { n.DirID = dirID; return n }
 func (x Need) ago(d time.Duration) Need { x.For -= d; return x }
 
 func TestJudge(t *testing.T) {
@@ -94,8 +94,8 @@ func TestJudge(t *testing.T) {
 		for _, x := range v.Emptied {
 			words = append(words, x.Name, "is empty")
 		}
-		for _, folder := range v.Keepers {
-			words = append(words, "with", string(rune(folder)))
+		for _, dirID := range v.Keepers {
+			words = append(words, "with", string(rune(dirID)))
 		}
 		got, f := strings.Join(words, " "), v.Fault
 		if f != nil {

@@ -24,7 +24,7 @@ func TestFullAndReadOnlyDisk(t *testing.T) {
 		}
 	})
 	incident(t, func(s *site) {
-		s.folders, s.Change = disk, s.withFolder
+		s.dataDirs, s.Change = disk, s.withDataDir
 		s.startFilled()
 		filler := filepath.Join(disk, "filler")
 		if err := os.WriteFile(filler, make([]byte, 4<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {

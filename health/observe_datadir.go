@@ -7,13 +7,13 @@ import (
 	"github.com/peercache/peercache/internal/base/words"
 )
 
-func (o *observer) observeFolder(r *reading, x *facts) {
+func (o *observer) observeDataDir(r *reading, x *facts) {
 	if r.Restored > 0 && !o.Restored {
 		o.Restored = true
 		o.Version++
 	}
-	if r.folderErr != nil {
-		o.hold(finding{Name: folderUnwritable, Detail: o.says(r.folderErr)})
+	if r.dataDirErr != nil {
+		o.hold(finding{Name: dataDirUnwritable, Detail: o.says(r.dataDirErr)})
 	}
 	for _, member := range r.FilesMissing {
 		o.hold(finding{Name: filesMissing, Subject: member})

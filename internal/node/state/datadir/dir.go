@@ -32,8 +32,8 @@ type Config struct {
 	Disk func(step string) error
 }
 
-// Folder is the folder of a running node. Any goroutine may call its methods.
-type Folder struct {
+// Dir is the folder of a running node. Any goroutine may call its methods.
+type Dir struct {
 	cfg      Config
 	keys     atomic.Pointer[Keys]
 	found    Note   // see Found
@@ -53,13 +53,13 @@ func random() uint64 { return 1 + rand.Uint64N(math.MaxUint64) }
 
 // Found returns the note that Open has found, and why it has no file that could be used. A new folder has no fault, and
 // neither has that of a node which has handed its entries over.
-func (f *Folder) Found() (Note, *Fault) { return f.found, f.fault }
+func (f *Dir) Found() (Note, *Fault) { return f.found, f.fault }
 
 // Unlocked returns why the file system has not locked the folder, or nil if it has.
-func (f *Folder) Unlocked() error { return f.unlocked }
+func (f *Dir) Unlocked() error { return f.unlocked }
 
 // Age returns how long ago the note was made that Open has found.
-func (f *Folder) Age() time.Duration {
+func (f *Dir) Age() time.Duration {
 	if f.found.Stage == Unused {
 		return 0
 	}
@@ -67,11 +67,11 @@ func (f *Folder) Age() time.Duration {
 }
 
 // SetSecrets replaces the secrets with which files are written.
-func (f *Folder) SetSecrets(secrets [][]byte) { f.keys.Store(&Keys{f.cfg.Keys.Cluster, secrets}) }
+func (f *Dir) SetSecrets(secrets [][]byte) { f.keys.Store(&Keys{f.cfg.Keys.Cluster, secrets}) }
 
 // Load puts the entries of the file into memory. They belong to no copy of a slot yet: see Image. After a fault none is
 // left there.
-func (f *Folder) Load(ctx context.Context, m Memory) (*Image, *Fault) {
+func (f *Dir) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	// A file that ends the process, as by its size, does so only once.
@@ -93,7 +93,7 @@ func (f *Folder) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 // Void durably notes that a run serves: the one after that of last. It takes the file away, and sets it aside if unused
 // says why it is not used. If the disk has no room for a note, Void removes the old one: then the folder speaks for no
 // earlier run either.
-func (f *Folder) Void(last *Note, unused *Fault) error {
+func (f *Dir) Void(last *Note, unused *Fault) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.usedAside != "" {
@@ -110,7 +110,7 @@ func (f *Folder) Void(last *Note, unused *Fault) error {
 	if err != nil && !isFull(err) {
 		return err
 	}
-	n := Note{Name: last.Name, Folder: last.Folder, Run: last.Run + 1, Stage: Voided, At: f.cfg.Wall()}
+	n := Note{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: Voided, At: f.cfg.Wall()}
 	err = f.writeNote(n)
 	if isFull(err) {
 		err = f.eraseNote()
@@ -127,7 +127,7 @@ type Result struct {
 
 // Leave notes that the node has left in order, and saves the entries of m unless that is nil. If the node has never
 // served, the folder is again as Open has found it.
-func (f *Folder) Leave(needs []Need, history History, m *Memory) (r Result, err error) {
+func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.void {
@@ -159,7 +159,7 @@ func (f *Folder) Leave(needs []Need, history History, m *Memory) (r Result, err 
 }
 
 // save writes the file of a note whose Stage is Saving.
-func (f *Folder) save(n Note, m *Memory, now time.Duration) (values int, err error) {
+func (f *Dir) save(n Note, m *Memory, now time.Duration) (values int, err error) {
 	if err := f.writeNote(n); err != nil {
 		return 0, err
 	}
@@ -175,7 +175,7 @@ func (f *Folder) save(n Note, m *Memory, now time.Duration) (values int, err err
 }
 
 // Close waits for a step that has begun, and lets another node have the folder. All later steps fail. f may be nil.
-func (f *Folder) Close() {
+func (f *Dir) Close() {
 	if f == nil {
 		return
 	}
@@ -187,14 +187,14 @@ func (f *Folder) Close() {
 	}
 }
 
-func (f *Folder) setStage(s Stage) error {
+func (f *Dir) setStage(s Stage) error {
 	n := f.note
 	n.Stage = s
 	return f.writeNote(n)
 }
 
 // writeNote replaces the note, wholly or not at all. In place, a crash may also leave a damaged note, which vouches for nothing.
-func (f *Folder) writeNote(n Note) error {
+func (f *Dir) writeNote(n Note) error {
 	content := func(w *frameWriter) error { return w.write(n.History.append(n.append(nil))) }
 	if f.inPlace {
 		err := f.overwriteFile(noteFile, content)
@@ -214,11 +214,11 @@ func (f *Folder) writeNote(n Note) error {
 }
 
 // eraseNote durably takes the note away. That needs no room on the disk.
-func (f *Folder) eraseNote() error {
+func (f *Dir) eraseNote() error {
 	if f.inPlace {
 		return f.overwriteFile(noteFile, nil)
 	}
 	return errors.Join(f.remove(noteFile), f.sync())
 }
 
-func (f *Folder) path(name string) string { return filepath.Join(f.cfg.Path, name) }
+func (f *Dir) path(name string) string { return filepath.Join(f.cfg.Path, name) }

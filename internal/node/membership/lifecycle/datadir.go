@@ -36,20 +36,20 @@ type Restarts struct {
 }
 
 // NextRun returns the number of a folder and of the run that begins, for the node's record. Without a folder both are 0.
-func NextRun(folder *datadir.Folder) (number, run uint64) {
-	if folder == nil {
+func NextRun(dataDir *datadir.Dir) (number, run uint64) {
+	if dataDir == nil {
 		return 0, 0
 	}
-	note, _ := folder.Found()
-	return note.Folder, note.Run + 1
+	note, _ := dataDir.Found()
+	return note.DirID, note.Run + 1
 }
 
 // open makes the machine.
 func (rs *Restarts) open() {
 	cfg := restart.Config{DataWait: rs.cfg.DataWait, Lineage: 1 + rand.Uint64N(math.MaxUint64)}
-	if rs.cfg.Folder != nil {
-		cfg.Found, cfg.Fault = rs.cfg.Folder.Found()
-		cfg.OverridesAside = rs.cfg.Folder.NamesAside()
+	if rs.cfg.Dir != nil {
+		cfg.Found, cfg.Fault = rs.cfg.Dir.Found()
+		cfg.OverridesAside = rs.cfg.Dir.NamesAside()
 		rs.cfg.Clock.Observe(cfg.Found.Clock) // so its deletions are newer than the entries of a late file
 	}
 	rs.machine = rs.cfg.Steps.NewRestart(cfg)
@@ -60,8 +60,8 @@ func (rs *Restarts) present() *restart.Machine {
 	now := &rs.machine.Now
 	now.Uptime, now.Version, now.Present = rs.cfg.Clock.Uptime(), rs.cfg.Clock.Now(), rs.cfg.Clock.Present()
 	now.MayAnswer, now.WithoutCopy = rs.cfg.Authority.MayAnswer(), rs.cfg.Slots.LostAllCopies()
-	if rs.cfg.Folder != nil {
-		now.Age = rs.cfg.Folder.Age()
+	if rs.cfg.Dir != nil {
+		now.Age = rs.cfg.Dir.Age()
 	}
 	return rs.machine
 }
@@ -109,7 +109,7 @@ func (rs *Restarts) DropUpTo(version uint64) {
 	const why = "a node has served apart since the stop and has lost its memory, or the folder is a copy"
 	rs.cfg.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
 	rs.cfg.Slots.NoteDroppedInDoubt(count)
-	if rs.cfg.Folder != nil {
+	if rs.cfg.Dir != nil {
 		rs.tell(func(m *restart.Machine) { m.Dropped(why) })
 	}
 }
@@ -140,7 +140,7 @@ func (rs *Restarts) Absent() []datadir.Need { return ask(rs, (*restart.Machine).
 
 // OnEffects is members.Config.OnEffects.
 func (rs *Restarts) OnEffects(e *roster.Effects) (keepUntil time.Duration) {
-	if rs.cfg.Folder == nil {
+	if rs.cfg.Dir == nil {
 		return 0
 	}
 	keepUntil, abandons := rs.present().Changed(e)
@@ -155,7 +155,7 @@ func (rs *Restarts) OnEffects(e *roster.Effects) (keepUntil time.Duration) {
 
 // OnTick is members.Config.OnTick.
 func (rs *Restarts) OnTick() {
-	if rs.cfg.Folder != nil {
+	if rs.cfg.Dir != nil {
 		rs.present().Track()
 	}
 }
@@ -172,25 +172,25 @@ func (rs *Restarts) dropUnmerged() {
 
 // NoteListing is restart.Machine.Listed.
 func (rs *Restarts) NoteListing(x *codec.ListTagged, found []uint64) bool {
-	return rs.cfg.Folder == nil || x.OnlyShown || ask(rs, func(m *restart.Machine) bool { return m.Listed(x, found) })
+	return rs.cfg.Dir == nil || x.OnlyShown || ask(rs, func(m *restart.Machine) bool { return m.Listed(x, found) })
 }
 
 // OthersMayHaveSaved reports whether no member is active, and the last ones save their entries. Their files would miss a
 // clear that this node confirms.
 func (rs *Restarts) OthersMayHaveSaved() bool {
-	return rs.cfg.Folder != nil && len(rs.cfg.Members.View().Table.Active) == 0
+	return rs.cfg.Dir != nil && len(rs.cfg.Members.View().Table.Active) == 0
 }
 
-var errNoFolder = errors.New("cluster: this node has no data folder")
+var errNoDataDir = errors.New("cluster: this node has no data folder")
 
-// OnFolder takes the status of another node, and answers with this node's.
-func (rs *Restarts) OnFolder(from protocol.Member, body []byte) ([]byte, error) {
+// OnDataDir takes the status of another node, and answers with this node's.
+func (rs *Restarts) OnDataDir(from protocol.Member, body []byte) ([]byte, error) {
 	theirs, err := datadir.DecodeStatus(from, body)
 	if err != nil {
 		return nil, err
 	}
-	if rs.cfg.Folder == nil {
-		return nil, errNoFolder
+	if rs.cfg.Dir == nil {
+		return nil, errNoDataDir
 	}
 	mine := ask(rs, func(m *restart.Machine) datadir.Status { return m.Asked(theirs) })
 	rs.cfg.Members.NoteProgress()
@@ -229,7 +229,7 @@ func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protoco
 
 // OnJoined swaps statuses with a member, and tries until it has answered or is gone. The goroutine ends then.
 func (rs *Restarts) OnJoined(o *roster.Record) {
-	if rs.cfg.Folder == nil || o.Folder == 0 {
+	if rs.cfg.Dir == nil || o.Folder == 0 {
 		return
 	}
 	id := o.ID

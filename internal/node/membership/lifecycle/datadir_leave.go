@@ -94,8 +94,8 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 	} else if handover == nil && node.HasServed() && rs.cfg.Slots.Held() > 0 {
 		handover = errNotLast
 	}
-	saved, err := rs.cfg.Folder.Leave(farewell.Needs, farewell.History, memory)
-	rs.cfg.Folder.Close()
+	saved, err := rs.cfg.Dir.Leave(farewell.Needs, farewell.History, memory)
+	rs.cfg.Dir.Close()
 	if err != nil {
 		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", node.DataDir, err)
 	}
@@ -146,7 +146,7 @@ func (rs *Restarts) logSaved(saved datadir.Result, needs []datadir.Need) {
 
 // noteLeaving notes that a member has begun to leave.
 func (rs *Restarts) noteLeaving(id protocol.Member) {
-	if rs.cfg.Folder == nil {
+	if rs.cfg.Dir == nil {
 		return
 	}
 	rs.tell(func(m *restart.Machine) {

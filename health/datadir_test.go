@@ -22,14 +22,14 @@ import (
 func TestFolderThatTakesNoFile(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
-		s.Change = s.withFolder
+		s.Change = s.withDataDir
 		s.startFilled()
-		folder := filepath.Join(s.folders, "b")
-		s.must(os.Rename(folder, folder+".away"))
+		dataDir := filepath.Join(s.dataDirs, "b")
+		s.must(os.Rename(dataDir, dataDir+".away"))
 		s.pass(2 * scrapeEvery)
 		s.matches(s.expect(health.Amber, "folder_unwritable").Title, "on b$")
 		s.alerts("warning FolderUnwritable")
-		s.must(os.Rename(folder+".away", folder))
+		s.must(os.Rename(dataDir+".away", dataDir))
 		s.pass(2 * scrapeEvery)
 		s.expect(health.Green)
 	})
@@ -45,7 +45,7 @@ func (s *site) followOverrides(step string) {
 	all := slices.Sorted(maps.Keys(s.nodes))
 	s.stop(all...)
 	s.Change = func(c *cluster.Config) {
-		s.withFolder(c)
+		s.withDataDir(c)
 		if m := regexp.MustCompile(c.Name + ` with -data-override (\w+)`).FindStringSubmatch(step); m != nil {
 			c.DataOverride = m[1]
 		}
@@ -92,7 +92,7 @@ func TestAdviceForAWrongSecretBringsTheEntriesBack(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
 		right, wrong := testsecret.New(), testsecret.New()
-		s.Change, s.Secret = s.withFolder, right
+		s.Change, s.Secret = s.withDataDir, right
 		s.startFilled()
 		s.stop("a", "b", "c")
 		s.Secret = wrong
@@ -112,7 +112,7 @@ func TestAdviceForAWrongSecretBringsTheEntriesBack(t *testing.T) {
 
 // shiftFormat changes the format's number in one file of each folder. To a node, that is like a change of its own version.
 func (s *site) shiftFormat(pattern string, by int) {
-	files, err := filepath.Glob(filepath.Join(s.folders, "*", pattern))
+	files, err := filepath.Glob(filepath.Join(s.dataDirs, "*", pattern))
 	if err != nil || len(files) != len(s.hosts) {
 		s.T.Fatalf("the files are %q: %v", files, err)
 	}
@@ -166,7 +166,7 @@ func TestAdviceThatNeedsOnlyTheOverride(t *testing.T) {
 func (s *site) killWhileReading() {
 	snapshots := s.T.TempDir()
 	s.Change = func(c *cluster.Config) {
-		s.withFolder(c)
+		s.withDataDir(c)
 		snapshot := sync.OnceValue(func() error { return os.CopyFS(filepath.Join(snapshots, c.Name), os.DirFS(c.DataDir)) })
 		harness.Env(c).Disk = func(step string) error {
 			if step == "read entries" {
@@ -177,11 +177,11 @@ func (s *site) killWhileReading() {
 	}
 	s.start("a", "b", "c")
 	s.kill("a", "b", "c")
-	s.Change, s.folders = s.withFolder, snapshots
+	s.Change, s.dataDirs = s.withDataDir, snapshots
 }
 
 func (s *site) saveAll() {
-	s.Change = s.withFolder
+	s.Change = s.withDataDir
 	s.startFilled()
 	s.stop("a", "b", "c")
 }
@@ -190,7 +190,7 @@ func (s *site) saveAll() {
 func (s *site) beginWaiting(names ...string) string {
 	var step atomic.Value
 	s.Change = func(c *cluster.Config) {
-		s.withFolder(c)
+		s.withDataDir(c)
 		if c.Name == "a" {
 			c.OnDataWait = func(w cluster.DataWaiting) { step.Store(health.Waiting("a", w).Conditions[0].Next) }
 		}
@@ -238,7 +238,7 @@ func TestAdviceToKeepTheFlags(t *testing.T) {
 		s.saveAll()
 		name, overrides := "wrong", make(map[string]string)
 		s.Change = func(c *cluster.Config) {
-			s.withFolder(c)
+			s.withDataDir(c)
 			c.Cluster, c.DataOverride = name, overrides[c.Name]
 		}
 		s.start("a", "b", "c")
@@ -265,7 +265,7 @@ func TestOverrideHidesNoLoss(t *testing.T) {
 		file := regexp.MustCompile(`-data-override (\w+)`).FindStringSubmatch(s.beginWaiting("a"))[1]
 		s.stop("a")
 		s.Change = func(c *cluster.Config) {
-			s.withFolder(c)
+			s.withDataDir(c)
 			c.DataOverride = file
 		}
 		s.start("a")
@@ -287,7 +287,7 @@ func TestAdviceOfAWaitingNodeBringsTheEntriesBack(t *testing.T) {
 		}
 		s.stop("a")
 		s.Change = func(c *cluster.Config) {
-			s.withFolder(c)
+			s.withDataDir(c)
 			c.DataOverride = m[1]
 		}
 		s.start("a")
@@ -300,7 +300,7 @@ func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) {
-			s.withFolder(c)
+			s.withDataDir(c)
 			c.Fence = 2
 		}
 		s.startFilled()
@@ -311,7 +311,7 @@ func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
 		s.matches(s.expect(health.Amber, "files_missing").Next, `^Start c\. .*gone for good, start a new one under its name`)
 		s.alerts("warning FilesMissing")
 
-		s.must(os.RemoveAll(filepath.Join(s.folders, "c")))
+		s.must(os.RemoveAll(filepath.Join(s.dataDirs, "c")))
 		s.start("c")
 		s.stop("c")
 		s.expect(health.Green)
@@ -322,7 +322,7 @@ func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
 func TestLateNodesBringTheirEntries(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
-		s.Change = s.withFolder
+		s.Change = s.withDataDir
 		s.startFilled()
 		s.stop("a", "b", "c")
 		s.start("a")

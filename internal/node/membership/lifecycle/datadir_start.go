@@ -19,7 +19,7 @@ const (
 	searchEvery = 2 * time.Second       // between two searches for the seeds
 )
 
-// opener is the state of openWithFolder. Only that goroutine uses it.
+// opener is the state of openWithDataDir. Only that goroutine uses it.
 type opener struct {
 	*Restarts
 	image    *datadir.Image  // nil unless a file is loaded
@@ -30,10 +30,10 @@ type opener struct {
 func (rs *Restarts) hasFile() bool       { return ask(rs, (*restart.Machine).HasFile) }
 func (rs *Restarts) expectsOthers() bool { return ask(rs, (*restart.Machine).ExpectsOthers) }
 
-// openWithFolder returns when the node may turn active, and its folder is void. If it has yet to prepare for joining a
+// openWithDataDir returns when the node may turn active, and its folder is void. If it has yet to prepare for joining a
 // cluster that serves, it returns again instead.
-func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) {
-	if rs.cfg.Folder == nil {
+func (rs *Restarts) openWithDataDir(ctx context.Context) (again bool, err error) {
+	if rs.cfg.Dir == nil {
 		return false, nil
 	}
 	r := &opener{Restarts: rs}
@@ -42,7 +42,7 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 	for ctx.Err() == nil {
 		rs.tell((*restart.Machine).BeginRound)
 		answered := rs.swapStatusWithAll(ctx)
-		wrongAge, early := rs.cfg.Folder.CheckAge()
+		wrongAge, early := rs.cfg.Dir.CheckAge()
 		d := ask(rs, func(m *restart.Machine) restart.Decision { return m.Decide(answered, wrongAge, early) })
 		switch d.Step {
 		case restart.Wait:
@@ -55,7 +55,7 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 			rs.cfg.Log.Warn("cluster: another node has a copy of this data directory, so this one gets a new ID: leave it out of images and backups")
 		case restart.Load:
 			r.report(restart.Waiting{})
-			image, fault := rs.cfg.Folder.Load(ctx, rs.memory())
+			image, fault := rs.cfg.Dir.Load(ctx, rs.memory())
 			r.image = image
 			rs.tell(func(m *restart.Machine) { m.Loaded(fault) })
 		case restart.Prepare:
@@ -149,7 +149,7 @@ func (r *opener) open(ctx context.Context, d restart.Decision) error {
 	r.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it counts a run
 
 	last := ask(r.Restarts, (*restart.Machine).Note)
-	if err := r.cfg.Folder.Void(&last, d.Unused); err != nil {
+	if err := r.cfg.Dir.Void(&last, d.Unused); err != nil {
 		return fmt.Errorf("cluster: DataDir cannot be marked as used: %w", err)
 	}
 	if r.image != nil {
@@ -161,15 +161,15 @@ func (r *opener) open(ctx context.Context, d restart.Decision) error {
 
 // loadAside adds the entries of the file that was set aside, if the override names it.
 func (r *opener) loadAside(ctx context.Context) (loaded bool, unreadable *datadir.Fault) {
-	if !r.cfg.Folder.NamesAside() {
+	if !r.cfg.Dir.NamesAside() {
 		return false, nil
 	}
-	name, _ := r.cfg.Folder.Aside()
+	name, _ := r.cfg.Dir.Aside()
 	image := r.image
 	if image == nil {
 		image = datadir.NewImage(r.memory())
 	}
-	if fault := r.cfg.Folder.LoadAside(ctx, image); fault != nil {
+	if fault := r.cfg.Dir.LoadAside(ctx, image); fault != nil {
 		r.cfg.Log.Error("cluster: DataOverride has no effect: "+fault.Why, "file", name)
 		if r.image == nil {
 			image.Drop()
@@ -200,7 +200,7 @@ const asideAtLeast = 10 * time.Minute
 
 // keepAside notes the name of the file that is set aside, if there is one, and removes that file when it expires.
 func (rs *Restarts) keepAside() {
-	name, left := rs.cfg.Folder.Aside()
+	name, left := rs.cfg.Dir.Aside()
 	if name == "" {
 		return
 	}
@@ -211,12 +211,12 @@ func (rs *Restarts) keepAside() {
 	rs.cfg.Tasks.Go(func(ctx context.Context) { // ends with the file
 		for left > 0 && ctx.Err() == nil {
 			tasks.Sleep(ctx, left)
-			_, left = rs.cfg.Folder.Aside()
+			_, left = rs.cfg.Dir.Aside()
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		if err := rs.cfg.Folder.RemoveAside(); err != nil {
+		if err := rs.cfg.Dir.RemoveAside(); err != nil {
 			rs.cfg.Log.Warn("cluster: an expired file cannot be removed from DataDir", "file", name, "err", err)
 			return
 		}

@@ -70,7 +70,7 @@ func config(path string) Config {
 	}
 }
 
-func open(t testing.TB, cfg Config) *Folder {
+func open(t testing.TB, cfg Config) *Dir {
 	t.Helper()
 	f, err := Open(cfg)
 	must(t, err)
@@ -84,15 +84,15 @@ var sampleNeeds = []Need{need("b", 2, Stopped), need("c", 1, Died).ago(time.Minu
 func sampleHistory() History {
 	h := History{
 		From: 1, Lineage: 13, Era: 14, crashed: true, lostAt: time.UnixMicro(stop.UnixMicro() - 1), Clock: 2, Table: Table{ID: 3, Members: 5, Fence: 4, Spare: 1},
-		Expected: []Absentee{{Name: "b", Folder: 6, Run: 7, absence: Late, For: time.Hour}},
-		trusted:  []Absentee{{Name: "c", Folder: 8, Run: 9, version: 10, era: 13, For: time.Minute}},
+		Expected: []Absentee{{Name: "b", DirID: 6, Run: 7, absence: Late, For: time.Hour}},
+		trusted:  []Absentee{{Name: "c", DirID: 8, Run: 9, version: 10, era: 13, For: time.Minute}},
 	}
 	h.Listed.add(Listing{Cache: "sessions", Tag: 11, OrNone: true, Found: []uint64{12}}, 14)
 	return h
 }
 
 // void begins the next run of the node a, which sets an unused file aside.
-func void(f *Folder) error {
+func void(f *Dir) error {
 	last, unused := f.Found()
 	last.Name = "a"
 	return f.Void(&last, unused)
@@ -199,7 +199,7 @@ func (m *Memory) describe() (list []string) {
 }
 
 // restores checks that a folder has the entries of want.
-func restores(t *testing.T, f *Folder, want *Memory) {
+func restores(t *testing.T, f *Dir, want *Memory) {
 	t.Helper()
 	m := newMemory(t, 0)
 	_, err := m.Caches.Add([]byte("another number"))
@@ -220,7 +220,7 @@ func restores(t *testing.T, f *Folder, want *Memory) {
 // Every later version reads what the earlier ones have written. Format 2 has changed only the note, and
 // entries2 to entries4 only the file of entries.
 func TestSamplesOfAllFormats(t *testing.T) {
-	lost := []Absentee{{Name: "c", Folder: 'c', Run: 1, For: NeededFor - time.Minute}, {Name: "d", Folder: 'd', Run: 1, For: NeededFor}}
+	lost := []Absentee{{Name: "c", DirID: 'c', Run: 1, For: NeededFor - time.Minute}, {Name: "d", DirID: 'd', Run: 1, For: NeededFor}}
 	for path, history := range map[string]History{
 		"testdata/format1":  {From: 1, Expected: lost},
 		"testdata/format2":  sampleHistory(),
@@ -335,7 +335,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 			}
 			return nil
 		}
-		var f *Folder
+		var f *Dir
 		if f, err = Open(crashing); err == nil {
 			f.Load(t.Context(), *newMemory(t, 0))
 			if err = void(f); err == nil {
