@@ -51,11 +51,11 @@ func (c *Config) openDataDir(named bool) (*datadir.Dir, error) {
 	if err := dataDir.Unlocked(); err != nil {
 		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this directory", "err", err)
 	}
-	note, _ := dataDir.Found()
+	manifest, _ := dataDir.Found()
 	if !named {
-		c.Name = cmp.Or(note.Name, c.Name)
+		c.Name = cmp.Or(manifest.Name, c.Name)
 	}
-	if c.DataOverride != "" && !note.Overridden && !dataDir.NamesAside() {
+	if c.DataOverride != "" && !manifest.Overridden && !dataDir.NamesAside() {
 		c.Logger.Warn("cluster: DataOverride has no effect: the data directory has no usable snapshot of that name", "file", c.DataOverride)
 	}
 	return dataDir, nil

@@ -40,8 +40,8 @@ func NextRun(dataDir *datadir.Dir) (number, run uint64) {
 	if dataDir == nil {
 		return 0, 0
 	}
-	note, _ := dataDir.Found()
-	return note.DirID, note.Run + 1
+	manifest, _ := dataDir.Found()
+	return manifest.DirID, manifest.Run + 1
 }
 
 // open makes the machine.

@@ -51,7 +51,7 @@ func (rs *Restarts) openWithDataDir(ctx context.Context) (again bool, err error)
 			r.dropImage()
 		case restart.Renumber:
 			r.dropImage()
-			rs.cfg.Steps.AdvanceRestart(func() { rs.present().Renumber(datadir.NewNote(rs.cfg.Name)) })
+			rs.cfg.Steps.AdvanceRestart(func() { rs.present().Renumber(datadir.NewManifest(rs.cfg.Name)) })
 			rs.cfg.Log.Warn("cluster: another node has a copy of this data directory, so this one gets a new ID: leave it out of images and backups")
 		case restart.Load:
 			r.report(restart.Waiting{})
@@ -148,7 +148,7 @@ func (r *opener) open(ctx context.Context, d restart.Decision) error {
 	}
 	r.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it counts a run
 
-	last := ask(r.Restarts, (*restart.Machine).Note)
+	last := ask(r.Restarts, (*restart.Machine).Manifest)
 	if err := r.cfg.Dir.Void(&last, d.Unused); err != nil {
 		return fmt.Errorf("cluster: DataDir cannot be marked as used: %w", err)
 	}

@@ -87,7 +87,7 @@ func (m *Machine) compareHistory(s *datadir.Status) {
 	if m.skipped && s.Stage == datadir.Saved { // it has brought its file after all
 		m.outcome.Fault, m.skipped = nil, false
 	}
-	if m.lateFiles.Came(&s.Note) {
+	if m.lateFiles.Came(&s.Manifest) {
 		m.late.came[s.DirID] = true
 	}
 	m.lateFiles.DropUpTo = max(m.lateFiles.DropUpTo, s.DropUpTo)

@@ -45,7 +45,7 @@ func (m *Machine) join(others []datadir.Status) {
 	if !m.HasFile() && !slices.ContainsFunc(members, hasTakenOver) {
 		m.status.LoseMemory()
 	}
-	m.lateFiles.Came(&m.status.Note)
+	m.lateFiles.Came(&m.status.Manifest)
 	m.lateFiles.Member(datadir.Need{Name: m.status.Name, DirID: m.status.DirID, Run: m.status.Run + 1})
 	for i := range members {
 		m.status.Lineage = max(m.status.Lineage, members[i].Lineage)
@@ -89,7 +89,7 @@ func (m *Machine) resume(d datadir.Decision, others []datadir.Status) {
 		m.lateFiles.Inherit(&m.status.History, m.Now.Uptime-m.Now.Age)
 	}
 	for i := range others { // their runs have ended with this stop, and the rule has judged them
-		m.lateFiles.Resumed(&others[i].Note)
+		m.lateFiles.Resumed(&others[i].Manifest)
 	}
 	m.useFile(d, others)
 }
@@ -154,8 +154,8 @@ func (m *Machine) Opening(d Decision, usesAside bool, unreadable *datadir.Fault)
 	return fault
 }
 
-// Note returns the note of the last run, for datadir.Dir.Void.
-func (m *Machine) Note() datadir.Note { return m.status.Note }
+// Manifest returns the note of the last run, for datadir.Dir.Void.
+func (m *Machine) Manifest() datadir.Manifest { return m.status.Manifest }
 
 // Restored notes that the slots have their copies. It reports whether the start has to wait until the cluster has merged them.
 func (m *Machine) Restored(values int, usesAside bool) bool {

@@ -43,7 +43,7 @@ func servingPair(fence int) (*Machine, *timedRoster) {
 	r.self = member{id: maxNodes, state: roster.Active, dirID: 10, run: 1}
 	r.others[placeOf(partner.id)] = partner
 	r.switchTable()
-	m := New(Config{Found: newNote(r.self.dirID)}, r)
+	m := New(Config{Found: newManifest(r.self.dirID)}, r)
 	m.Now.Uptime = time.Hour
 	m.Changed(&roster.Effects{Table: r.Table()})
 	return m, r

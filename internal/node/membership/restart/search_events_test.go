@@ -196,7 +196,7 @@ func (w *world) deaths() (list []event) {
 			add("crashes", func(*world) {})
 		}
 		if n.stage == serving && w.wipes {
-			add("crashes, and gets an empty folder", func(w *world) { w.edit(i).note = newNote(200 + uint64(n.members.self.id)) })
+			add("crashes, and gets an empty folder", func(w *world) { w.edit(i).manifest = newManifest(200 + uint64(n.members.self.id)) })
 		}
 		if n.stage == voiding && w.mayStep(i) {
 			add("removes its file, and crashes", func(w *world) { w.edit(i).hasFile = false })
@@ -204,7 +204,7 @@ func (w *world) deaths() (list []event) {
 		}
 		if n.stage == parting {
 			add("says goodbye, and crashes", func(w *world) { w.sayGoodbye(i) })
-			add("crashes while it saves", func(w *world) { w.sayGoodbye(i); w.writeNote(i, datadir.Saving) })
+			add("crashes while it saves", func(w *world) { w.sayGoodbye(i); w.writeManifest(i, datadir.Saving) })
 		}
 	}
 	return list

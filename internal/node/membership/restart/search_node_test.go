@@ -28,7 +28,7 @@ const (
 
 // dataDir is what outlasts a process.
 type dataDir struct {
-	note     datadir.Note // its Folder is 0 if the node has no folder
+	manifest datadir.Manifest // its Folder is 0 if the node has no folder
 	hasFile  bool
 	saved    version
 	launches int
@@ -55,7 +55,7 @@ type node struct {
 	started  bool    // it has done so once, so Start has returned
 }
 
-func (n *node) hasDataDir() bool { return n.note.DirID != 0 }
+func (n *node) hasDataDir() bool { return n.manifest.DirID != 0 }
 
 func (n *node) dropUnmerged() {
 	if n.unmerged {
@@ -63,13 +63,13 @@ func (n *node) dropUnmerged() {
 	}
 }
 
-func newNote(dir uint64) datadir.Note {
-	return datadir.Note{DirID: dir, History: datadir.History{From: 1}}
+func newManifest(dir uint64) datadir.Manifest {
+	return datadir.Manifest{DirID: dir, History: datadir.History{From: 1}}
 }
 
 // found is datadir.Dir.Found.
-func (f *dataDir) found() (datadir.Note, *datadir.Fault) {
-	n := f.note
+func (f *dataDir) found() (datadir.Manifest, *datadir.Fault) {
+	n := f.manifest
 	switch n.Stage {
 	case datadir.Unused, datadir.Left, datadir.Saved:
 		return n, nil
@@ -90,7 +90,7 @@ func (w *world) start(i int) {
 	n.members = members{fence: w.fence, backups: w.backups, self: member{id: id, state: roster.Joining}}
 	n.stage = voiding
 	if n.hasDataDir() {
-		n.members.SetDirID(n.note.DirID, n.note.Run+1)
+		n.members.SetDirID(n.manifest.DirID, n.manifest.Run+1)
 		found, fault := n.found()
 		n.m = *New(Config{DataWait: dataWait, Found: found, Fault: fault, Lineage: uint64(id)}, &n.members)
 		n.stage = asking
@@ -181,7 +181,7 @@ func (w *world) step(i int) {
 	case deciding:
 		w.decide(i)
 	case loading:
-		n.note.Stage, n.stage = datadir.Reading, asking
+		n.manifest.Stage, n.stage = datadir.Reading, asking
 		if !n.hasFile {
 			w.machine(n).Loaded(&datadir.Fault{Cause: datadir.Damaged})
 			return
@@ -208,7 +208,7 @@ func (w *world) step(i int) {
 		w.takeFarewell(i)
 	case parting:
 		w.sayGoodbye(i)
-		w.writeNote(i, datadir.Saved)
+		w.writeManifest(i, datadir.Saved)
 		w.end(i)
 	}
 }
@@ -227,9 +227,9 @@ func (w *world) decide(i int) {
 		w.setAside = w.setAside || n.m.outcome.Fault.Cause == datadir.Incomplete
 	case Renumber:
 		n.entry = none
-		note := newNote(100 + uint64(n.members.self.id))
-		note.Name = names[i]
-		n.m.Renumber(note)
+		manifest := newManifest(100 + uint64(n.members.self.id))
+		manifest.Name = names[i]
+		n.m.Renumber(manifest)
 		w.spread(i)
 	case Load:
 		n.stage = loading
@@ -239,7 +239,7 @@ func (w *world) decide(i int) {
 		n.m.Informed(!w.missesMember(i))
 	case Open:
 		n.m.Opening(d, false, nil)
-		if n.note.Run == 0 && len(n.m.outcome.Stopped) > 0 { // a new node has come too late for the last members, and says so
+		if n.manifest.Run == 0 && len(n.m.outcome.Stopped) > 0 { // a new node has come too late for the last members, and says so
 			w.faulted = true
 		}
 		w.carryOut(n)
@@ -254,8 +254,8 @@ func (w *world) void(i int) {
 	n := w.edit(i)
 	n.answered = [maxNodes]protocol.Member{}
 	if n.hasDataDir() {
-		last := n.m.Note()
-		n.note = datadir.Note{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: datadir.Voided, At: w.wall()}
+		last := n.m.Manifest()
+		n.manifest = datadir.Manifest{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: datadir.Voided, At: w.wall()}
 		n.hasFile, n.saved = false, none
 	}
 }
@@ -317,16 +317,16 @@ func (w *world) sayGoodbye(i int) {
 	}
 }
 
-// writeNote is datadir.Dir.Leave, as far as a stage of the file.
-func (w *world) writeNote(i int, upTo datadir.Stage) {
+// writeManifest is datadir.Dir.Leave, as far as a stage of the file.
+func (w *world) writeManifest(i int, upTo datadir.Stage) {
 	n := w.edit(i)
 	if !n.hasDataDir() {
 		return
 	}
-	n.note.Stage, n.note.At, n.note.File = datadir.Left, w.wall(), uint64(n.members.self.id)
-	n.note.Needs, n.note.History = n.farewell.Needs, n.farewell.History
+	n.manifest.Stage, n.manifest.At, n.manifest.File = datadir.Left, w.wall(), uint64(n.members.self.id)
+	n.manifest.Needs, n.manifest.History = n.farewell.Needs, n.farewell.History
 	if n.farewell.Saves {
-		n.note.Stage, n.hasFile, n.saved = upTo, true, n.entry
+		n.manifest.Stage, n.hasFile, n.saved = upTo, true, n.entry
 	}
 }
 

@@ -57,7 +57,7 @@ func newWorld(b *bounds) *world {
 	for i := range w.nodes {
 		w.nodes[i] = new(node)
 		if i < b.nodes && b.withoutDataDir != names[i] {
-			w.nodes[i].note = newNote(uint64(1 + i))
+			w.nodes[i].manifest = newManifest(uint64(1 + i))
 		}
 	}
 	w.faulted = true // there is no value yet
@@ -82,7 +82,7 @@ func (w *world) copyImage() *world {
 	w.nextWait(0)
 	w = w.rest()
 	image := w.nodes[0].dataDir
-	image.note.Name = "image"
+	image.manifest.Name = "image"
 	for i := range w.bounds.nodes {
 		w.edit(i).dataDir = image
 	}
@@ -144,7 +144,7 @@ func (w *world) forgetKey() {
 
 // tick lets the time of day pass a note that was written now. More times would only make more states.
 func (w *world) tick() {
-	if slices.ContainsFunc(w.nodes[:], func(n *node) bool { return n.note.Stage >= datadir.Left && n.note.At.Equal(w.wall()) }) {
+	if slices.ContainsFunc(w.nodes[:], func(n *node) bool { return n.manifest.Stage >= datadir.Left && n.manifest.At.Equal(w.wall()) }) {
 		w.clock++
 	}
 }

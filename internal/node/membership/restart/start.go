@@ -121,7 +121,7 @@ func (m *Machine) situation(answered map[protocol.Member]bool) datadir.Situation
 	for _, o := range m.roster.Others() {
 		s.Silent = s.Silent || o.Folder != 0 && !answered[o.ID]
 		if o.Folder == 0 && o.InTable() {
-			member := datadir.Status{ID: o.ID, Phase: datadir.Serving, Note: datadir.Note{Name: o.Name}}
+			member := datadir.Status{ID: o.ID, Phase: datadir.Serving, Manifest: datadir.Manifest{Name: o.Name}}
 			if o.State == roster.Leaving {
 				member.Phase = datadir.Stopping
 			}
@@ -157,7 +157,7 @@ func (m *Machine) refuse(fault *datadir.Fault) Decision {
 
 // Renumber gives the folder a new note, because another node has the same number, as machines have that were made from
 // one image. Nothing that the folder says is true of this node then. The roster has effects afterwards.
-func (m *Machine) Renumber(fresh datadir.Note) {
-	m.copied, m.status.Note = false, fresh
+func (m *Machine) Renumber(fresh datadir.Manifest) {
+	m.copied, m.status.Manifest = false, fresh
 	m.roster.SetDirID(fresh.DirID, 1)
 }

@@ -93,8 +93,8 @@ func (f *Dir) setAside(why *Fault) error {
 		return err
 	}
 	next := aside{fmt.Sprintf("%016x", random()), info.ModTime(), info.Size()}
-	if f.note.Stage == Saved || f.note.Stage == Reading {
-		next.name, next.savedAt = f.note.FileName(), f.note.At
+	if f.manifest.Stage == Saved || f.manifest.Stage == Reading {
+		next.name, next.savedAt = f.manifest.FileName(), f.manifest.At
 	}
 	lasted := why.Cause != Foreign && why.Cause != Newer && next.savedAt.Sub(f.aside.savedAt) > shortRun
 	worse := f.aside.name != "" && (next.size < f.aside.size && !lasted || why.Cause == Damaged)

@@ -80,7 +80,7 @@ func Decide(s Situation) Decision {
 		return Decision{}
 	}
 	// Another node may come with a file. Of those that could begin, one goes first.
-	d := Decision{Missing: absent(append(s.notes(), me.Note))}
+	d := Decision{Missing: absent(append(s.manifests(), me.Manifest))}
 	first := !s.some(func(o *Status) bool { return o.Phase == Waiting && o.ID < me.ID })
 	if first && (s.late() || len(d.Missing) == 0) {
 		d.Step = Begin
@@ -123,7 +123,7 @@ func (s *Situation) withLateFile() Decision {
 // judge applies the rule, and decides about the needed nodes that have not shown their folders. The step is Load if
 // the file may be used. While others serve without its entries, waiting only costs misses.
 func (s *Situation) judge(othersServe bool) Decision {
-	file, others := s.Me.Note, s.notes()
+	file, others := s.Me.Manifest, s.manifests()
 	majority, complete := s.majority()
 	file.Needs = slices.Clone(file.Needs)
 	for i, x := range file.Needs {
@@ -136,7 +136,7 @@ func (s *Situation) judge(othersServe bool) Decision {
 	if v.Fault != nil {
 		return Decision{Step: Refuse, Fault: v.Fault}
 	}
-	resumedWithout := slices.ContainsFunc(others, func(o Note) bool {
+	resumedWithout := slices.ContainsFunc(others, func(o Manifest) bool {
 		why, ok := o.expects(&file)
 		return ok && why == Late
 	})
@@ -213,10 +213,10 @@ func (s *Situation) loaded() (list []protocol.Member) {
 	return list
 }
 
-// notes returns the notes of the others. A node that serves gets the note that it would write if it saved now.
-func (s *Situation) notes() (all []Note) {
+// manifests returns the notes of the others. A node that serves gets the note that it would write if it saved now.
+func (s *Situation) manifests() (all []Manifest) {
 	for i := range s.Others {
-		n := s.Others[i].Note
+		n := s.Others[i].Manifest
 		if s.Others[i].servesWithout(s.Me.ID) {
 			n.Run++
 			n.Stage, n.serves = Saved, true
@@ -227,7 +227,7 @@ func (s *Situation) notes() (all []Note) {
 }
 
 // absent returns the nodes that one of these needs, and that are not among them.
-func absent(present []Note) (list []Need) {
+func absent(present []Manifest) (list []Need) {
 	dirIDs, named := make(map[uint64]bool), make(map[string]bool)
 	for _, n := range present {
 		dirIDs[n.DirID], named[n.Name] = true, true

@@ -15,10 +15,10 @@ import (
 
 // The files of a folder.
 const (
-	lockFile    = "lock"
-	noteFile    = "note"
-	nextNote    = "note.new"
-	entriesFile = "entries"
+	lockFile     = "lock"
+	manifestFile = "note"
+	nextManifest = "note.new"
+	entriesFile  = "entries"
 )
 
 // Config says which folder a node has. cluster.Config explains the settings.
@@ -36,14 +36,14 @@ type Config struct {
 type Dir struct {
 	cfg      Config
 	keys     atomic.Pointer[Keys]
-	found    Note   // see Found
-	fault    *Fault // see Found
-	unlocked error  // see Unlocked
-	inPlace  bool   // the file system cannot sync a folder, so a new name may be lost with the power
+	found    Manifest // see Found
+	fault    *Fault   // see Found
+	unlocked error    // see Unlocked
+	inPlace  bool     // the file system cannot sync a folder, so a new name may be lost with the power
 
 	mu        sync.Mutex // guards the files, and what follows
 	lock      *os.File   // nil after Close
-	note      Note       // as it is on the disk
+	manifest  Manifest   // as it is on the disk
 	aside     aside
 	usedAside string // the file that LoadAside has read
 	void      bool   // this run may have served
@@ -53,7 +53,7 @@ func random() uint64 { return 1 + rand.Uint64N(math.MaxUint64) }
 
 // Found returns the note that Open has found, and why it has no file that could be used. A new folder has no fault, and
 // neither has that of a node which has handed its entries over.
-func (f *Dir) Found() (Note, *Fault) { return f.found, f.fault }
+func (f *Dir) Found() (Manifest, *Fault) { return f.found, f.fault }
 
 // Unlocked returns why the file system has not locked the folder, or nil if it has.
 func (f *Dir) Unlocked() error { return f.unlocked }
@@ -93,7 +93,7 @@ func (f *Dir) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 // Void durably notes that a run serves: the one after that of last. It takes the file away, and sets it aside if unused
 // says why it is not used. If the disk has no room for a note, Void removes the old one: then the folder speaks for no
 // earlier run either.
-func (f *Dir) Void(last *Note, unused *Fault) error {
+func (f *Dir) Void(last *Manifest, unused *Fault) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.usedAside != "" {
@@ -110,12 +110,12 @@ func (f *Dir) Void(last *Note, unused *Fault) error {
 	if err != nil && !isFull(err) {
 		return err
 	}
-	n := Note{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: Voided, At: f.cfg.Wall()}
-	err = f.writeNote(n)
+	n := Manifest{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: Voided, At: f.cfg.Wall()}
+	err = f.writeManifest(n)
 	if isFull(err) {
-		err = f.eraseNote()
+		err = f.eraseManifest()
 	}
-	f.note, f.void = n, err == nil
+	f.manifest, f.void = n, err == nil
 	return err
 }
 
@@ -131,16 +131,16 @@ func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err err
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.void {
-		if f.lock != nil && f.found.Stage == Saved && f.note.Stage == Reading {
+		if f.lock != nil && f.found.Stage == Saved && f.manifest.Stage == Reading {
 			return r, f.setStage(Saved)
 		}
 		return r, nil
 	}
-	n := f.note
+	n := f.manifest
 	n.Stage, n.At, n.File = Left, f.cfg.Wall(), random()
 	n.Needs, n.History = needs, history
 	if m == nil {
-		return r, f.writeNote(n)
+		return r, f.writeManifest(n)
 	}
 	now := m.Clock.Uptime() // the same moment as At
 	n.Stage = Saving
@@ -151,7 +151,7 @@ func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err err
 	if err != nil {
 		n.failure = err.Error()
 		_ = f.remove(entriesFile) // to make room; the next run removes it otherwise
-		_ = f.writeNote(n)        // or the next run says that the node ended while it wrote
+		_ = f.writeManifest(n)    // or the next run says that the node ended while it wrote
 		return r, err
 	}
 	r.File = n.FileName()
@@ -159,8 +159,8 @@ func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err err
 }
 
 // save writes the file of a note whose Stage is Saving.
-func (f *Dir) save(n Note, m *Memory, now time.Duration) (values int, err error) {
-	if err := f.writeNote(n); err != nil {
+func (f *Dir) save(n Manifest, m *Memory, now time.Duration) (values int, err error) {
+	if err := f.writeManifest(n); err != nil {
 		return 0, err
 	}
 	err = f.writeFile(entriesFile, func(w *frameWriter) (err error) {
@@ -188,37 +188,37 @@ func (f *Dir) Close() {
 }
 
 func (f *Dir) setStage(s Stage) error {
-	n := f.note
+	n := f.manifest
 	n.Stage = s
-	return f.writeNote(n)
+	return f.writeManifest(n)
 }
 
-// writeNote replaces the note, wholly or not at all. In place, a crash may also leave a damaged note, which vouches for nothing.
-func (f *Dir) writeNote(n Note) error {
+// writeManifest replaces the note, wholly or not at all. In place, a crash may also leave a damaged note, which vouches for nothing.
+func (f *Dir) writeManifest(n Manifest) error {
 	content := func(w *frameWriter) error { return w.write(n.History.append(n.append(nil))) }
 	if f.inPlace {
-		err := f.overwriteFile(noteFile, content)
+		err := f.overwriteFile(manifestFile, content)
 		if err == nil {
-			f.note = n
+			f.manifest = n
 		}
 		return err
 	}
-	if err := f.writeFile(nextNote, content); err != nil {
+	if err := f.writeFile(nextManifest, content); err != nil {
 		return err
 	}
-	if err := f.step("rename", func() error { return rename(f.path(nextNote), f.path(noteFile)) }); err != nil {
+	if err := f.step("rename", func() error { return rename(f.path(nextManifest), f.path(manifestFile)) }); err != nil {
 		return err
 	}
-	f.note = n
+	f.manifest = n
 	return f.sync()
 }
 
-// eraseNote durably takes the note away. That needs no room on the disk.
-func (f *Dir) eraseNote() error {
+// eraseManifest durably takes the note away. That needs no room on the disk.
+func (f *Dir) eraseManifest() error {
 	if f.inPlace {
-		return f.overwriteFile(noteFile, nil)
+		return f.overwriteFile(manifestFile, nil)
 	}
-	return errors.Join(f.remove(noteFile), f.sync())
+	return errors.Join(f.remove(manifestFile), f.sync())
 }
 
 func (f *Dir) path(name string) string { return filepath.Join(f.cfg.Path, name) }

@@ -303,7 +303,7 @@ func TestEveryChangeIsNoticed(t *testing.T) {
 		}
 	}
 	frame := 4 + 3 + w.aead.Overhead()
-	if read(slices.Concat(whole[:head], whole[head+frame:]), entriesFile) == nil || read(whole, noteFile) == nil {
+	if read(slices.Concat(whole[:head], whole[head+frame:]), entriesFile) == nil || read(whole, manifestFile) == nil {
 		t.Error("a missing frame, or another file's name, is not noticed")
 	}
 }

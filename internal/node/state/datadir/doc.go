@@ -4,7 +4,7 @@
 // which run of the node served last, how that run ended, and which other nodes it needs. Nothing is
 // written while the node serves.
 //
-//   - note.go: the note. history.go: its part that says which deletions the node's memory has.
+//   - manifest.go: the note. history.go: its part that says which deletions the node's memory has.
 //   - needs.go: which nodes a running node would need if it left now.
 //   - late_files.go: which files a running node expects. listings.go: what it has listed meanwhile.
 //   - rule.go: whether a file may be used.

@@ -30,8 +30,8 @@ const (
 	magic = "peercache\n"
 	// The formats that this version writes. It reads all earlier ones. Format 2 of the note has added the History. The
 	// entries have gained recordEnd in format 2, recordReserve and the floors of single caches in 3, and ancestors in 4.
-	entriesFormat = 4
-	noteFormat    = 2
+	entriesFormat  = 4
+	manifestFormat = 2
 
 	saltBytes   = 32
 	keyBytes    = 32
@@ -49,8 +49,8 @@ type Keys struct {
 }
 
 func formatOf(name string) uint16 {
-	if name == noteFile {
-		return noteFormat
+	if name == manifestFile {
+		return manifestFormat
 	}
 	return entriesFormat
 }

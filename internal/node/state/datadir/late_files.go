@@ -129,7 +129,7 @@ func (l *LateFiles) ExpectOnly(dirIDs ...uint64) {
 }
 
 // Resumed notes that a node was present when the cluster resumed, so that no file is to come from it.
-func (l *LateFiles) Resumed(n *Note) {
+func (l *LateFiles) Resumed(n *Manifest) {
 	if x, known := l.expected[n.DirID]; known && x.absence == CutOff && n.From > x.Run {
 		l.dropParted()
 	}
@@ -157,7 +157,7 @@ func (l *LateFiles) Member(run Need) {
 }
 
 // Came notes that a node serves with the memory of a note. It reports whether that is a file which the cluster has lacked.
-func (l *LateFiles) Came(n *Note) (lacked bool) {
+func (l *LateFiles) Came(n *Manifest) (lacked bool) {
 	x, known := l.expected[n.DirID]
 	if known && x.absence == CutOff && n.From <= x.Run && n.Run >= x.Run {
 		delete(l.expected, n.DirID)

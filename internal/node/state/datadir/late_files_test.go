@@ -10,7 +10,7 @@ import (
 func TestLateFilesExpects(t *testing.T) {
 	b, c := need("b", 1, Stopped), need("c", 1, Stopped)
 	other := func(why Absence, files ...Need) *History {
-		n := note("x", 1, Saved).keeps(1, why, files...)
+		n := manifest("x", 1, Saved).keeps(1, why, files...)
 		return &n.History
 	}
 	for name, x := range map[string]struct {
@@ -46,7 +46,7 @@ func TestReturnedNodeIsNotTrustedAgain(t *testing.T) {
 	l.Trust([]Need{need("b", 1, Stopped)}, 5, 1, 0)
 	var stale History
 	l.Fill(&stale, 0)
-	returned, crashed := note("b", 1, Saved).is(Going), note("b", 2, Voided).is(Going)
+	returned, crashed := manifest("b", 1, Saved).is(Going), manifest("b", 2, Voided).is(Going)
 	l.Returned(&returned)
 	l.Meet(&stale, 0)
 	if l.Returned(&crashed); l.DropUpTo != 0 {

@@ -51,32 +51,34 @@ func (f *Dir) open() error {
 		return err
 	}
 	f.inPlace = isUnsupported(f.sync())
-	f.note, f.fault = f.readNote()
-	if f.note.DirID == 0 {
-		f.note = NewNote("")
+	f.manifest, f.fault = f.readManifest()
+	if f.manifest.DirID == 0 {
+		f.manifest = NewManifest("")
 	}
 	var err error
-	if f.fault == nil && f.note.Stage == Unused {
-		err = f.writeNote(f.note) // others may come to need this folder before it has served
+	if f.fault == nil && f.manifest.Stage == Unused {
+		err = f.writeManifest(f.manifest) // others may come to need this folder before it has served
 	} else {
-		err = errors.Join(f.writeFile(nextNote, func(*frameWriter) error { return nil }), f.remove(nextNote))
+		err = errors.Join(f.writeFile(nextManifest, func(*frameWriter) error { return nil }), f.remove(nextManifest))
 	}
 	if err != nil && !isFull(err) {
 		return err
 	}
-	f.found = f.note
+	f.found = f.manifest
 	f.assess()
 	return f.findAside()
 }
 
-// NewNote returns the note of a new folder. It also replaces that of a folder which is a copy of another node's.
-func NewNote(name string) Note { return Note{Name: name, DirID: random(), History: History{From: 1}} }
+// NewManifest returns the note of a new folder. It also replaces that of a folder which is a copy of another node's.
+func NewManifest(name string) Manifest {
+	return Manifest{Name: name, DirID: random(), History: History{From: 1}}
+}
 
 // checkFiles returns an error if the node may not read a file of the folder, or if one is somebody else's. Neither is damage.
 func (f *Dir) checkFiles() error {
 	ours := make(map[string]bool)
 	var others []string
-	for _, name := range []string{noteFile, nextNote, entriesFile} {
+	for _, name := range []string{manifestFile, nextManifest, entriesFile} {
 		isOurs := false
 		err := f.step("open "+name, func() (err error) {
 			isOurs, err = beginsLikeOurs(f.path(name))
@@ -108,7 +110,7 @@ func (f *Dir) isDamaged(name string, ours map[string]bool) bool {
 	if name != entriesFile {
 		return ours[entriesFile]
 	}
-	n, failed := f.readNote()
+	n, failed := f.readManifest()
 	return failed == nil && n.Stage >= Saving
 }
 
@@ -129,22 +131,22 @@ func beginsLikeOurs(path string) (bool, error) {
 	return strings.HasPrefix(magic, string(begin)) || len(bytes.Trim(begin, "\x00")) == 0, nil
 }
 
-// readNote returns the zero Note if there is none.
-func (f *Dir) readNote() (n Note, failed *Fault) {
-	if _, err := os.Lstat(f.path(noteFile)); errors.Is(err, fs.ErrNotExist) {
+// readManifest returns the zero Manifest if there is none.
+func (f *Dir) readManifest() (n Manifest, failed *Fault) {
+	if _, err := os.Lstat(f.path(manifestFile)); errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Lstat(f.path(entriesFile)); err == nil {
-			return n, fault(Damaged, "the file %q is gone", noteFile)
+			return n, fault(Damaged, "the file %q is gone", manifestFile)
 		}
 		return n, nil
 	}
-	failed = f.readFile(noteFile, noteFile, *f.keys.Load(), func(r *frameReader) *Fault {
+	failed = f.readFile(manifestFile, manifestFile, *f.keys.Load(), func(r *frameReader) *Fault {
 		b, failed := r.read()
 		if failed != nil {
 			return failed
 		}
 		d := codec.NewDecoder(b)
-		n = decodeNote(&d)
-		if r.format < noteFormat {
+		n = decodeManifest(&d)
+		if r.format < manifestFormat {
 			n.guessHistory()
 		} else {
 			n.History = decodeHistory(&d)
@@ -156,7 +158,7 @@ func (f *Dir) readNote() (n Note, failed *Fault) {
 		return failed
 	})
 	if failed != nil {
-		return Note{}, failed
+		return Manifest{}, failed
 	}
 	return n, nil
 }

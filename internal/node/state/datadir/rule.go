@@ -18,9 +18,9 @@ type verdict struct {
 }
 
 // judgeFile applies the rule to the file of a note. others are the notes of all other nodes that have started.
-func judgeFile(file *Note, others []Note) verdict {
+func judgeFile(file *Manifest, others []Manifest) verdict {
 	j := judge{file: file, others: others, needs: slices.Clone(file.Needs)}
-	j.overridden = file.Overridden || slices.ContainsFunc(others, func(o Note) bool {
+	j.overridden = file.Overridden || slices.ContainsFunc(others, func(o Manifest) bool {
 		return o.Overridden && !o.serves && o.knows(file.DirID, file.Run)
 	})
 	for i := range others {
@@ -39,14 +39,14 @@ func judgeFile(file *Note, others []Note) verdict {
 // judge is the state of judgeFile.
 type judge struct {
 	verdict
-	file       *Note
-	others     []Note
+	file       *Manifest
+	others     []Manifest
 	needs      []Need // those of the file, and the runs that it has not heard of
 	overridden bool
 }
 
 // stranger judges a node that the file does not need. Only the clocks tell whether it has served since.
-func (j *judge) stranger(o *Note) *Fault {
+func (j *judge) stranger(o *Manifest) *Fault {
 	needed := slices.ContainsFunc(j.file.Needs, func(x Need) bool { return x.DirID == o.DirID })
 	if needed || !o.serves && (o.Run == 0 || !o.At.After(j.file.At)) {
 		return nil
@@ -59,9 +59,9 @@ func (j *judge) stranger(o *Note) *Fault {
 
 // need judges a node that may have outlasted the file.
 func (j *judge) need(need Need) *Fault {
-	i := slices.IndexFunc(j.others, func(o Note) bool { return o.DirID == need.DirID && o.Name == need.Name })
+	i := slices.IndexFunc(j.others, func(o Manifest) bool { return o.DirID == need.DirID && o.Name == need.Name })
 	if i < 0 { // with another name and an earlier run, it is a machine that was made from an image of that node
-		i = slices.IndexFunc(j.others, func(o Note) bool { return o.DirID == need.DirID && o.Run >= need.Run })
+		i = slices.IndexFunc(j.others, func(o Manifest) bool { return o.DirID == need.DirID && o.Run >= need.Run })
 	}
 	if i < 0 {
 		j.absent(need)
@@ -84,7 +84,7 @@ func (j *judge) need(need Need) *Fault {
 }
 
 // firstLaterRun returns the first run of a needed node that may have confirmed a write which the file lacks.
-func (j *judge) firstLaterRun(need Need, o *Note) uint64 {
+func (j *judge) firstLaterRun(need Need, o *Manifest) uint64 {
 	crashed := o.crashed && o.From == need.Run+1
 	if j.overridden || need.Fate == Stopped || need.Fate == Died && crashed {
 		return need.Run + 1
@@ -95,7 +95,7 @@ func (j *judge) firstLaterRun(need Need, o *Note) uint64 {
 func (j *judge) absent(need Need) {
 	switch {
 	case j.overridden:
-	case slices.ContainsFunc(j.others, func(o Note) bool { return o.Name == need.Name }):
+	case slices.ContainsFunc(j.others, func(o Manifest) bool { return o.Name == need.Name }):
 		j.Emptied = append(j.Emptied, need)
 	default:
 		j.Missing = append(j.Missing, need)
@@ -104,7 +104,7 @@ func (j *judge) absent(need Need) {
 
 // keeper judges a node that has served since, and has not lost its memory. If it has handed that over, or has stopped
 // beside others, the file needs those too.
-func (j *judge) keeper(o *Note) *Fault {
+func (j *judge) keeper(o *Manifest) *Fault {
 	why, ok := o.expects(j.file)
 	wanted := why.lacksFile() || o.lacksRun(j.file)
 	if !ok || o.serves && !wanted { // a cluster that has failed over does not need the file
@@ -125,7 +125,7 @@ func (j *judge) keeper(o *Note) *Fault {
 }
 
 // needJoiners adds the runs that have joined a needed node while the file was made.
-func (j *judge) needJoiners(need Need, o *Note) {
+func (j *judge) needJoiners(need Need, o *Manifest) {
 	for _, x := range o.Needs {
 		// The file would name a run that ended so shortly before it, unless that run began after it.
 		if need.For+x.For > NeededFor*3/2 {
@@ -143,7 +143,7 @@ func (j *judge) needUnknown(name string, dirID, run uint64) {
 }
 
 // expects reports whether the memory of a note has kept its deletions for a file, and why.
-func (n *Note) expects(file *Note) (why Absence, ok bool) {
+func (n *Manifest) expects(file *Manifest) (why Absence, ok bool) {
 	for _, x := range n.Expected {
 		if x.DirID == file.DirID && x.Run <= file.Run {
 			return x.absence, true
@@ -154,18 +154,18 @@ func (n *Note) expects(file *Note) (why Absence, ok bool) {
 
 // lacksRun reports whether a file is from a run that the memory of a note has trusted not to exist. The file has the only
 // record of that run's deletions, so without it the memory would have to drop all that it has restored.
-func (n *Note) lacksRun(file *Note) bool {
+func (n *Manifest) lacksRun(file *Manifest) bool {
 	return slices.ContainsFunc(n.trusted, func(x Absentee) bool { return x.DirID == file.DirID && x.Run < file.Run })
 }
 
-func servedSince(o *Note) *Fault {
+func servedSince(o *Manifest) *Fault {
 	if o.serves {
 		return fault(Outdated, "%s serves already", o.Name)
 	}
 	return fault(Outdated, "%s has served since the file was made", o.Name)
 }
 
-func lostBefore(o *Note) *Fault {
+func lostBefore(o *Manifest) *Fault {
 	if o.serves {
 		return servedSince(o)
 	}

@@ -23,8 +23,8 @@ const (
 	Reading              // a later run has begun to read the file
 )
 
-// Note is what a folder says about the last run that has served from it.
-type Note struct {
+// Manifest is what a folder says about the last run that has served from it.
+type Manifest struct {
 	Name  string // of the node
 	DirID uint64 // random, and never 0
 	Run   uint64 // how many runs have served from the folder
@@ -63,10 +63,10 @@ type Need struct {
 const maxNeeds = 2048
 
 // FileName returns the name of the file for logs and for the override.
-func (n *Note) FileName() string { return fmt.Sprintf("%016x", n.File) }
+func (n *Manifest) FileName() string { return fmt.Sprintf("%016x", n.File) }
 
 // knows reports whether a run is the note's own or one that it needs or expects, or an earlier one of these folders.
-func (n *Note) knows(dirID, run uint64) bool {
+func (n *Manifest) knows(dirID, run uint64) bool {
 	return run == 0 || dirID == n.DirID && run <= n.Run ||
 		slices.ContainsFunc(n.Needs, func(x Need) bool { return x.DirID == dirID && run <= x.Run }) ||
 		slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.DirID == dirID && run <= x.Run })
@@ -74,24 +74,24 @@ func (n *Note) knows(dirID, run uint64) bool {
 
 // MayHaveFile reports whether a needed run may have saved copies at this note's stop. One that was not in the last table
 // has handed them over, or the others have failed over.
-func (n *Note) MayHaveFile(need Need) bool {
+func (n *Manifest) MayHaveFile(need Need) bool {
 	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.DirID == need.DirID && x.era == 0 })
 }
 
 // Skipped reports whether the note's memory has begun empty without a needed run, and still waits for its file.
-func (n *Note) Skipped(need Need) bool {
+func (n *Manifest) Skipped(need Need) bool {
 	return slices.ContainsFunc(n.Expected, func(x Absentee) bool {
 		return x.absence == Skipped && x.DirID == need.DirID && x.Run == need.Run
 	})
 }
 
 // Lacks reports whether the note's memory has begun to serve without the file of a needed node.
-func (n *Note) Lacks(need Need) bool {
+func (n *Manifest) Lacks(need Need) bool {
 	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.absence.lacksFile() && x.DirID == need.DirID })
 }
 
 // Missed returns the listings that another memory has answered without the entries of this note's file.
-func (n *Note) Missed(by *History) *Missed {
+func (n *Manifest) Missed(by *History) *Missed {
 	missed := &Missed{Listings: by.Listed, era: n.Era, version: math.MaxUint64}
 	for _, x := range by.Expected {
 		if x.DirID == n.DirID && x.era != 0 { // they have parted before the stop
@@ -112,7 +112,7 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 func bits(flags ...bool) uint64 { return uint64(codec.Flags(flags...)) }
 
 // append encodes all but the History.
-func (n *Note) append(b []byte) []byte {
+func (n *Manifest) append(b []byte) []byte {
 	b = codec.AppendString(codec.AppendString(b, n.Name), n.failure)
 	b = appendNumbers(b, n.DirID, n.Run, uint64(n.Stage), uint64(n.At.UnixMicro()), n.File, uint64(len(n.Needs)))
 	for _, x := range n.Needs {
@@ -121,8 +121,8 @@ func (n *Note) append(b []byte) []byte {
 	return b
 }
 
-func decodeNote(d *codec.Decoder) Note {
-	n := Note{
+func decodeManifest(d *codec.Decoder) Manifest {
+	n := Manifest{
 		Name: d.String(), failure: d.String(), DirID: d.Uvarint(), Run: d.Uvarint(), Stage: Stage(d.UpTo(int(Reading))),
 		At: time.UnixMicro(int64(d.Uvarint())), File: d.Uvarint(),
 	}
