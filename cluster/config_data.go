@@ -33,7 +33,7 @@ type DataWaiting struct {
 }
 
 func dataWaitingOf(w restart.Waiting) DataWaiting {
-	waiting := DataWaiting{Nodes: slices.Clone(w.Nodes), Clock: w.Clock, File: w.File, Trusted: w.Trusted}
+	waiting := DataWaiting{Nodes: slices.Clone(w.Nodes), Clock: w.Clock, File: w.SnapshotID, Trusted: w.Trusted}
 	if w.Clock || len(w.Nodes) > 0 {
 		waiting.Until = time.Now().Add(w.Left)
 	}

@@ -16,7 +16,7 @@ func (o *observer) observeDataDir(r *reading, x *facts) {
 		o.hold(finding{Name: dataDirUnwritable, Detail: o.says(r.dataDirErr)})
 	}
 	for _, member := range r.FilesMissing {
-		o.hold(finding{Name: filesMissing, Subject: member})
+		o.hold(finding{Name: snapshotsMissing, Subject: member})
 		if len(r.FilesMissing) > r.BackupsWanted {
 			o.hold(finding{Name: entriesUnavailable, Subject: member})
 		}
@@ -26,7 +26,7 @@ func (o *observer) observeDataDir(r *reading, x *facts) {
 		o.noteLateNodes(r.stopped, "stopped before a new node had taken over, so its data folder may have entries.", x)
 	}
 	o.observeRestore(r, x)
-	o.observeKeptFile(r, x)
+	o.observeKeptSnapshot(r, x)
 }
 
 // observeRestore notes once that the node serves without its file, and whether that has cost the cluster its entries.
@@ -34,7 +34,7 @@ func (o *observer) observeDataDir(r *reading, x *facts) {
 func (o *observer) observeRestore(r *reading, x *facts) {
 	if !r.RestoreFailed { // a late node may have brought the entries after all
 		delete(o.events, findingKey{name: restoreFailed})
-		delete(o.events, findingKey{name: fileNotRestored})
+		delete(o.events, findingKey{name: snapshotNotRestored})
 		o.judgedRestore = false
 		return
 	}
@@ -47,7 +47,7 @@ func (o *observer) observeRestore(r *reading, x *facts) {
 		why = words.Few(late) + " had not come when the wait ended"
 		o.noteLateNodes(late, "has not come back after the stop.", x)
 	}
-	f := finding{Name: fileNotRestored, Cause: r.NotRestored, File: r.FileAside, Detail: fmt.Sprintf("%s (%s): %s.", o.Node, r.NotRestored, why)}
+	f := finding{Name: snapshotNotRestored, Cause: r.NotRestored, SnapshotID: r.FileAside, Detail: fmt.Sprintf("%s (%s): %s.", o.Node, r.NotRestored, why)}
 	o.note(f)
 
 	isEmpty := true
@@ -77,15 +77,15 @@ func (o *observer) noteLateNodes(late []string, why string, x *facts) {
 	}
 }
 
-// observeKeptFile tells of a file that could be brought back. After a restart only the cluster knows why it was not used.
-func (o *observer) observeKeptFile(r *reading, x *facts) {
+// observeKeptSnapshot tells of a file that could be brought back. After a restart only the cluster knows why it was not used.
+func (o *observer) observeKeptSnapshot(r *reading, x *facts) {
 	if r.FileAside == "" {
 		return
 	}
-	f := finding{Name: fileKept, File: r.FileAside, Cause: r.NotRestored}
+	f := finding{Name: snapshotKept, SnapshotID: r.FileAside, Cause: r.NotRestored}
 	first := sighting{age: -1}
-	for _, s := range x.findings[fileNotRestored] {
-		if s.File == r.FileAside && s.age > first.age {
+	for _, s := range x.findings[snapshotNotRestored] {
+		if s.SnapshotID == r.FileAside && s.age > first.age {
 			first, f.Cause = s, s.Cause
 		}
 	}
@@ -93,7 +93,7 @@ func (o *observer) observeKeptFile(r *reading, x *facts) {
 		f.Cause = ""
 	}
 	if strings.EqualFold(r.override, r.FileAside) {
-		f.File = ""
+		f.SnapshotID = ""
 	}
 	if unreadable[f.Cause] == "" {
 		o.hold(f)

@@ -100,7 +100,7 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", node.DataDir, err)
 	}
 
-	if saved.File != "" {
+	if saved.SnapshotID != "" {
 		rs.logSaved(saved, farewell.Needs)
 		if handover != nil {
 			handover = fmt.Errorf("%w; the snapshot is saved, but members that go on serving will not use it", handover)
@@ -138,9 +138,9 @@ func (rs *Restarts) logSaved(saved datadir.Result, needs []datadir.Need) {
 		}
 	}
 	slices.Sort(all)
-	rs.cfg.Log.Info("cluster: entries are saved in the data directory", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
+	rs.cfg.Log.Info("cluster: entries are saved in the data directory", "entries", saved.Values, "file", saved.SnapshotID, "needs", strings.Join(all, ","))
 	if len(lost) > 0 {
-		rs.cfg.Log.Warn("cluster: the snapshot will be used only together with the snapshots of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
+		rs.cfg.Log.Warn("cluster: the snapshot will be used only together with the snapshots of these members, which may still serve", "file", saved.SnapshotID, "lost", strings.Join(lost, ","))
 	}
 }
 

@@ -27,7 +27,7 @@ type opener struct {
 	searched time.Duration
 }
 
-func (rs *Restarts) hasFile() bool       { return ask(rs, (*restart.Machine).HasFile) }
+func (rs *Restarts) hasSnapshot() bool   { return ask(rs, (*restart.Machine).HasSnapshot) }
 func (rs *Restarts) expectsOthers() bool { return ask(rs, (*restart.Machine).ExpectsOthers) }
 
 // openWithDataDir returns when the node may turn active, and its folder is void. If it has yet to prepare for joining a
@@ -119,12 +119,12 @@ func (r *opener) report(w restart.Waiting) {
 		return
 	}
 	args := []any{"for", w.Left.Round(time.Second)}
-	if w.File != "" {
+	if w.SnapshotID != "" {
 		then := "sets its snapshot aside"
 		if w.Trusted {
 			then = "serves with its snapshot"
 		}
-		args = append(args, "file", w.File, "then", then)
+		args = append(args, "file", w.SnapshotID, "then", then)
 	}
 	r.cfg.Waits(w)
 	if w.Clock {

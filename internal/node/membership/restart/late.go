@@ -11,19 +11,19 @@ import (
 )
 
 // A node may come with its file after the others have begun to serve. It turns active with those copies, and the owners
-// merge them with their own, as after a network partition. datadir.LateFiles says which files the members expect.
+// merge them with their own, as after a network partition. datadir.LateSnapshots says which files the members expect.
 
-// trackLateFiles makes the store keep what an expected file must not undo.
-func (m *Machine) trackLateFiles(now time.Duration) {
-	m.lateFiles.Prune(now)
-	if m.lateFiles.Expects() {
+// trackLateSnapshots makes the store keep what an expected file must not undo.
+func (m *Machine) trackLateSnapshots(now time.Duration) {
+	m.lateSnapshots.Prune(now)
+	if m.lateSnapshots.Expects() {
 		m.keepUntil = now + roster.RememberAfter
 	}
-	m.late.lostSlots(len(m.lateFiles.Lacking()), m.Now.WithoutCopy)
+	m.late.lostSlots(len(m.lateSnapshots.Lacking()), m.Now.WithoutCopy)
 }
 
-// lateFiles tells slots that are only late from those that are lost.
-type lateFiles struct {
+// lateSnapshots tells slots that are only late from those that are lost.
+type lateSnapshots struct {
 	most  int             // that were missing at once
 	came  map[uint64]bool // by folder
 	slots uint64          // that had no copy while files were missing
@@ -36,7 +36,7 @@ type lateFiles struct {
 }
 
 // lostSlots returns how many of the slots that this node has found without a copy are lost. The result never falls.
-func (l *lateFiles) lostSlots(missing int, withoutCopy uint64) uint64 {
+func (l *lateSnapshots) lostSlots(missing int, withoutCopy uint64) uint64 {
 	if l.onlyAside {
 		l.notAside = withoutCopy
 	}
@@ -62,7 +62,7 @@ func (m *Machine) Listed(x *codec.ListTagged, found []uint64) bool {
 		}
 	}
 	if x.End == nil { // see members.Members.NoteEnd
-		m.lateFiles.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, m.status.Era)
+		m.lateSnapshots.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, m.status.Era)
 	}
 	return table.MembersDigest == x.Digest // that node may have come during the listing
 }
@@ -73,25 +73,25 @@ func (m *Machine) compareHistory(s *datadir.Status) {
 	if own.Phase < datadir.Resuming {
 		return
 	}
-	if s.DirID == own.DirID && s.File == own.File && own.Renamed && len(own.Needs) == 0 {
+	if s.DirID == own.DirID && s.SnapshotID == own.SnapshotID && own.Renamed && len(own.Needs) == 0 {
 		// This node has restored the file of an image. One that others have stopped with has only moved.
-		m.lateFiles.DropUpTo = max(m.lateFiles.DropUpTo, m.restoredAt)
+		m.lateSnapshots.DropUpTo = max(m.lateSnapshots.DropUpTo, m.restoredAt)
 	}
 	if s.Phase < datadir.Resuming {
 		return
 	}
 	if s.Phase >= datadir.Serving && own.Phase >= datadir.Serving {
-		m.lateFiles.Meet(&s.History, m.Now.Uptime)
+		m.lateSnapshots.Meet(&s.History, m.Now.Uptime)
 		own.Lineage, own.Era = max(own.Lineage, s.Lineage), max(own.Era, s.Era)
 	}
 	if m.skipped && s.Stage == datadir.Saved { // it has brought its file after all
 		m.outcome.Fault, m.skipped = nil, false
 	}
-	if m.lateFiles.Came(&s.Manifest) {
+	if m.lateSnapshots.Came(&s.Manifest) {
 		m.late.came[s.DirID] = true
 	}
-	m.lateFiles.DropUpTo = max(m.lateFiles.DropUpTo, s.DropUpTo)
-	if missed := m.lateFiles.Returned(s); missed != nil {
+	m.lateSnapshots.DropUpTo = max(m.lateSnapshots.DropUpTo, s.DropUpTo)
+	if missed := m.lateSnapshots.Returned(s); missed != nil {
 		m.out.Missed = append(m.out.Missed, missed)
 	}
 }
@@ -110,8 +110,8 @@ func (m *Machine) Merged() { m.merge = merge{} }
 func (m *Machine) lacksKeeper(next *roster.Table) bool {
 	isGone := func(id protocol.Member) bool {
 		h := m.heard[id]
-		hasFile := h.Phase >= datadir.Resuming && h.Stage == datadir.Saved
-		return !slices.Contains(next.Members, id) || m.merge.resumes && !hasFile
+		hasSnapshot := h.Phase >= datadir.Resuming && h.Stage == datadir.Saved
+		return !slices.Contains(next.Members, id) || m.merge.resumes && !hasSnapshot
 	}
 	return slices.Contains(next.Members, m.status.ID) && slices.ContainsFunc(m.merge.keepers, isGone)
 }

@@ -24,7 +24,7 @@ func (m *Machine) adopt(d datadir.Decision, others []datadir.Status) {
 		m.join(others)
 	case datadir.Merge:
 		m.join(others)
-		m.useFile(d, others)
+		m.useSnapshot(d, others)
 	}
 	m.status.Phase = datadir.Going
 }
@@ -32,21 +32,21 @@ func (m *Machine) adopt(d datadir.Decision, others []datadir.Status) {
 // join takes over what the members know.
 func (m *Machine) join(others []datadir.Status) {
 	members := slices.DeleteFunc(slices.Clone(others), func(o datadir.Status) bool { return o.Phase < datadir.Serving })
-	m.lateFiles = datadir.NewLateFiles(m.status.DirID) // an earlier attempt may have seen other members
+	m.lateSnapshots = datadir.NewLateSnapshots(m.status.DirID) // an earlier attempt may have seen other members
 	for i := range members {
 		if i == 0 {
-			m.lateFiles.Inherit(&members[i].History, m.Now.Uptime)
+			m.lateSnapshots.Inherit(&members[i].History, m.Now.Uptime)
 		} else {
-			m.lateFiles.Meet(&members[i].History, m.Now.Uptime)
+			m.lateSnapshots.Meet(&members[i].History, m.Now.Uptime)
 		}
 	}
 	m.inheritNeeds(members)
 	hasTakenOver := func(o datadir.Status) bool { return o.Lineage != 0 && o.Lineage == m.status.Lineage }
-	if !m.HasFile() && !slices.ContainsFunc(members, hasTakenOver) {
+	if !m.HasSnapshot() && !slices.ContainsFunc(members, hasTakenOver) {
 		m.status.LoseMemory()
 	}
-	m.lateFiles.Came(&m.status.Manifest)
-	m.lateFiles.Member(datadir.Need{Name: m.status.Name, DirID: m.status.DirID, Run: m.status.Run + 1})
+	m.lateSnapshots.Came(&m.status.Manifest)
+	m.lateSnapshots.Member(datadir.Need{Name: m.status.Name, DirID: m.status.DirID, Run: m.status.Run + 1})
 	for i := range members {
 		m.status.Lineage = max(m.status.Lineage, members[i].Lineage)
 		m.status.Era = max(m.status.Era, members[i].Era)
@@ -59,24 +59,24 @@ func (m *Machine) begin(d datadir.Decision, others []datadir.Status) {
 	m.status.LoseMemory()
 	m.status.Lineage = cmp.Or(m.status.Lineage, m.cfg.Lineage)
 	m.beginEra(others)
-	m.lateFiles = datadir.NewLateFiles(m.status.DirID)
+	m.lateSnapshots = datadir.NewLateSnapshots(m.status.DirID)
 	for _, former := range m.roster.Formers() {
 		if former.Stopped {
 			m.outcome.Stopped = append(m.outcome.Stopped, former.Name)
 		}
 	}
-	m.lateFiles.Expect(d.Missing, datadir.Skipped, m.Now.Uptime)
+	m.lateSnapshots.Expect(d.Missing, datadir.Skipped, m.Now.Uptime)
 }
 
 // resume starts a cluster from the files.
 func (m *Machine) resume(d datadir.Decision, others []datadir.Status) {
 	// The files name all that was known at the stop. An older note may know less.
-	files := slices.DeleteFunc(append(slices.Clone(others), m.Status()), func(o datadir.Status) bool { return o.Stage != datadir.Saved })
-	m.inheritNeeds(files)
+	snapshots := slices.DeleteFunc(append(slices.Clone(others), m.Status()), func(o datadir.Status) bool { return o.Stage != datadir.Saved })
+	m.inheritNeeds(snapshots)
 	m.roster.Await(d.With)
 	m.beginEra(others)
-	m.lateFiles = datadir.NewLateFiles(m.status.DirID)
-	if !m.HasFile() {
+	m.lateSnapshots = datadir.NewLateSnapshots(m.status.DirID)
+	if !m.HasSnapshot() {
 		m.status.LoseMemory()
 		return
 	}
@@ -85,13 +85,13 @@ func (m *Machine) resume(d datadir.Decision, others []datadir.Status) {
 		m.status.Lineage = 0
 	}
 	m.status.Lineage = cmp.Or(m.status.Lineage, m.cfg.Lineage)
-	if !overridden(files) {
-		m.lateFiles.Inherit(&m.status.History, m.Now.Uptime-m.Now.Age)
+	if !overridden(snapshots) {
+		m.lateSnapshots.Inherit(&m.status.History, m.Now.Uptime-m.Now.Age)
 	}
 	for i := range others { // their runs have ended with this stop, and the rule has judged them
-		m.lateFiles.Resumed(&others[i].Manifest)
+		m.lateSnapshots.Resumed(&others[i].Manifest)
 	}
-	m.useFile(d, others)
+	m.useSnapshot(d, others)
 }
 
 // beginEra gives the cluster an era above those of all files.
@@ -103,14 +103,14 @@ func (m *Machine) beginEra(others []datadir.Status) {
 	m.status.Era = max(era+1, m.Now.Present)
 }
 
-// useFile notes what the use of the file rests on.
-func (m *Machine) useFile(d datadir.Decision, others []datadir.Status) {
+// useSnapshot notes what the use of the file rests on.
+func (m *Machine) useSnapshot(d datadir.Decision, others []datadir.Status) {
 	now, found := m.Now.Uptime, &m.cfg.Found
 	m.restoredAt = min(max(m.status.Clock, hlc.At(m.status.At)), m.Now.Present)
-	m.lateFiles.Learn(&m.status.History, now-m.Now.Age)
-	withFiles := slices.DeleteFunc(slices.Clone(d.Missing), func(x datadir.Need) bool { return !found.MayHaveFile(x) || found.Skipped(x) })
-	m.lateFiles.Expect(withFiles, datadir.Late, now)
-	m.lateFiles.Trust(d.Trusted, m.restoredAt, found.Era, now)
+	m.lateSnapshots.Learn(&m.status.History, now-m.Now.Age)
+	withSnapshots := slices.DeleteFunc(slices.Clone(d.Missing), func(x datadir.Need) bool { return !found.MayHaveSnapshot(x) || found.Skipped(x) })
+	m.lateSnapshots.Expect(withSnapshots, datadir.Late, now)
+	m.lateSnapshots.Trust(d.Trusted, m.restoredAt, found.Era, now)
 	for i := range others {
 		if o := &others[i]; slices.Contains(d.Keepers, o.DirID) {
 			m.out.Missed = append(m.out.Missed, found.Missed(&o.History))
@@ -147,7 +147,7 @@ func (m *Machine) Opening(d Decision, usesAside bool, unreadable *datadir.Fault)
 	if usesAside && (fault == nil || fault.Cause == datadir.Crashed || m.skipped) { // no later file is lost
 		m.outcome.Fault = nil
 	}
-	m.late.onlyAside = usesAside && !m.HasFile()
+	m.late.onlyAside = usesAside && !m.HasSnapshot()
 	for _, h := range m.heard { // this node has heard them before it made its own decision
 		m.compareHistory(&h.Status)
 	}

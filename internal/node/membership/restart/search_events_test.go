@@ -199,7 +199,7 @@ func (w *world) deaths() (list []event) {
 			add("crashes, and gets an empty folder", func(w *world) { w.edit(i).manifest = newManifest(200 + uint64(n.members.self.id)) })
 		}
 		if n.stage == voiding && w.mayStep(i) {
-			add("removes its file, and crashes", func(w *world) { w.edit(i).hasFile = false })
+			add("removes its file, and crashes", func(w *world) { w.edit(i).hasSnapshot = false })
 			add("voids its folder, and crashes", func(w *world) { w.void(i) })
 		}
 		if n.stage == parting {

@@ -28,10 +28,10 @@ const (
 
 // dataDir is what outlasts a process.
 type dataDir struct {
-	manifest datadir.Manifest // its Folder is 0 if the node has no folder
-	hasFile  bool
-	saved    version
-	launches int
+	manifest    datadir.Manifest // its Folder is 0 if the node has no folder
+	hasSnapshot bool
+	saved       version
+	launches    int
 }
 
 // node is a machine, and the process on it. States share their nodes: see world.edit.
@@ -182,7 +182,7 @@ func (w *world) step(i int) {
 		w.decide(i)
 	case loading:
 		n.manifest.Stage, n.stage = datadir.Reading, asking
-		if !n.hasFile {
+		if !n.hasSnapshot {
 			w.machine(n).Loaded(&datadir.Fault{Cause: datadir.Damaged})
 			return
 		}
@@ -190,7 +190,7 @@ func (w *world) step(i int) {
 		w.machine(n).Loaded(nil)
 	case voiding:
 		w.void(i)
-		if n.hasDataDir() && n.m.HasFile() {
+		if n.hasDataDir() && n.m.HasSnapshot() {
 			n.holds, n.unmerged = true, true
 			w.machine(n).Restored(0, false)
 		}
@@ -256,7 +256,7 @@ func (w *world) void(i int) {
 	if n.hasDataDir() {
 		last := n.m.Manifest()
 		n.manifest = datadir.Manifest{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: datadir.Voided, At: w.wall()}
-		n.hasFile, n.saved = false, none
+		n.hasSnapshot, n.saved = false, none
 	}
 }
 
@@ -323,10 +323,10 @@ func (w *world) writeManifest(i int, upTo datadir.Stage) {
 	if !n.hasDataDir() {
 		return
 	}
-	n.manifest.Stage, n.manifest.At, n.manifest.File = datadir.Left, w.wall(), uint64(n.members.self.id)
+	n.manifest.Stage, n.manifest.At, n.manifest.SnapshotID = datadir.Left, w.wall(), uint64(n.members.self.id)
 	n.manifest.Needs, n.manifest.History = n.farewell.Needs, n.farewell.History
 	if n.farewell.Saves {
-		n.manifest.Stage, n.hasFile, n.saved = upTo, true, n.entry
+		n.manifest.Stage, n.hasSnapshot, n.saved = upTo, true, n.entry
 	}
 }
 

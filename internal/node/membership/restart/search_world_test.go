@@ -298,7 +298,7 @@ func (w *world) list() {
 
 // mayExpire reports whether the new value can expire without a tombstone, because no member waits for old copies.
 func (w *world) mayExpire() bool {
-	keeps := func(i int) bool { return w.nodes[i].m.lateFiles.Expects() || w.missesMember(i) }
+	keeps := func(i int) bool { return w.nodes[i].m.lateSnapshots.Expects() || w.missesMember(i) }
 	return w.owner() != nil && w.owner().entry > old && !slices.ContainsFunc(w.holders(), keeps)
 }
 

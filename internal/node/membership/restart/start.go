@@ -39,21 +39,21 @@ type Decision struct {
 
 // Waiting is what a starting node waits for. cluster.DataWaiting explains the fields.
 type Waiting struct {
-	Nodes   []string
-	Clock   bool
-	Left    time.Duration
-	File    string
-	Trusted bool
+	Nodes      []string
+	Clock      bool
+	Left       time.Duration
+	SnapshotID string
+	Trusted    bool
 }
 
-// HasFile reports whether this node has a file that may yet be used.
-func (m *Machine) HasFile() bool { return m.status.Stage == datadir.Saved }
+// HasSnapshot reports whether this node has a file that may yet be used.
+func (m *Machine) HasSnapshot() bool { return m.status.Stage == datadir.Saved }
 
 // ExpectsOthers reports whether this node's folder makes it wait, so that it need not wait for another to start first.
-func (m *Machine) ExpectsOthers() bool { return m.HasFile() || len(m.status.Needs) > 0 }
+func (m *Machine) ExpectsOthers() bool { return m.HasSnapshot() || len(m.status.Needs) > 0 }
 
 // Prepared notes that the node has copied its future slots, if a cluster serves. Call it before the first round.
-func (m *Machine) Prepared() { m.prepared = len(m.roster.Table().Active) > 0 && !m.HasFile() }
+func (m *Machine) Prepared() { m.prepared = len(m.roster.Table().Active) > 0 && !m.HasSnapshot() }
 
 // Informed notes whether all members have told what they know.
 func (m *Machine) Informed(byAll bool) { m.informed = byAll }
@@ -71,13 +71,13 @@ func (m *Machine) BeginRound() {
 func (m *Machine) Decide(answered map[protocol.Member]bool, wrongAge *datadir.Fault, early bool) Decision {
 	switch {
 	case m.copied:
-		if m.HasFile() {
+		if m.HasSnapshot() {
 			m.refuse(&datadir.Fault{Cause: datadir.Outdated, Why: "another node has a copy of the same folder"})
 		}
 		return Decision{Step: Renumber}
-	case m.HasFile() && early && m.waitLeft() > 0: // a machine may set its clock only some time after its boot
+	case m.HasSnapshot() && early && m.waitLeft() > 0: // a machine may set its clock only some time after its boot
 		return m.wait(Waiting{Clock: true})
-	case m.HasFile() && wrongAge != nil:
+	case m.HasSnapshot() && wrongAge != nil:
 		return m.refuse(wrongAge)
 	}
 	m.Track()
@@ -99,7 +99,7 @@ func (m *Machine) Decide(answered map[protocol.Member]bool, wrongAge *datadir.Fa
 	}
 	m.adopt(d, s.Others)
 	open := Decision{Step: Open, Unused: m.outcome.Fault, joins: d.Step == datadir.Join}
-	if m.HasFile() {
+	if m.HasSnapshot() {
 		open.Without = datadir.Names(slices.Concat(d.Missing, d.Trusted))
 	}
 	if d.Step == datadir.Begin && len(d.Missing) > 0 {
@@ -133,8 +133,8 @@ func (m *Machine) situation(answered map[protocol.Member]bool) datadir.Situation
 
 func (m *Machine) wait(w Waiting) Decision {
 	w.Left = m.waitLeft()
-	if m.HasFile() {
-		w.File = m.cfg.Found.FileName()
+	if m.HasSnapshot() {
+		w.SnapshotID = m.cfg.Found.SnapshotName()
 	}
 	return Decision{Step: Wait, Waiting: w}
 }

@@ -85,7 +85,7 @@ func (f *Dir) removeAside() error {
 // Of two files it keeps the later, but a smaller one must be readable and of a run that has lasted. After a start with a
 // wrong secret, or without the others, the node has saved again. That file must not replace the one with all the sessions.
 func (f *Dir) setAside(why *Fault) error {
-	info, err := os.Lstat(f.path(entriesFile))
+	info, err := os.Lstat(f.path(snapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -94,18 +94,18 @@ func (f *Dir) setAside(why *Fault) error {
 	}
 	next := aside{fmt.Sprintf("%016x", random()), info.ModTime(), info.Size()}
 	if f.manifest.Stage == Saved || f.manifest.Stage == Reading {
-		next.name, next.savedAt = f.manifest.FileName(), f.manifest.At
+		next.name, next.savedAt = f.manifest.SnapshotName(), f.manifest.At
 	}
 	lasted := why.Cause != Foreign && why.Cause != Newer && next.savedAt.Sub(f.aside.savedAt) > shortRun
 	worse := f.aside.name != "" && (next.size < f.aside.size && !lasted || why.Cause == Damaged)
 	if worse || why.Cause == Unsaved || why.Cause == Crashed {
-		return f.remove(entriesFile)
+		return f.remove(snapshotFile)
 	}
 	if err := f.removeAside(); err != nil {
 		return err
 	}
-	_ = os.Chtimes(f.path(entriesFile), time.Time{}, next.savedAt) // otherwise it is later by the time that the save took
-	err = f.step("set aside", func() error { return rename(f.path(entriesFile), f.path(next.file())) })
+	_ = os.Chtimes(f.path(snapshotFile), time.Time{}, next.savedAt) // otherwise it is later by the time that the save took
+	err = f.step("set aside", func() error { return rename(f.path(snapshotFile), f.path(next.file())) })
 	if err == nil {
 		f.aside = next
 	}
@@ -125,11 +125,11 @@ func (f *Dir) LoadAside(ctx context.Context, image *Image) *Fault {
 	defer f.mu.Unlock()
 	keys := *f.keys.Load()
 	keys.Secrets = append([][]byte{noSecret()}, keys.Secrets...)
-	if failed := f.readFile(f.aside.file(), entriesFile, keys, func(r *frameReader) *Fault { return r.verify(ctx) }); failed != nil {
+	if failed := f.readFile(f.aside.file(), snapshotFile, keys, func(r *frameReader) *Fault { return r.verify(ctx) }); failed != nil {
 		return failed
 	}
 	age := max(f.cfg.Wall().Sub(f.aside.savedAt), 0)
-	failed := f.readFile(f.aside.file(), entriesFile, keys, func(r *frameReader) *Fault {
+	failed := f.readFile(f.aside.file(), snapshotFile, keys, func(r *frameReader) *Fault {
 		image.readsAside = true
 		return image.read(context.WithoutCancel(ctx), r, 0, age)
 	})

@@ -66,17 +66,17 @@ func Decide(s Situation) Decision {
 	switch {
 	case s.some(func(o *Status) bool { return o.DirID == me.DirID }):
 		return Decision{} // one of the two takes another number
-	case ahead && me.hasFile():
-		return s.withLateFile()
-	case s.awaited() && !me.hasFile():
+	case ahead && me.hasSnapshot():
+		return s.withLateSnapshot()
+	case s.awaited() && !me.hasSnapshot():
 		return Decision{Step: Resume, With: s.loaded()}
 	case s.anyIn(Serving):
 		return Decision{Step: Join}
 	case ahead, s.Silent, s.anyIn(Stopping):
 		return Decision{}
-	case me.hasFile():
-		return s.withFile()
-	case s.anyIn(Resuming), s.some((*Status).hasFile):
+	case me.hasSnapshot():
+		return s.withSnapshot()
+	case s.anyIn(Resuming), s.some((*Status).hasSnapshot):
 		return Decision{}
 	}
 	// Another node may come with a file. Of those that could begin, one goes first.
@@ -88,21 +88,21 @@ func Decide(s Situation) Decision {
 	return d
 }
 
-// withFile is Decide for a node whose file may yet be used, while nobody serves.
-func (s *Situation) withFile() Decision {
+// withSnapshot is Decide for a node whose file may yet be used, while nobody serves.
+func (s *Situation) withSnapshot() Decision {
 	d := s.judge(false)
 	if d.Step != Load || s.Me.Phase != Loaded {
 		return d
 	}
-	if s.some(func(o *Status) bool { return o.hasFile() && o.Phase < Loaded }) {
+	if s.some(func(o *Status) bool { return o.hasSnapshot() && o.Phase < Loaded }) {
 		return Decision{}
 	}
 	d.Step, d.With = Resume, s.loaded()
 	return d
 }
 
-// withLateFile is Decide for a node whose file may yet be used, when others serve without it.
-func (s *Situation) withLateFile() Decision {
+// withLateSnapshot is Decide for a node whose file may yet be used, when others serve without it.
+func (s *Situation) withLateSnapshot() Decision {
 	if s.awaited() { // it can neither wait for those that serve, nor let the others wait
 		return Decision{Step: Refuse, Fault: fault(Outdated, "other nodes serve already")}
 	}
@@ -123,21 +123,21 @@ func (s *Situation) withLateFile() Decision {
 // judge applies the rule, and decides about the needed nodes that have not shown their folders. The step is Load if
 // the file may be used. While others serve without its entries, waiting only costs misses.
 func (s *Situation) judge(othersServe bool) Decision {
-	file, others := s.Me.Manifest, s.manifests()
+	snapshot, others := s.Me.Manifest, s.manifests()
 	majority, complete := s.majority()
-	file.Needs = slices.Clone(file.Needs)
-	for i, x := range file.Needs {
+	snapshot.Needs = slices.Clone(snapshot.Needs)
+	for i, x := range snapshot.Needs {
 		// Beside a majority, no other member can have had a quorum since. A skipped run has never had an entry of this file.
-		if majority || file.Skipped(x) {
-			file.Needs[i].Fate = Stopped
+		if majority || snapshot.Skipped(x) {
+			snapshot.Needs[i].Fate = Stopped
 		}
 	}
-	v := judgeFile(&file, others)
+	v := judgeSnapshot(&snapshot, others)
 	if v.Fault != nil {
 		return Decision{Step: Refuse, Fault: v.Fault}
 	}
 	resumedWithout := slices.ContainsFunc(others, func(o Manifest) bool {
-		why, ok := o.expects(&file)
+		why, ok := o.expects(&snapshot)
 		return ok && why == Late
 	})
 	unexcused := func(x Need) bool { return x.Fate == MayServe || !majority && !resumedWithout && !s.OverridesAside }
@@ -161,14 +161,14 @@ func (s *Situation) judge(othersServe bool) Decision {
 // majority reports whether the files of the last table are a quorum of it, and whether they have all slots.
 func (s *Situation) majority() (enough, complete bool) {
 	t := s.Me.Table
-	files := 1
+	snapshots := 1
 	for i := range s.Others {
-		if o := &s.Others[i]; o.hasFile() && o.Table.ID == t.ID && !o.servesWithout(s.Me.ID) {
-			files++
+		if o := &s.Others[i]; o.hasSnapshot() && o.Table.ID == t.ID && !o.servesWithout(s.Me.ID) {
+			snapshots++
 		}
 	}
-	enough = t.ID != 0 && t.Fence == s.Fence && 2*t.Fence > t.Members && files >= t.Fence
-	return enough, enough && t.Members-files <= t.Spare
+	enough = t.ID != 0 && t.Fence == s.Fence && 2*t.Fence > t.Members && snapshots >= t.Fence
+	return enough, enough && t.Members-snapshots <= t.Spare
 }
 
 // GaveUp returns the fault of a node that has waited in vain.

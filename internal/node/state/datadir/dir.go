@@ -18,7 +18,7 @@ const (
 	lockFile     = "lock"
 	manifestFile = "note"
 	nextManifest = "note.new"
-	entriesFile  = "entries"
+	snapshotFile = "entries"
 )
 
 // Config says which folder a node has. cluster.Config explains the settings.
@@ -76,12 +76,12 @@ func (f *Dir) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 	defer f.mu.Unlock()
 	// A file that ends the process, as by its size, does so only once.
 	if err := f.setStage(Reading); err != nil && !isFull(err) {
-		return nil, unreadable(entriesFile, err)
+		return nil, unreadable(snapshotFile, err)
 	}
 	image := NewImage(m)
 	image.beganEmpty = slices.ContainsFunc(f.found.Expected, func(x Absentee) bool { return x.absence == Skipped })
-	failed := f.readFile(entriesFile, entriesFile, *f.keys.Load(), func(r *frameReader) *Fault {
-		return image.read(ctx, r, f.found.File, f.Age())
+	failed := f.readFile(snapshotFile, snapshotFile, *f.keys.Load(), func(r *frameReader) *Fault {
+		return image.read(ctx, r, f.found.SnapshotID, f.Age())
 	})
 	if failed != nil {
 		image.Drop()
@@ -103,7 +103,7 @@ func (f *Dir) Void(last *Manifest, unused *Fault) error {
 	}
 	var err error
 	if unused == nil {
-		err = f.remove(entriesFile)
+		err = f.remove(snapshotFile)
 	} else {
 		err = f.setAside(unused)
 	}
@@ -121,8 +121,8 @@ func (f *Dir) Void(last *Manifest, unused *Fault) error {
 
 // Result says what Leave has saved.
 type Result struct {
-	File   string
-	Values int
+	SnapshotID string
+	Values     int
 }
 
 // Leave notes that the node has left in order, and saves the entries of m unless that is nil. If the node has never
@@ -137,7 +137,7 @@ func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err err
 		return r, nil
 	}
 	n := f.manifest
-	n.Stage, n.At, n.File = Left, f.cfg.Wall(), random()
+	n.Stage, n.At, n.SnapshotID = Left, f.cfg.Wall(), random()
 	n.Needs, n.History = needs, history
 	if m == nil {
 		return r, f.writeManifest(n)
@@ -150,11 +150,11 @@ func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err err
 	}
 	if err != nil {
 		n.failure = err.Error()
-		_ = f.remove(entriesFile) // to make room; the next run removes it otherwise
-		_ = f.writeManifest(n)    // or the next run says that the node ended while it wrote
+		_ = f.remove(snapshotFile) // to make room; the next run removes it otherwise
+		_ = f.writeManifest(n)     // or the next run says that the node ended while it wrote
 		return r, err
 	}
-	r.File = n.FileName()
+	r.SnapshotID = n.SnapshotName()
 	return r, nil
 }
 
@@ -163,14 +163,14 @@ func (f *Dir) save(n Manifest, m *Memory, now time.Duration) (values int, err er
 	if err := f.writeManifest(n); err != nil {
 		return 0, err
 	}
-	err = f.writeFile(entriesFile, func(w *frameWriter) (err error) {
-		values, err = m.save(w, n.File, now)
+	err = f.writeFile(snapshotFile, func(w *frameWriter) (err error) {
+		values, err = m.save(w, n.SnapshotID, now)
 		return err
 	})
 	if err != nil {
 		return values, err
 	}
-	_ = os.Chtimes(f.path(entriesFile), time.Time{}, n.At) // for a run that cannot read the note: see aside.go
+	_ = os.Chtimes(f.path(snapshotFile), time.Time{}, n.At) // for a run that cannot read the note: see aside.go
 	return values, f.setStage(Saved)
 }
 

@@ -276,7 +276,7 @@ func TestValuesOfAllSizes(t *testing.T) {
 func TestEveryChangeIsNoticed(t *testing.T) {
 	var file bytes.Buffer
 	keys := config("").Keys
-	w, err := newFrameWriter(&file, entriesFile, keys)
+	w, err := newFrameWriter(&file, snapshotFile, keys)
 	must(t, err)
 	head := file.Len()
 	must(t, errors.Join(w.write([]byte("one")), w.write([]byte("two")), w.write(nil)))
@@ -288,7 +288,7 @@ func TestEveryChangeIsNoticed(t *testing.T) {
 		return f
 	}
 	whole := file.Bytes()
-	if f := read(whole, entriesFile); f != nil {
+	if f := read(whole, snapshotFile); f != nil {
 		t.Fatal(f)
 	}
 	for i := range whole {
@@ -298,19 +298,19 @@ func TestEveryChangeIsNoticed(t *testing.T) {
 		if i == len(magic) || i == len(magic)+1 {
 			want = Newer
 		}
-		if f, cut := read(changed, entriesFile), read(whole[:i], entriesFile); f == nil || f.Cause != want || cut == nil || cut.Cause != Damaged {
+		if f, cut := read(changed, snapshotFile), read(whole[:i], snapshotFile); f == nil || f.Cause != want || cut == nil || cut.Cause != Damaged {
 			t.Errorf("byte %d: changed %+v, cut %+v", i, f, cut)
 		}
 	}
 	frame := 4 + 3 + w.aead.Overhead()
-	if read(slices.Concat(whole[:head], whole[head+frame:]), entriesFile) == nil || read(whole, manifestFile) == nil {
+	if read(slices.Concat(whole[:head], whole[head+frame:]), snapshotFile) == nil || read(whole, manifestFile) == nil {
 		t.Error("a missing frame, or another file's name, is not noticed")
 	}
 }
 
 func TestFileOfAnEarlierStopIsRefused(t *testing.T) {
 	cfg := config(t.TempDir())
-	path := filepath.Join(cfg.Path, entriesFile)
+	path := filepath.Join(cfg.Path, snapshotFile)
 	must(t, run(cfg, sample(t)))
 	old, err := os.ReadFile(path)
 	must(t, err)

@@ -6,7 +6,7 @@
 //
 //   - manifest.go: the note. history.go: its part that says which deletions the node's memory has.
 //   - needs.go: which nodes a running node would need if it left now.
-//   - late_files.go: which files a running node expects. listings.go: what it has listed meanwhile.
+//   - late_snapshots.go: which files a running node expects. listings.go: what it has listed meanwhile.
 //   - rule.go: whether a file may be used.
 //   - status.go: what starting nodes tell each other. decide.go: what such a node does next.
 //   - fault.go: why a file is not used. aside.go: what becomes of it.

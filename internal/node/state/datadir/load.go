@@ -24,7 +24,7 @@ func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time
 		d := codec.NewDecoder(b)
 		if first {
 			record, name := d.Uvarint(), d.Uvarint()
-			if record != recordFile || name != file && !im.readsAside {
+			if record != recordSnapshot || name != file && !im.readsAside {
 				return fault(Damaged, "the file %q is not the one that the note names", r.name)
 			}
 			im.memory.Clock.Observe(d.Uvarint())

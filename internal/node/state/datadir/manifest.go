@@ -25,13 +25,13 @@ const (
 
 // Manifest is what a folder says about the last run that has served from it.
 type Manifest struct {
-	Name  string // of the node
-	DirID uint64 // random, and never 0
-	Run   uint64 // how many runs have served from the folder
-	Stage Stage
-	At    time.Time // when the run left, or when it began if it is Voided
-	File  uint64    // random: the name of the file for an override
-	Needs []Need
+	Name       string // of the node
+	DirID      uint64 // random, and never 0
+	Run        uint64 // how many runs have served from the folder
+	Stage      Stage
+	At         time.Time // when the run left, or when it began if it is Voided
+	SnapshotID uint64    // random: the name of the file for an override
+	Needs      []Need
 	// failure says why the file was not completed, if the node lived to say so.
 	failure string
 	// Overridden: an operator has named this file. It is never true on the disk.
@@ -62,8 +62,8 @@ type Need struct {
 // maxNeeds bounds the list in a note: twice the limit of members.
 const maxNeeds = 2048
 
-// FileName returns the name of the file for logs and for the override.
-func (n *Manifest) FileName() string { return fmt.Sprintf("%016x", n.File) }
+// SnapshotName returns the name of the file for logs and for the override.
+func (n *Manifest) SnapshotName() string { return fmt.Sprintf("%016x", n.SnapshotID) }
 
 // knows reports whether a run is the note's own or one that it needs or expects, or an earlier one of these folders.
 func (n *Manifest) knows(dirID, run uint64) bool {
@@ -72,9 +72,9 @@ func (n *Manifest) knows(dirID, run uint64) bool {
 		slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.DirID == dirID && run <= x.Run })
 }
 
-// MayHaveFile reports whether a needed run may have saved copies at this note's stop. One that was not in the last table
+// MayHaveSnapshot reports whether a needed run may have saved copies at this note's stop. One that was not in the last table
 // has handed them over, or the others have failed over.
-func (n *Manifest) MayHaveFile(need Need) bool {
+func (n *Manifest) MayHaveSnapshot(need Need) bool {
 	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.DirID == need.DirID && x.era == 0 })
 }
 
@@ -87,7 +87,7 @@ func (n *Manifest) Skipped(need Need) bool {
 
 // Lacks reports whether the note's memory has begun to serve without the file of a needed node.
 func (n *Manifest) Lacks(need Need) bool {
-	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.absence.lacksFile() && x.DirID == need.DirID })
+	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.absence.lacksSnapshot() && x.DirID == need.DirID })
 }
 
 // Missed returns the listings that another memory has answered without the entries of this note's file.
@@ -114,7 +114,7 @@ func bits(flags ...bool) uint64 { return uint64(codec.Flags(flags...)) }
 // append encodes all but the History.
 func (n *Manifest) append(b []byte) []byte {
 	b = codec.AppendString(codec.AppendString(b, n.Name), n.failure)
-	b = appendNumbers(b, n.DirID, n.Run, uint64(n.Stage), uint64(n.At.UnixMicro()), n.File, uint64(len(n.Needs)))
+	b = appendNumbers(b, n.DirID, n.Run, uint64(n.Stage), uint64(n.At.UnixMicro()), n.SnapshotID, uint64(len(n.Needs)))
 	for _, x := range n.Needs {
 		b = codec.AppendDuration(appendNumbers(codec.AppendString(b, x.Name), x.DirID, x.Run, uint64(x.Fate)), x.For)
 	}
@@ -124,7 +124,7 @@ func (n *Manifest) append(b []byte) []byte {
 func decodeManifest(d *codec.Decoder) Manifest {
 	n := Manifest{
 		Name: d.String(), failure: d.String(), DirID: d.Uvarint(), Run: d.Uvarint(), Stage: Stage(d.UpTo(int(Reading))),
-		At: time.UnixMicro(int64(d.Uvarint())), File: d.Uvarint(),
+		At: time.UnixMicro(int64(d.Uvarint())), SnapshotID: d.Uvarint(),
 	}
 	for range d.UpTo(maxNeeds) {
 		n.Needs = append(n.Needs, Need{Name: d.String(), DirID: d.Uvarint(), Run: d.Uvarint(), Fate: Fate(d.UpTo(int(Died))), For: d.Duration()})

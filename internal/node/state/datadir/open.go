@@ -78,7 +78,7 @@ func NewManifest(name string) Manifest {
 func (f *Dir) checkFiles() error {
 	ours := make(map[string]bool)
 	var others []string
-	for _, name := range []string{manifestFile, nextManifest, entriesFile} {
+	for _, name := range []string{manifestFile, nextManifest, snapshotFile} {
 		isOurs := false
 		err := f.step("open "+name, func() (err error) {
 			isOurs, err = beginsLikeOurs(f.path(name))
@@ -107,8 +107,8 @@ func (f *Dir) isDamaged(name string, ours map[string]bool) bool {
 	if info, err := os.Lstat(f.path(name)); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
-	if name != entriesFile {
-		return ours[entriesFile]
+	if name != snapshotFile {
+		return ours[snapshotFile]
 	}
 	n, failed := f.readManifest()
 	return failed == nil && n.Stage >= Saving
@@ -134,7 +134,7 @@ func beginsLikeOurs(path string) (bool, error) {
 // readManifest returns the zero Manifest if there is none.
 func (f *Dir) readManifest() (n Manifest, failed *Fault) {
 	if _, err := os.Lstat(f.path(manifestFile)); errors.Is(err, fs.ErrNotExist) {
-		if _, err := os.Lstat(f.path(entriesFile)); err == nil {
+		if _, err := os.Lstat(f.path(snapshotFile)); err == nil {
 			return n, fault(Damaged, "the file %q is gone", manifestFile)
 		}
 		return n, nil
@@ -189,7 +189,7 @@ func (f *Dir) assess() {
 	if f.Age() > f.cfg.MaxAge {
 		n.Needs = nil // their files are as old
 	}
-	n.Overridden = n.Stage == Saved && strings.EqualFold(f.cfg.Override, n.FileName())
+	n.Overridden = n.Stage == Saved && strings.EqualFold(f.cfg.Override, n.SnapshotName())
 }
 
 // CheckAge returns a fault if the file is too old now, or early: from the future. That may change when the clock is set.

@@ -17,11 +17,11 @@ type verdict struct {
 	Keepers []uint64
 }
 
-// judgeFile applies the rule to the file of a note. others are the notes of all other nodes that have started.
-func judgeFile(file *Manifest, others []Manifest) verdict {
-	j := judge{file: file, others: others, needs: slices.Clone(file.Needs)}
-	j.overridden = file.Overridden || slices.ContainsFunc(others, func(o Manifest) bool {
-		return o.Overridden && !o.serves && o.knows(file.DirID, file.Run)
+// judgeSnapshot applies the rule to the file of a note. others are the notes of all other nodes that have started.
+func judgeSnapshot(snapshot *Manifest, others []Manifest) verdict {
+	j := judge{snapshot: snapshot, others: others, needs: slices.Clone(snapshot.Needs)}
+	j.overridden = snapshot.Overridden || slices.ContainsFunc(others, func(o Manifest) bool {
+		return o.Overridden && !o.serves && o.knows(snapshot.DirID, snapshot.Run)
 	})
 	for i := range others {
 		if f := j.stranger(&others[i]); f != nil {
@@ -36,10 +36,10 @@ func judgeFile(file *Manifest, others []Manifest) verdict {
 	return j.verdict
 }
 
-// judge is the state of judgeFile.
+// judge is the state of judgeSnapshot.
 type judge struct {
 	verdict
-	file       *Manifest
+	snapshot   *Manifest
 	others     []Manifest
 	needs      []Need // those of the file, and the runs that it has not heard of
 	overridden bool
@@ -47,11 +47,11 @@ type judge struct {
 
 // stranger judges a node that the file does not need. Only the clocks tell whether it has served since.
 func (j *judge) stranger(o *Manifest) *Fault {
-	needed := slices.ContainsFunc(j.file.Needs, func(x Need) bool { return x.DirID == o.DirID })
-	if needed || !o.serves && (o.Run == 0 || !o.At.After(j.file.At)) {
+	needed := slices.ContainsFunc(j.snapshot.Needs, func(x Need) bool { return x.DirID == o.DirID })
+	if needed || !o.serves && (o.Run == 0 || !o.At.After(j.snapshot.At)) {
 		return nil
 	}
-	if o.lostAt.After(j.file.At) {
+	if o.lostAt.After(j.snapshot.At) {
 		return servedSince(o)
 	}
 	return j.keeper(o)
@@ -105,10 +105,10 @@ func (j *judge) absent(need Need) {
 // keeper judges a node that has served since, and has not lost its memory. If it has handed that over, or has stopped
 // beside others, the file needs those too.
 func (j *judge) keeper(o *Manifest) *Fault {
-	why, ok := o.expects(j.file)
-	wanted := why.lacksFile() || o.lacksRun(j.file)
+	why, ok := o.expects(j.snapshot)
+	wanted := why.lacksSnapshot() || o.lacksRun(j.snapshot)
 	if !ok || o.serves && !wanted { // a cluster that has failed over does not need the file
-		if i := slices.IndexFunc(j.file.Needs, func(x Need) bool { return x.DirID == o.DirID && x.Run == o.Run }); i >= 0 {
+		if i := slices.IndexFunc(j.snapshot.Needs, func(x Need) bool { return x.DirID == o.DirID && x.Run == o.Run }); i >= 0 {
 			return lostBefore(o)
 		}
 		return servedSince(o)
@@ -137,15 +137,15 @@ func (j *judge) needJoiners(need Need, o *Manifest) {
 // needUnknown adds a run to the needs, unless the file knows it.
 func (j *judge) needUnknown(name string, dirID, run uint64) {
 	listed := slices.ContainsFunc(j.needs, func(x Need) bool { return x.DirID == dirID && x.Run >= run })
-	if !listed && !j.file.knows(dirID, run) {
+	if !listed && !j.snapshot.knows(dirID, run) {
 		j.needs = append(j.needs, Need{Name: name, DirID: dirID, Run: run, Fate: MayServe})
 	}
 }
 
 // expects reports whether the memory of a note has kept its deletions for a file, and why.
-func (n *Manifest) expects(file *Manifest) (why Absence, ok bool) {
+func (n *Manifest) expects(snapshot *Manifest) (why Absence, ok bool) {
 	for _, x := range n.Expected {
-		if x.DirID == file.DirID && x.Run <= file.Run {
+		if x.DirID == snapshot.DirID && x.Run <= snapshot.Run {
 			return x.absence, true
 		}
 	}
@@ -154,8 +154,8 @@ func (n *Manifest) expects(file *Manifest) (why Absence, ok bool) {
 
 // lacksRun reports whether a file is from a run that the memory of a note has trusted not to exist. The file has the only
 // record of that run's deletions, so without it the memory would have to drop all that it has restored.
-func (n *Manifest) lacksRun(file *Manifest) bool {
-	return slices.ContainsFunc(n.trusted, func(x Absentee) bool { return x.DirID == file.DirID && x.Run < file.Run })
+func (n *Manifest) lacksRun(snapshot *Manifest) bool {
+	return slices.ContainsFunc(n.trusted, func(x Absentee) bool { return x.DirID == snapshot.DirID && x.Run < snapshot.Run })
 }
 
 func servedSince(o *Manifest) *Fault {

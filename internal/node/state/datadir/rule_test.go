@@ -21,9 +21,9 @@ func manifest(name string, run uint64, stage Stage, needs ...Need) Manifest {
 }
 
 // keeps gives a note's memory all runs from that one on, and lets it expect the files of some runs.
-func (n Manifest) keeps(from uint64, why Absence, files ...Need) Manifest {
+func (n Manifest) keeps(from uint64, why Absence, snapshots ...Need) Manifest {
 	n.History = History{From: from}
-	for _, x := range files {
+	for _, x := range snapshots {
 		n.Expected = append(n.Expected, Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: why, For: LostFor})
 	}
 	return n
@@ -44,49 +44,49 @@ func (x Need) ago(d time.Duration) Need     { x.For -= d; return x }
 func TestJudge(t *testing.T) {
 	a, b, c := need("a", 1, Stopped), need("b", 1, Stopped), need("c", 1, Stopped)
 	lostB := need("b", 1, MayServe)
-	file := func(needs ...Need) Manifest { return manifest("a", 1, Saved, needs...) }
+	snapshot := func(needs ...Need) Manifest { return manifest("a", 1, Saved, needs...) }
 	for name, x := range map[string]struct {
-		file   Manifest
-		others []Manifest
-		want   string // the cause, or the missing nodes and the keepers; empty: it is used
+		snapshot Manifest
+		others   []Manifest
+		want     string // the cause, or the missing nodes and the keepers; empty: it is used
 	}{
-		"the only node":                              {file(), nil, ""},
-		"all are there":                              {file(b, c), []Manifest{manifest("b", 1, Saved, a, c), manifest("c", 1, Left, a, b)}, ""},
-		"two are missing":                            {file(b, c), nil, "b c"},
-		"one has served since, and crashed":          {file(b), []Manifest{manifest("b", 2, Voided)}, "outdated"},
-		"one has served since, and left":             {file(b), []Manifest{manifest("b", 2, Saved, a)}, "outdated"},
-		"that is known before all have come":         {file(b, c), []Manifest{manifest("c", 2, Voided)}, "outdated"},
-		"one has an older copy of its folder":        {file(need("b", 2, Stopped)), []Manifest{manifest("b", 1, Saved)}, "outdated"},
-		"a machine is made from an older image":      {file(need("b", 2, Stopped)), []Manifest{manifest("b", 1, Saved).named("x")}, "b"},
-		"one has lost its folder":                    {file(b), []Manifest{manifest("b", 0, Unused).in(7)}, "b is empty"},
-		"one has another name now":                   {file(b), []Manifest{manifest("x", 1, Left).in('b')}, ""},
-		"one was killed after its goodbye":           {file(b), []Manifest{manifest("b", 1, Voided)}, ""},
-		"one was killed before the stop":             {file(need("b", 1, Died)), []Manifest{manifest("b", 1, Voided)}, ""},
-		"one seemed dead, and has left later":        {file(need("b", 1, Died)), []Manifest{manifest("b", 1, Left)}, "outdated"},
-		"one was lost":                               {file(need("b", 1, MayServe)), []Manifest{manifest("b", 1, Voided)}, "outdated"},
-		"one was joining, and has not served":        {file(need("b", 0, Stopped)), []Manifest{manifest("b", 0, Unused)}, ""},
-		"one was joining, and has served":            {file(need("b", 0, Stopped)), []Manifest{manifest("b", 1, Voided)}, "outdated"},
-		"one has seen a run that is unknown":         {file(b), []Manifest{manifest("b", 1, Left, a, need("c", 1, MayServe))}, "c"},
-		"that run has crashed":                       {file(b), []Manifest{manifest("b", 1, Left, a, c), manifest("c", 1, Voided)}, "outdated"},
-		"one was lost, and has saved":                {file(lostB), []Manifest{manifest("b", 1, Saved).keeps(1, CutOff, a)}, "with b"},
-		"it has served on as if this one had left":   {file(lostB), []Manifest{manifest("b", 1, Saved).keeps(1, CutOff)}, "outdated"},
-		"one seemed dead, and has saved":             {file(need("b", 1, Died)), []Manifest{manifest("b", 1, Saved).keeps(1, CutOff, a)}, "with b"},
-		"one was lost, and has handed over":          {file(lostB), []Manifest{manifest("b", 1, Left).keeps(1, CutOff, a, c)}, "c"},
-		"the one that has taken over is there":       {file(lostB), []Manifest{manifest("b", 1, Left).keeps(1, CutOff, a, c), manifest("c", 1, Saved).keeps(1, CutOff, a)}, "with c"},
-		"one has served since, and expects the file": {file(b), []Manifest{manifest("b", 3, Saved).keeps(2, Late, a)}, "with b"},
-		"it has lost a run in between":               {file(b), []Manifest{manifest("b", 3, Saved).keeps(3, Late, a)}, "outdated"},
-		"it has stopped beside another":              {file(b, c), []Manifest{manifest("b", 2, Saved).keeps(2, Late, a, need("c", 2, Stopped))}, "c c with b"},
-		"that run ended too long before":             {file(b.ago(8 * time.Minute)), []Manifest{manifest("b", 1, Left, a, c.ago(3*time.Minute))}, ""},
-		"a new node is there":                        {file(), []Manifest{manifest("b", 0, Unused).later(time.Hour)}, ""},
-		"one is there that left long before":         {file(), []Manifest{manifest("b", 1, Left, a).later(-time.Hour)}, ""},
-		"a stranger has served since":                {file(), []Manifest{manifest("b", 1, Voided).later(time.Hour)}, "outdated"},
-		"an override":                                {file(b, c).overridden(), nil, ""},
-		"an override for a lost one":                 {file(need("b", 1, MayServe)).overridden(), []Manifest{manifest("b", 1, Voided)}, ""},
-		"an override against proof":                  {file(b).overridden(), []Manifest{manifest("b", 2, Voided)}, "outdated"},
-		"an override of a file of this stop":         {file(b, c), []Manifest{manifest("b", 1, Saved, a, c).overridden()}, ""},
-		"an override of a file of another one":       {file(c), []Manifest{manifest("b", 1, Saved).later(-time.Hour).overridden()}, "c"},
+		"the only node":                              {snapshot(), nil, ""},
+		"all are there":                              {snapshot(b, c), []Manifest{manifest("b", 1, Saved, a, c), manifest("c", 1, Left, a, b)}, ""},
+		"two are missing":                            {snapshot(b, c), nil, "b c"},
+		"one has served since, and crashed":          {snapshot(b), []Manifest{manifest("b", 2, Voided)}, "outdated"},
+		"one has served since, and left":             {snapshot(b), []Manifest{manifest("b", 2, Saved, a)}, "outdated"},
+		"that is known before all have come":         {snapshot(b, c), []Manifest{manifest("c", 2, Voided)}, "outdated"},
+		"one has an older copy of its folder":        {snapshot(need("b", 2, Stopped)), []Manifest{manifest("b", 1, Saved)}, "outdated"},
+		"a machine is made from an older image":      {snapshot(need("b", 2, Stopped)), []Manifest{manifest("b", 1, Saved).named("x")}, "b"},
+		"one has lost its folder":                    {snapshot(b), []Manifest{manifest("b", 0, Unused).in(7)}, "b is empty"},
+		"one has another name now":                   {snapshot(b), []Manifest{manifest("x", 1, Left).in('b')}, ""},
+		"one was killed after its goodbye":           {snapshot(b), []Manifest{manifest("b", 1, Voided)}, ""},
+		"one was killed before the stop":             {snapshot(need("b", 1, Died)), []Manifest{manifest("b", 1, Voided)}, ""},
+		"one seemed dead, and has left later":        {snapshot(need("b", 1, Died)), []Manifest{manifest("b", 1, Left)}, "outdated"},
+		"one was lost":                               {snapshot(need("b", 1, MayServe)), []Manifest{manifest("b", 1, Voided)}, "outdated"},
+		"one was joining, and has not served":        {snapshot(need("b", 0, Stopped)), []Manifest{manifest("b", 0, Unused)}, ""},
+		"one was joining, and has served":            {snapshot(need("b", 0, Stopped)), []Manifest{manifest("b", 1, Voided)}, "outdated"},
+		"one has seen a run that is unknown":         {snapshot(b), []Manifest{manifest("b", 1, Left, a, need("c", 1, MayServe))}, "c"},
+		"that run has crashed":                       {snapshot(b), []Manifest{manifest("b", 1, Left, a, c), manifest("c", 1, Voided)}, "outdated"},
+		"one was lost, and has saved":                {snapshot(lostB), []Manifest{manifest("b", 1, Saved).keeps(1, CutOff, a)}, "with b"},
+		"it has served on as if this one had left":   {snapshot(lostB), []Manifest{manifest("b", 1, Saved).keeps(1, CutOff)}, "outdated"},
+		"one seemed dead, and has saved":             {snapshot(need("b", 1, Died)), []Manifest{manifest("b", 1, Saved).keeps(1, CutOff, a)}, "with b"},
+		"one was lost, and has handed over":          {snapshot(lostB), []Manifest{manifest("b", 1, Left).keeps(1, CutOff, a, c)}, "c"},
+		"the one that has taken over is there":       {snapshot(lostB), []Manifest{manifest("b", 1, Left).keeps(1, CutOff, a, c), manifest("c", 1, Saved).keeps(1, CutOff, a)}, "with c"},
+		"one has served since, and expects the file": {snapshot(b), []Manifest{manifest("b", 3, Saved).keeps(2, Late, a)}, "with b"},
+		"it has lost a run in between":               {snapshot(b), []Manifest{manifest("b", 3, Saved).keeps(3, Late, a)}, "outdated"},
+		"it has stopped beside another":              {snapshot(b, c), []Manifest{manifest("b", 2, Saved).keeps(2, Late, a, need("c", 2, Stopped))}, "c c with b"},
+		"that run ended too long before":             {snapshot(b.ago(8 * time.Minute)), []Manifest{manifest("b", 1, Left, a, c.ago(3*time.Minute))}, ""},
+		"a new node is there":                        {snapshot(), []Manifest{manifest("b", 0, Unused).later(time.Hour)}, ""},
+		"one is there that left long before":         {snapshot(), []Manifest{manifest("b", 1, Left, a).later(-time.Hour)}, ""},
+		"a stranger has served since":                {snapshot(), []Manifest{manifest("b", 1, Voided).later(time.Hour)}, "outdated"},
+		"an override":                                {snapshot(b, c).overridden(), nil, ""},
+		"an override for a lost one":                 {snapshot(need("b", 1, MayServe)).overridden(), []Manifest{manifest("b", 1, Voided)}, ""},
+		"an override against proof":                  {snapshot(b).overridden(), []Manifest{manifest("b", 2, Voided)}, "outdated"},
+		"an override of a file of this stop":         {snapshot(b, c), []Manifest{manifest("b", 1, Saved, a, c).overridden()}, ""},
+		"an override of a file of another one":       {snapshot(c), []Manifest{manifest("b", 1, Saved).later(-time.Hour).overridden()}, "c"},
 	} {
-		v := judgeFile(&x.file, x.others)
+		v := judgeSnapshot(&x.snapshot, x.others)
 		var words []string
 		for _, x := range v.Missing {
 			words = append(words, x.Name)

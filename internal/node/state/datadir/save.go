@@ -26,13 +26,13 @@ type Memory struct {
 // The frames of the file of entries hold records, in this order. Each begins with one of these numbers, and none
 // spans two frames. A released format never changes.
 const (
-	recordFile    = iota + 1 // the file's name and the clock
-	recordCache              // a cache's name and generation; caches are numbered from 1, and 0 is cache.AnyCache
-	recordTag                // an invalidated tag
-	recordEntry              // a value or a tombstone
-	recordSlot               // the state of a slot, after its entries
-	recordEnd                // ended sessions
-	recordReserve            // the reserve of a cache, right after its recordCache
+	recordSnapshot = iota + 1 // the file's name and the clock
+	recordCache               // a cache's name and generation; caches are numbered from 1, and 0 is cache.AnyCache
+	recordTag                 // an invalidated tag
+	recordEntry               // a value or a tombstone
+	recordSlot                // the state of a slot, after its entries
+	recordEnd                 // ended sessions
+	recordReserve             // the reserve of a cache, right after its recordCache
 )
 
 // frameBytes is how full a frame gets before it is written.
@@ -60,7 +60,7 @@ func (s *saver) flush() {
 	s.b = s.b[:0]
 }
 
-func cacheInFile(number uint32) uint64 {
+func cacheInSnapshot(number uint32) uint64 {
 	if number == cache.AnyCache {
 		return 0
 	}
@@ -68,9 +68,9 @@ func cacheInFile(number uint32) uint64 {
 }
 
 // save writes all that the node has, one slot at a time. No other node may reach it any more. Times to live count from now.
-func (m *Memory) save(w *frameWriter, file uint64, now time.Duration) (values int, err error) {
+func (m *Memory) save(w *frameWriter, snapshotID uint64, now time.Duration) (values int, err error) {
 	s := &saver{w: w}
-	s.begin(recordFile, file, m.Clock.Now())
+	s.begin(recordSnapshot, snapshotID, m.Clock.Now())
 	for _, ns := range m.Caches.All() {
 		g := m.Caches.Of(ns.Number)
 		s.begin(recordCache, g.Count, uint64(g.Raiser))
@@ -111,7 +111,7 @@ func (m *Memory) save(w *frameWriter, file uint64, now time.Duration) (values in
 
 func (s *saver) tags(list []cache.CacheTag) {
 	for _, t := range list {
-		s.begin(recordTag, cacheInFile(t.Cache), t.Hash, t.Version)
+		s.begin(recordTag, cacheInSnapshot(t.Cache), t.Hash, t.Version)
 	}
 }
 
@@ -121,7 +121,7 @@ func (s *saver) entry(it *cache.Item, now time.Duration) {
 	if e.Expires != 0 {
 		left = max(e.Expires-now, 1)
 	}
-	s.begin(recordEntry, bits(e.Tombstone, e.Negative, e.RaisesFloor, e.AfterDelete, e.Pinned), cacheInFile(it.Ref.Cache), uint64(left))
+	s.begin(recordEntry, bits(e.Tombstone, e.Negative, e.RaisesFloor, e.AfterDelete, e.Pinned), cacheInSnapshot(it.Ref.Cache), uint64(left))
 	for _, x := range []uint64{it.Ref.Hash, e.Version, e.Generation} {
 		s.b = binary.BigEndian.AppendUint64(s.b, x)
 	}
@@ -142,7 +142,7 @@ func (s *saver) slot(num int, x protocol.Saved, floors cache.Floors, deletions [
 func (s *saver) watermarks(list []cache.Watermark) {
 	s.b = appendNumbers(s.b, uint64(len(list)))
 	for _, w := range list {
-		s.b = appendNumbers(s.b, cacheInFile(w.Cache), w.Version)
+		s.b = appendNumbers(s.b, cacheInSnapshot(w.Cache), w.Version)
 	}
 }
 

@@ -9,23 +9,23 @@ import (
 
 func TestLateFilesExpects(t *testing.T) {
 	b, c := need("b", 1, Stopped), need("c", 1, Stopped)
-	other := func(why Absence, files ...Need) *History {
-		n := manifest("x", 1, Saved).keeps(1, why, files...)
+	other := func(why Absence, snapshots ...Need) *History {
+		n := manifest("x", 1, Saved).keeps(1, why, snapshots...)
 		return &n.History
 	}
 	for name, x := range map[string]struct {
-		events func(*LateFiles)
+		events func(*LateSnapshots)
 		want   []string
 	}{
-		"a late node":             {func(*LateFiles) {}, []string{"b"}},
-		"it has come":             {func(l *LateFiles) { l.Member(need("b", 2, MayServe)) }, nil},
-		"its name is taken":       {func(l *LateFiles) { l.Member(Need{Name: "b", DirID: 7}) }, nil},
-		"a day later":             {func(l *LateFiles) { l.Prune(LostFor) }, nil},
-		"another member is lost":  {func(l *LateFiles) { l.Lost(c, 1, 0) }, []string{"c"}},
-		"a member expects it too": {func(l *LateFiles) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},
-		"a member does not":       {func(l *LateFiles) { l.Meet(other(Late, c), 0) }, nil},
+		"a late node":             {func(*LateSnapshots) {}, []string{"b"}},
+		"it has come":             {func(l *LateSnapshots) { l.Member(need("b", 2, MayServe)) }, nil},
+		"its name is taken":       {func(l *LateSnapshots) { l.Member(Need{Name: "b", DirID: 7}) }, nil},
+		"a day later":             {func(l *LateSnapshots) { l.Prune(LostFor) }, nil},
+		"another member is lost":  {func(l *LateSnapshots) { l.Lost(c, 1, 0) }, []string{"c"}},
+		"a member expects it too": {func(l *LateSnapshots) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},
+		"a member does not":       {func(l *LateSnapshots) { l.Meet(other(Late, c), 0) }, nil},
 	} {
-		l := NewLateFiles('a')
+		l := NewLateSnapshots('a')
 		l.Expect([]Need{b}, Late, 0)
 		x.events(&l)
 		var h History
@@ -42,7 +42,7 @@ func TestLateFilesExpects(t *testing.T) {
 
 // Another member may still list a node as trusted when this one has seen it return. Its later crash is an ordinary one.
 func TestReturnedNodeIsNotTrustedAgain(t *testing.T) {
-	l := NewLateFiles('a')
+	l := NewLateSnapshots('a')
 	l.Trust([]Need{need("b", 1, Stopped)}, 5, 1, 0)
 	var stale History
 	l.Fill(&stale, 0)

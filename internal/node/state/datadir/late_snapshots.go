@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// LateFiles is the part of a History that changes while a node serves. All times are on this node's clock. Its owner guards it.
+// LateSnapshots is the part of a History that changes while a node serves. All times are on this node's clock. Its owner guards it.
 //
 // A late file is merged only if every member expects it. So a member that expects a file keeps its deletions and its
 // listings, and stops expecting it when the cluster may have lost some of them.
 //
 // A cluster that began empty expects files too. A clear in the late file then removes that cache's new values.
-type LateFiles struct {
+type LateSnapshots struct {
 	expected, trusted absentees
 	returned          map[uint64]bool // folders that have shown their runs; other members may still list them as trusted
 	listed            Listings
@@ -33,9 +33,9 @@ type absentee struct {
 	until time.Duration
 }
 
-// NewLateFiles returns the LateFiles of the node with that folder. It expects nothing.
-func NewLateFiles(dirID uint64) LateFiles {
-	return LateFiles{expected: make(absentees), trusted: make(absentees), returned: map[uint64]bool{dirID: true}}
+// NewLateSnapshots returns the LateSnapshots of the node with that folder. It expects nothing.
+func NewLateSnapshots(dirID uint64) LateSnapshots {
+	return LateSnapshots{expected: make(absentees), trusted: make(absentees), returned: map[uint64]bool{dirID: true}}
 }
 
 func (l absentees) put(x Absentee, since time.Duration) {
@@ -56,7 +56,7 @@ func (l absentees) list(now time.Duration) (list []Absentee) {
 }
 
 // Inherit takes over the history of the memory that this node will have. Its times count from since.
-func (l *LateFiles) Inherit(h *History, since time.Duration) {
+func (l *LateSnapshots) Inherit(h *History, since time.Duration) {
 	for _, x := range h.Expected {
 		l.expected.put(x, since)
 	}
@@ -64,16 +64,16 @@ func (l *LateFiles) Inherit(h *History, since time.Duration) {
 }
 
 // Meet combines this node's history with that of another member. A file stays expected only if both expect it.
-func (l *LateFiles) Meet(h *History, now time.Duration) {
+func (l *LateSnapshots) Meet(h *History, now time.Duration) {
 	maps.DeleteFunc(l.expected, func(dirID uint64, x absentee) bool {
 		theirs := func(y Absentee) bool { return y.DirID == dirID }
-		return x.absence.lacksFile() && !slices.ContainsFunc(h.Expected, theirs)
+		return x.absence.lacksSnapshot() && !slices.ContainsFunc(h.Expected, theirs)
 	})
 	l.Learn(h, now)
 }
 
 // Learn adds the trusted runs and the listings of another memory.
-func (l *LateFiles) Learn(h *History, since time.Duration) {
+func (l *LateSnapshots) Learn(h *History, since time.Duration) {
 	for _, x := range h.trusted {
 		if l.returned[x.DirID] {
 			continue
@@ -85,14 +85,14 @@ func (l *LateFiles) Learn(h *History, since time.Duration) {
 }
 
 // Expect notes that the cluster serves without the files of these runs, and will merge them when they come.
-func (l *LateFiles) Expect(needs []Need, why Absence, now time.Duration) {
+func (l *LateSnapshots) Expect(needs []Need, why Absence, now time.Duration) {
 	for _, x := range needs {
 		l.expected.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: why, For: LostFor}, now)
 	}
 }
 
 // Trust notes that the cluster serves entries up to a version, although later runs of these nodes may have deleted some.
-func (l *LateFiles) Trust(needs []Need, version, era uint64, now time.Duration) {
+func (l *LateSnapshots) Trust(needs []Need, version, era uint64, now time.Duration) {
 	for _, x := range needs {
 		if old, known := l.trusted[x.DirID]; !known || old.Run != x.Run {
 			l.trusted.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, version: version, era: era, For: LostFor}, now)
@@ -102,7 +102,7 @@ func (l *LateFiles) Trust(needs []Need, version, era uint64, now time.Duration) 
 }
 
 // keepExpecting keeps the deletions for a node that has parted before the stop. A later run of it may bring a file.
-func (l *LateFiles) keepExpecting(dirID uint64, until time.Duration) {
+func (l *LateSnapshots) keepExpecting(dirID uint64, until time.Duration) {
 	if x, known := l.expected[dirID]; known && x.absence == Departed {
 		x.until = until
 		l.expected[dirID] = x
@@ -111,25 +111,25 @@ func (l *LateFiles) keepExpecting(dirID uint64, until time.Duration) {
 
 // Lost notes that a member is gone without a goodbye. It may have had the only record of a deletion, so no file of an
 // earlier stop is safe any more. The member itself may have saved, like one side of a partition.
-func (l *LateFiles) Lost(x Need, era uint64, now time.Duration) {
-	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.absence.lacksFile() })
+func (l *LateSnapshots) Lost(x Need, era uint64, now time.Duration) {
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.absence.lacksSnapshot() })
 	if x.DirID != 0 {
 		l.expected.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: CutOff, era: era, For: LostFor}, now)
 	}
 }
 
 // Left notes that a member with a folder has said goodbye.
-func (l *LateFiles) Left(x Need, era uint64, now time.Duration) {
+func (l *LateSnapshots) Left(x Need, era uint64, now time.Duration) {
 	l.expected.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: Departed, era: era, For: NeededFor}, now)
 }
 
 // ExpectOnly stops expecting all other files, because the memory lacks deletions for them.
-func (l *LateFiles) ExpectOnly(dirIDs ...uint64) {
+func (l *LateSnapshots) ExpectOnly(dirIDs ...uint64) {
 	maps.DeleteFunc(l.expected, func(dirID uint64, _ absentee) bool { return !slices.Contains(dirIDs, dirID) })
 }
 
 // Resumed notes that a node was present when the cluster resumed, so that no file is to come from it.
-func (l *LateFiles) Resumed(n *Manifest) {
+func (l *LateSnapshots) Resumed(n *Manifest) {
 	if x, known := l.expected[n.DirID]; known && x.absence == CutOff && n.From > x.Run {
 		l.dropParted()
 	}
@@ -138,13 +138,13 @@ func (l *LateFiles) Resumed(n *Manifest) {
 
 // dropParted stops expecting the runs that have parted from this memory, because a lost run has taken deletions with it.
 // Lost has dropped the files of the stops before that.
-func (l *LateFiles) dropParted() {
-	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return !x.absence.lacksFile() })
+func (l *LateSnapshots) dropParted() {
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return !x.absence.lacksSnapshot() })
 }
 
 // Member notes that a run is in the cluster, so that no file is to come from its folder or under its name. If it
 // replaces a lost run whose memory has not come back, that run's deletions are gone.
-func (l *LateFiles) Member(run Need) {
+func (l *LateSnapshots) Member(run Need) {
 	for dirID, x := range l.expected {
 		if dirID != run.DirID && x.Name != run.Name {
 			continue
@@ -157,17 +157,17 @@ func (l *LateFiles) Member(run Need) {
 }
 
 // Came notes that a node serves with the memory of a note. It reports whether that is a file which the cluster has lacked.
-func (l *LateFiles) Came(n *Manifest) (lacked bool) {
+func (l *LateSnapshots) Came(n *Manifest) (lacked bool) {
 	x, known := l.expected[n.DirID]
 	if known && x.absence == CutOff && n.From <= x.Run && n.Run >= x.Run {
 		delete(l.expected, n.DirID)
 	}
-	return known && x.absence.lacksFile() && n.Stage == Saved
+	return known && x.absence.lacksSnapshot() && n.Stage == Saved
 }
 
 // Returned notes that a node has decided with which memory it serves. If that lacks a run which this cluster has
 // trusted not to exist, DropUpTo rises. If it has such a run, Returned returns that run's listings.
-func (l *LateFiles) Returned(s *Status) *Missed {
+func (l *LateSnapshots) Returned(s *Status) *Missed {
 	if len(l.returned) < maxNeeds {
 		l.returned[s.DirID] = true
 	}
@@ -186,19 +186,19 @@ func (l *LateFiles) Returned(s *Status) *Missed {
 }
 
 // Listed notes a listing by tag, if a file may come.
-func (l *LateFiles) Listed(x Listing, era uint64) {
+func (l *LateSnapshots) Listed(x Listing, era uint64) {
 	if l.Expects() {
 		l.listed.add(x, era)
 	}
 }
 
 // Expects reports whether a file may come.
-func (l *LateFiles) Expects() bool { return len(l.expected) > 0 }
+func (l *LateSnapshots) Expects() bool { return len(l.expected) > 0 }
 
 // Lacking returns the sorted names of the nodes without whose files the cluster has begun to serve.
-func (l *LateFiles) Lacking() (names []string) {
+func (l *LateSnapshots) Lacking() (names []string) {
 	for _, x := range l.expected {
-		if x.absence.lacksFile() {
+		if x.absence.lacksSnapshot() {
 			names = append(names, x.Name)
 		}
 	}
@@ -207,7 +207,7 @@ func (l *LateFiles) Lacking() (names []string) {
 }
 
 // Prune forgets what does not count any more.
-func (l *LateFiles) Prune(now time.Duration) {
+func (l *LateSnapshots) Prune(now time.Duration) {
 	over := func(_ uint64, x absentee) bool { return now >= x.until }
 	maps.DeleteFunc(l.expected, over)
 	maps.DeleteFunc(l.trusted, over)
@@ -219,7 +219,7 @@ func (l *LateFiles) Prune(now time.Duration) {
 }
 
 // Fill writes l into a history.
-func (l *LateFiles) Fill(h *History, now time.Duration) {
+func (l *LateSnapshots) Fill(h *History, now time.Duration) {
 	h.Expected, h.trusted = l.expected.list(now), l.trusted.list(now)
 	h.Listed = Listings{}
 	h.Listed.merge(&l.listed)
