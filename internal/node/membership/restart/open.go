@@ -43,7 +43,7 @@ func (m *Machine) join(others []datadir.Status) {
 	m.inheritNeeds(members)
 	hasTakenOver := func(o datadir.Status) bool { return o.Lineage != 0 && o.Lineage == m.status.Lineage }
 	if !m.HasSnapshot() && !slices.ContainsFunc(members, hasTakenOver) {
-		m.status.LoseMemory()
+		m.status.MarkDataLost()
 	}
 	m.lateSnapshots.Came(&m.status.Manifest)
 	m.lateSnapshots.Member(datadir.Need{Name: m.status.Name, DirID: m.status.DirID, Run: m.status.Run + 1})
@@ -56,7 +56,7 @@ func (m *Machine) join(others []datadir.Status) {
 // begin starts a cluster without entries. It keeps its deletions for the files of the missing nodes, and merges those.
 func (m *Machine) begin(d datadir.Decision, others []datadir.Status) {
 	m.inheritNeeds(append(others, m.Status()))
-	m.status.LoseMemory()
+	m.status.MarkDataLost()
 	m.status.Lineage = cmp.Or(m.status.Lineage, m.cfg.Lineage)
 	m.beginEra(others)
 	m.lateSnapshots = datadir.NewLateSnapshots(m.status.DirID)
@@ -77,7 +77,7 @@ func (m *Machine) resume(d datadir.Decision, others []datadir.Status) {
 	m.beginEra(others)
 	m.lateSnapshots = datadir.NewLateSnapshots(m.status.DirID)
 	if !m.HasSnapshot() {
-		m.status.LoseMemory()
+		m.status.MarkDataLost()
 		return
 	}
 	hasLineage := func(x datadir.Need) bool { return !m.status.Lacks(x) }

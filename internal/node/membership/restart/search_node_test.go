@@ -76,7 +76,7 @@ func (f *dataDir) found() (datadir.Manifest, *datadir.Fault) {
 	case datadir.Saving, datadir.Reading:
 		n.Stage = datadir.Left
 	}
-	n.LoseMemory()
+	n.MarkDataLost()
 	return n, &datadir.Fault{Cause: datadir.Crashed}
 }
 

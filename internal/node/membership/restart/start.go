@@ -151,7 +151,7 @@ func (m *Machine) Loaded(fault *datadir.Fault) {
 
 func (m *Machine) refuse(fault *datadir.Fault) Decision {
 	m.status.Stage, m.status.Phase, m.outcome.Fault = datadir.Left, datadir.Waiting, fault
-	m.status.LoseMemory()
+	m.status.MarkDataLost()
 	return Decision{Step: Refuse}
 }
 

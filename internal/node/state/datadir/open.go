@@ -171,7 +171,7 @@ func (f *Dir) assess() {
 		return
 	case Voided:
 		f.fault = fault(Crashed, "the node did not leave in order")
-		n.LoseMemory()
+		n.MarkDataLost()
 		return
 	case Saving:
 		f.fault = fault(Unsaved, "the file was not completed: %s", cmp.Or(n.failure, "the node ended while it wrote"))
@@ -184,7 +184,7 @@ func (f *Dir) assess() {
 	}
 	if f.fault != nil {
 		n.Stage = Left
-		n.LoseMemory()
+		n.MarkDataLost()
 	}
 	if f.Age() > f.cfg.MaxAge {
 		n.Needs = nil // their files are as old
