@@ -149,7 +149,7 @@ func (r *opener) open(ctx context.Context, d restart.Decision) error {
 	r.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it counts a run
 
 	last := ask(r.Restarts, (*restart.Machine).Manifest)
-	if err := r.cfg.Dir.Void(&last, d.Unused); err != nil {
+	if err := r.cfg.Dir.MarkUsed(&last, d.Unused); err != nil {
 		return fmt.Errorf("cluster: DataDir cannot be marked as used: %w", err)
 	}
 	if r.image != nil {

@@ -154,7 +154,7 @@ func (m *Machine) Opening(d Decision, usesAside bool, unreadable *datadir.Fault)
 	return fault
 }
 
-// Manifest returns the note of the last run, for datadir.Dir.Void.
+// Manifest returns the note of the last run, for datadir.Dir.MarkUsed.
 func (m *Machine) Manifest() datadir.Manifest { return m.status.Manifest }
 
 // Restored notes that the slots have their copies. It reports whether the start has to wait until the cluster has merged them.

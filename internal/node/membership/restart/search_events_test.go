@@ -58,7 +58,7 @@ func (w *world) steps() (list []event) {
 }
 
 var stepNames = [...]string{
-	asking: "begins a round", deciding: "decides", loading: "loads its file", voiding: "voids its folder, and turns active",
+	asking: "begins a round", deciding: "decides", loading: "loads its file", markingUsed: "voids its folder, and turns active",
 	lingering: "ends a wait", turning: "turns leaving", handing: "makes its note", parting: "says goodbye, and ends",
 }
 
@@ -198,9 +198,9 @@ func (w *world) deaths() (list []event) {
 		if n.stage == serving && w.wipes {
 			add("crashes, and gets an empty folder", func(w *world) { w.edit(i).manifest = newManifest(200 + uint64(n.members.self.id)) })
 		}
-		if n.stage == voiding && w.mayStep(i) {
+		if n.stage == markingUsed && w.mayStep(i) {
 			add("removes its file, and crashes", func(w *world) { w.edit(i).hasSnapshot = false })
-			add("voids its folder, and crashes", func(w *world) { w.void(i) })
+			add("voids its folder, and crashes", func(w *world) { w.markUsed(i) })
 		}
 		if n.stage == parting {
 			add("says goodbye, and crashes", func(w *world) { w.sayGoodbye(i) })

@@ -18,7 +18,7 @@ const (
 	asking         // begins a round
 	deciding       // once it has asked all
 	loading
-	voiding // once it has asked all
+	markingUsed // once it has asked all
 	serving
 	lingering // in the waits of NextWait
 	turning   // turns leaving
@@ -88,7 +88,7 @@ func (w *world) start(i int) {
 	n.launches++
 	id := protocol.Member(n.launches*maxNodes + i)
 	n.members = members{fence: w.fence, backups: w.backups, self: member{id: id, state: roster.Joining}}
-	n.stage = voiding
+	n.stage = markingUsed
 	if n.hasDataDir() {
 		n.members.SetDirID(n.manifest.DirID, n.manifest.Run+1)
 		found, fault := n.found()
@@ -188,8 +188,8 @@ func (w *world) step(i int) {
 		}
 		n.entry = n.saved
 		w.machine(n).Loaded(nil)
-	case voiding:
-		w.void(i)
+	case markingUsed:
+		w.markUsed(i)
 		if n.hasDataDir() && n.m.HasSnapshot() {
 			n.holds, n.unmerged = true, true
 			w.machine(n).Restored(0, false)
@@ -243,19 +243,19 @@ func (w *world) decide(i int) {
 			w.faulted = true
 		}
 		w.carryOut(n)
-		n.stage = voiding
+		n.stage = markingUsed
 		w.askAll(i)
 	}
 }
 
-// void is datadir.Dir.Void.
-func (w *world) void(i int) {
+// markUsed is datadir.Dir.MarkUsed.
+func (w *world) markUsed(i int) {
 	w.tick()
 	n := w.edit(i)
 	n.answered = [maxNodes]protocol.Member{}
 	if n.hasDataDir() {
 		last := n.m.Manifest()
-		n.manifest = datadir.Manifest{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: datadir.Voided, At: w.wall()}
+		n.manifest = datadir.Manifest{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: datadir.InUse, At: w.wall()}
 		n.hasSnapshot, n.saved = false, none
 	}
 }

@@ -41,12 +41,12 @@ type Dir struct {
 	unlocked error    // see Unlocked
 	inPlace  bool     // the file system cannot sync a folder, so a new name may be lost with the power
 
-	mu        sync.Mutex // guards the files, and what follows
-	lock      *os.File   // nil after Close
-	manifest  Manifest   // as it is on the disk
-	aside     aside
-	usedAside string // the file that LoadAside has read
-	void      bool   // this run may have served
+	mu         sync.Mutex // guards the files, and what follows
+	lock       *os.File   // nil after Close
+	manifest   Manifest   // as it is on the disk
+	aside      aside
+	usedAside  string // the file that LoadAside has read
+	markedUsed bool   // this run may have served
 }
 
 func random() uint64 { return 1 + rand.Uint64N(math.MaxUint64) }
@@ -90,10 +90,10 @@ func (f *Dir) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 	return image, nil
 }
 
-// Void durably notes that a run serves: the one after that of last. It takes the file away, and sets it aside if unused
-// says why it is not used. If the disk has no room for a note, Void removes the old one: then the folder speaks for no
+// MarkUsed durably notes that a run serves: the one after that of last. It takes the file away, and sets it aside if unused
+// says why it is not used. If the disk has no room for a note, MarkUsed removes the old one: then the folder speaks for no
 // earlier run either.
-func (f *Dir) Void(last *Manifest, unused *Fault) error {
+func (f *Dir) MarkUsed(last *Manifest, unused *Fault) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.usedAside != "" {
@@ -110,12 +110,12 @@ func (f *Dir) Void(last *Manifest, unused *Fault) error {
 	if err != nil && !isFull(err) {
 		return err
 	}
-	n := Manifest{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: Voided, At: f.cfg.Wall()}
+	n := Manifest{Name: last.Name, DirID: last.DirID, Run: last.Run + 1, Stage: InUse, At: f.cfg.Wall()}
 	err = f.writeManifest(n)
 	if isFull(err) {
 		err = f.eraseManifest()
 	}
-	f.manifest, f.void = n, err == nil
+	f.manifest, f.markedUsed = n, err == nil
 	return err
 }
 
@@ -130,7 +130,7 @@ type Result struct {
 func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.void {
+	if !f.markedUsed {
 		if f.lock != nil && f.found.Stage == Saved && f.manifest.Stage == Reading {
 			return r, f.setStage(Saved)
 		}

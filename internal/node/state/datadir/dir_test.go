@@ -91,11 +91,11 @@ func sampleHistory() History {
 	return h
 }
 
-// void begins the next run of the node a, which sets an unused file aside.
-func void(f *Dir) error {
+// markUsed begins the next run of the node a, which sets an unused file aside.
+func markUsed(f *Dir) error {
 	last, unused := f.Found()
 	last.Name = "a"
-	return f.Void(&last, unused)
+	return f.MarkUsed(&last, unused)
 }
 
 // run is the life of a node that saves m.
@@ -105,7 +105,7 @@ func run(cfg Config, m *Memory) error {
 		return err
 	}
 	defer f.Close()
-	if err = void(f); err == nil {
+	if err = markUsed(f); err == nil {
 		_, err = f.Leave(sampleNeeds, sampleHistory(), m)
 	}
 	return err
@@ -338,7 +338,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 		var f *Dir
 		if f, err = Open(crashing); err == nil {
 			f.Load(t.Context(), *newMemory(t, 0))
-			if err = void(f); err == nil {
+			if err = markUsed(f); err == nil {
 				served = true
 				_, err = f.Leave(nil, History{From: 1}, m)
 			}

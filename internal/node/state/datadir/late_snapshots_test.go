@@ -46,7 +46,7 @@ func TestReturnedNodeIsNotTrustedAgain(t *testing.T) {
 	l.Trust([]Need{need("b", 1, Stopped)}, 5, 1, 0)
 	var stale History
 	l.Fill(&stale, 0)
-	returned, crashed := manifest("b", 1, Saved).is(Going), manifest("b", 2, Voided).is(Going)
+	returned, crashed := manifest("b", 1, Saved).is(Going), manifest("b", 2, InUse).is(Going)
 	l.Returned(&returned)
 	l.Meet(&stale, 0)
 	if l.Returned(&crashed); l.DropUpTo != 0 {

@@ -16,7 +16,7 @@ type Stage uint8
 // The stages of a folder.
 const (
 	Unused  Stage = iota // no run has served
-	Voided               // a run has begun to serve, and has not left in order
+	InUse                // a run has begun to serve, and has not left in order
 	Left                 // it has left in order, and has no file
 	Saving               // it has left in order, and has begun to write its file
 	Saved                // the file is complete
@@ -29,7 +29,7 @@ type Manifest struct {
 	DirID      uint64 // random, and never 0
 	Run        uint64 // how many runs have served from the folder
 	Stage      Stage
-	At         time.Time // when the run left, or when it began if it is Voided
+	At         time.Time // when the run left, or when it began if it is InUse
 	SnapshotID uint64    // random: the name of the file for an override
 	Needs      []Need
 	// failure says why the file was not completed, if the node lived to say so.

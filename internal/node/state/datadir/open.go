@@ -169,7 +169,7 @@ func (f *Dir) assess() {
 	switch n.Stage {
 	case Unused:
 		return
-	case Voided:
+	case InUse:
 		f.fault = fault(Crashed, "the node did not leave in order")
 		n.MarkDataLost()
 		return

@@ -25,7 +25,7 @@ func TestFileFromAsideVoidsTheAncestors(t *testing.T) {
 	must(t, run(cfg, sample(t).descend()))
 	f := open(t, cfg)
 	last, _ := f.Found()
-	must(t, f.Void(&last, fault(Incomplete, "a node is missing")))
+	must(t, f.MarkUsed(&last, fault(Incomplete, "a node is missing")))
 	_, err := f.Leave(sampleNeeds, sampleHistory(), sample(t).descend())
 	must(t, err)
 	f.Close()
