@@ -26,35 +26,35 @@ func sameAt(v reflect.Value, at place) any {
 }
 
 // rebuild returns a stand-in for a struct. standIns has those of its fields, or nil.
-func rebuild(v reflect.Value, s *shape, standIns []any) any {
-	out := reflect.New(s.standIn()).Elem()
+func rebuild(v reflect.Value, s *shape, placeholders []any) any {
+	out := reflect.New(s.placeholder()).Elem()
 	var rest any
 	for i := range s.fields {
-		f, standIn := &s.fields[i], standIns[i]
+		f, placeholder := &s.fields[i], placeholders[i]
 		value, written := f.of(v)
 		switch {
 		case !written:
 			continue
 		case f.rest:
-			if rest = standIn; rest == nil {
+			if rest = placeholder; rest == nil {
 				rest = value.Interface()
 			}
 			continue
-		case standIn != nil:
+		case placeholder != nil:
 		case f.quoted:
-			standIn = quoted{value}
+			placeholder = quoted{value}
 		case value.CanInterface():
-			standIn = same(value)
+			placeholder = same(value)
 		case value.Kind() == reflect.Pointer && value.IsNil():
-			standIn = json.RawMessage("null")
+			placeholder = json.RawMessage("null")
 		default: // an embedded struct with a tag, of an unexported type: only its fields can be read
 			inner := f.shape
 			if inner.elem != nil {
 				inner = inner.elem
 			}
-			standIn = rebuild(reflect.Indirect(value), inner, make([]any, len(inner.fields)))
+			placeholder = rebuild(reflect.Indirect(value), inner, make([]any, len(inner.fields)))
 		}
-		out.Field(i).Set(reflect.ValueOf(standIn))
+		out.Field(i).Set(reflect.ValueOf(placeholder))
 	}
 	if rest != nil {
 		return withRest(out.Interface(), rest)
@@ -62,8 +62,8 @@ func rebuild(v reflect.Value, s *shape, standIns []any) any {
 	return out.Interface()
 }
 
-// standInFor returns a struct type with an interface for each field. Those that are nil are not written.
-func standInFor(fields []field) reflect.Type {
+// placeholderFor returns a struct type with an interface for each field. Those that are nil are not written.
+func placeholderFor(fields []field) reflect.Type {
 	list := make([]reflect.StructField, len(fields))
 	for i := range fields {
 		list[i] = reflect.StructField{Name: "F" + strconv.Itoa(i), Type: reflect.TypeFor[any](), Tag: reflect.StructTag(`json:"` + fields[i].name + `,omitempty"`)}
