@@ -192,8 +192,8 @@ func newestFirst(a, b Ancestor) int {
 // does not count if x is in a copy that was made from that one.
 func (t *take) floorAgainst(g *grant, cacheNumber uint32, x *newestEntry) uint64 {
 	floor := g.Floor.Of(cacheNumber)
-	isHeir := func(h grant) bool { return x.copies&h.bit != 0 && h.descendsFrom(Ancestor{g.Term, g.from}) }
-	if !g.shrunk && slices.ContainsFunc(t.grants, isHeir) { // for shrunk, see doubts
+	isSuccessor := func(h grant) bool { return x.copies&h.bit != 0 && h.descendsFrom(Ancestor{g.Term, g.from}) }
+	if !g.shrunk && slices.ContainsFunc(t.grants, isSuccessor) { // for shrunk, see doubts
 		floor = 0
 	}
 	for _, f := range g.Freed {

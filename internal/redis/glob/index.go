@@ -115,9 +115,9 @@ func (b *branch) remove(rest, pattern string) {
 		b.children = slices.Delete(b.children, i, i+1)
 		b.initials = slices.Delete(b.initials, i, i+1)
 	case 1:
-		heir := child.children[0]
-		heir.label = child.label + heir.label
-		b.children[i] = heir
+		onlyChild := child.children[0]
+		onlyChild.label = child.label + onlyChild.label
+		b.children[i] = onlyChild
 	}
 }
 

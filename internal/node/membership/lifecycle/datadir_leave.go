@@ -29,7 +29,7 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 	rs.linger(ctx)
 	awaiting, stopAwaiting := halfOf(ctx) // the rest is for the file
 	defer stopAwaiting()
-	rs.leaver.awaitHeir(awaiting)
+	rs.leaver.awaitSuccessor(awaiting)
 
 	preparing, cancel := context.WithCancel(ctx)
 	var prepared sync.WaitGroup
@@ -43,7 +43,7 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 	rs.cfg.Members.Until(preparing, allLeave)
 	cancel()
 	prepared.Wait()
-	rs.leaver.awaitHeir(awaiting)
+	rs.leaver.awaitSuccessor(awaiting)
 
 	rs.cfg.Steps.AdvanceRestart(func() { rs.present().Leave() })
 	return rs.leaver.becomeLeaving(ctx, awaiting)

@@ -25,9 +25,9 @@ var corners = map[string]func(w *world, a *process) bool{
 		a.Paused(1, w.now, resumed)
 		a.Refused(resumed, 'b')
 		a.Inquiry.end(&a.out)
-		hadHeir := judge(a.Pause.facts(a.Inquiry.open)).verdict == keepCopies
+		keptAtFirst := judge(a.Pause.facts(a.Inquiry.open)).verdict == keepCopies
 		a.Met(resumed, w.nodes[2].Self(), Terms{Known: true, Served: true, Behind: true}, true, true)
-		return hadHeir && judge(a.Pause.facts(a.Inquiry.open)).verdict == dropCopies
+		return keptAtFirst && judge(a.Pause.facts(a.Inquiry.open)).verdict == dropCopies
 	},
 	"paused-member-is-heir": func(w *world, a *process) bool {
 		c, resumed := &w.nodes[2], w.now+time.Minute

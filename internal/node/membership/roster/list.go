@@ -106,8 +106,8 @@ func (r *Roster) Name(id protocol.Member) string {
 // Gone reports whether a member is known to be gone.
 func (r *Roster) Gone(id protocol.Member) bool { return r.Members.gone[id] != nil }
 
-// AwaitsHeir reports whether a node that leaves has to wait: no other member is active, but one is awaited.
-func (r *Roster) AwaitsHeir() bool {
+// AwaitsSuccessor reports whether a node that leaves has to wait: no other member is active, but one is awaited.
+func (r *Roster) AwaitsSuccessor() bool {
 	isOther := func(id protocol.Member) bool { return id != r.Members.self.ID }
 	return !slices.ContainsFunc(r.Members.table.Active, isOther) && r.Losses.awaitsAny()
 }

@@ -210,11 +210,11 @@ func (w *world) deploy(i int) {
 	if n.condition == starved {
 		return
 	}
-	isLast := n.active&^(1<<i) == 0 && !w.hasSuccessor(i) && !n.AwaitsHeir()
+	isLast := n.active&^(1<<i) == 0 && !w.hasSuccessor(i) && !n.AwaitsSuccessor()
 	switch state := n.Self().State; {
 	case state == Joining && !n.copies && w.now >= n.activeFrom:
 		n.Advance(Active)
-	case state == Active && n.leaves && !n.AwaitsHeir():
+	case state == Active && n.leaves && !n.AwaitsSuccessor():
 		n.Advance(Leaving)
 	case state == Leaving && (isLast || !w.holdsCopies(i)):
 		w.sayGoodbye(i)
