@@ -1,7 +1,7 @@
 // Package tasks starts, wakes and ends the goroutines of a node. It knows nothing of caches.
 //
 //   - tasks.go starts goroutines that end with the node.
-//   - errands.go lets a node that leaves wait for some of them.
+//   - background.go lets a node that leaves wait for some of them.
 //   - alarm.go runs a function when the earliest of many timers is due.
 //   - shared.go lets callers share the runs of a function.
 //   - queues.go lets callers work on a key one after the other.

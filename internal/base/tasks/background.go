@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// Errands counts work that a node must finish before it leaves. The zero value is ready for use.
-type Errands struct {
+// Background counts work that a node must finish before it leaves. The zero value is ready for use.
+type Background struct {
 	mu      sync.Mutex // guards the fields below
 	running int
 	done    chan struct{} // nil before Finish; closed when none runs any more
@@ -14,14 +14,14 @@ type Errands struct {
 }
 
 // Open reports whether Finish was not called yet.
-func (e *Errands) Open() bool {
+func (e *Background) Open() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.done == nil
 }
 
 // Go is g.Go for an errand. It also returns false after Finish.
-func (e *Errands) Go(g *Group, f func(context.Context)) bool {
+func (e *Background) Go(g *Group, f func(context.Context)) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	started := e.done == nil && g.Go(func(ctx context.Context) {
@@ -34,7 +34,7 @@ func (e *Errands) Go(g *Group, f func(context.Context)) bool {
 	return started
 }
 
-func (e *Errands) end() {
+func (e *Background) end() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.running--; e.running == 0 && e.done != nil {
@@ -43,7 +43,7 @@ func (e *Errands) end() {
 }
 
 // Finish waits for the errands, or until ctx ends. Call it once.
-func (e *Errands) Finish(ctx context.Context) {
+func (e *Background) Finish(ctx context.Context) {
 	done := make(chan struct{})
 	e.mu.Lock()
 	if e.done = done; e.running == 0 {
@@ -57,7 +57,7 @@ func (e *Errands) Finish(ctx context.Context) {
 }
 
 // Finished reports whether no errand runs, and none has outlasted Finish.
-func (e *Errands) Finished() bool {
+func (e *Background) Finished() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.running == 0 && !e.late
