@@ -21,10 +21,10 @@ import (
 func BenchmarkCopyBesideCalls(b *testing.B) {
 	nodes := harness.StartNodes(b, 2, func(c *cluster.Config) { c.Backups, c.NearTTL = -1, -1 })
 	caches, inside := harness.OpenAll(b, nodes, "c"), node.Of(nodes[0]).Inside()
-	giver := inside.Peers.Get(node.Of(nodes[1]).Inside().ID)
+	donor := inside.Peers.Get(node.Of(nodes[1]).Inside().ID)
 	var key string
 	for i := range 20_000 {
-		if nodes[1].Where("c", fmt.Sprint(i)).Owner != giver.Name {
+		if nodes[1].Where("c", fmt.Sprint(i)).Owner != donor.Name {
 			continue
 		}
 		key = fmt.Sprint(i)
@@ -56,7 +56,7 @@ func BenchmarkCopyBesideCalls(b *testing.B) {
 			var copies errgroup.Group
 			for part := range slices.Chunk(slots, len(slots)/4) {
 				goOn := func([]int) bool { return true }
-				copies.Go(func() error { return inside.Contents.Copy(b.Context(), giver, part, goOn) })
+				copies.Go(func() error { return inside.Contents.Copy(b.Context(), donor, part, goOn) })
 			}
 			return copies.Wait()
 		})

@@ -219,7 +219,7 @@ func TestDeadBackupIsForgotten(t *testing.T) {
 		t.Error("the slot is not granted")
 	}
 	wantStatus(t, &out, nil) // B may come back with an older value in the same term
-	next := Message{Kind: Sync, Digest: sc.built[1].Digest, Term: Term{9, member(2)}, Have: n.slot.giver.copy().Have, Merged: []Copy{{member(0), n.slot.history.term, 0}}}
+	next := Message{Kind: Sync, Digest: sc.built[1].Digest, Term: Term{9, member(2)}, Have: n.slot.donor.copy().Have, Merged: []Copy{{member(0), n.slot.history.term, 0}}}
 	n.slot.Handle(member(2), &next, now, &out)
 	n.slot.Handle(member(2), &Message{Kind: Done, Digest: next.Digest, Term: next.Term}, now, &out)
 	wantStatus(t, &out, map[Call]Status{1: Written})

@@ -112,9 +112,9 @@ func (s *history) coverBackups() {
 	s.covered = newestOf(s.covered, copies)
 }
 
-// coverGivers notes the copies that a take has merged, if their owner has granted too. Any other copy may
+// coverDonors notes the copies that a take has merged, if their owner has granted too. Any other copy may
 // still accept writes.
-func (s *history) coverGivers() {
+func (s *history) coverDonors() {
 	var copies []Ancestor
 	for _, c := range s.merged {
 		ofItsOwner := func(o Copy) bool { return o.Holder == c.Term.Raiser && o.Term == c.Term }

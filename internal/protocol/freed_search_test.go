@@ -66,11 +66,11 @@ func freedCases() []scenario {
 		[4][]need{{hasCrashed}})
 	backAgain.members.crash = inB
 	// The same, but it is the giver that pauses.
-	giverBack := paused("the backup A is back with B, del, crash of B, A wakes up alone", ops{doSet, doDelete}, 3,
+	donorBack := paused("the backup A is back with B, del, crash of B, A wakes up alone", ops{doSet, doDelete}, 3,
 		[]tableSpec{abcBA, aloneA, acC, aloneC, acA},
 		[4][]int{{0, 2, 0, 1, 4}, {0, 0}, {0, 2, 3, 4}},
 		[4][]need{{nothing, nothing, hasCrashed}, {hasCrashed}}) // B never sees the end of the split
-	giverBack.members.crash, giverBack.calls.writers, giverBack.apart.secondSide = inB, inB, inC
+	donorBack.members.crash, donorBack.calls.writers, donorBack.apart.secondSide = inB, inB, inC
 	return []scenario{
 		untouched("A is freed and then alone", inB,
 			[]tableSpec{abA, abB, aloneA, aloneB, abB},
@@ -127,7 +127,7 @@ func freedCases() []scenario {
 			[4][]int{{0, 1, 1, 3}, {0, 2, 3}},
 			[4][]need{}),
 		backAgain,
-		giverBack,
+		donorBack,
 	}
 }
 

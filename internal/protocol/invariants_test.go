@@ -17,7 +17,7 @@ import (
 func (s *Slot) brokenInvariant() string {
 	broken := cmp.Or(
 		s.server.broken(), s.writer.broken(), s.backup.broken(), s.taker.broken(),
-		s.syncer.broken(), s.giver.broken(), s.history.broken(),
+		s.syncer.broken(), s.donor.broken(), s.history.broken(),
 	)
 	if broken == "" {
 		return ""
@@ -110,7 +110,7 @@ func (s *syncer) broken() string {
 	return ""
 }
 
-func (s *giver) broken() string {
+func (s *donor) broken() string {
 	for _, a := range s.askers {
 		if s.table != nil && a.msg.Digest == s.table.Digest && len(s.writer.open) == 0 {
 			return "a request waits for nothing"

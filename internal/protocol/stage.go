@@ -90,7 +90,7 @@ func (s *parts) putStaged(items []Item, now time.Duration) {
 }
 
 // Content lists this node's entries of the slot, for a member that copies them.
-func (s *giver) Content(now time.Duration) []Item { return s.list(cache.OwnedOnly, now) }
+func (s *donor) Content(now time.Duration) []Item { return s.list(cache.OwnedOnly, now) }
 
 func (s *parts) list(kinds cache.Kinds, now time.Duration) []Item {
 	held := s.shared.Memory.AppendSlot(nil, s.num, kinds)

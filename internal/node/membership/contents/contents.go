@@ -44,7 +44,7 @@ type Contents struct {
 	fetches chan struct{} // has room for each slot that is being fetched
 
 	mu     sync.Mutex                 // guards givers
-	givers map[protocol.Member]*giver // those with a running fetch
+	givers map[protocol.Member]*donor // those with a running fetch
 }
 
 // worker is the right to use a processor, and the memory that is needed for that. A worker
@@ -57,7 +57,7 @@ type worker struct {
 // New returns a node's contents.
 func New(cfg Config) *Contents {
 	c := &Contents{cfg: cfg, workers: make(chan *worker, max(1, runtime.GOMAXPROCS(0)/2)), fetches: make(chan struct{}, fetchesAtATime)}
-	c.givers = make(map[protocol.Member]*giver)
+	c.givers = make(map[protocol.Member]*donor)
 	for range cap(c.workers) {
 		c.workers <- new(worker)
 	}

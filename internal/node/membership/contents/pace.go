@@ -17,8 +17,8 @@ const (
 	queueDelay = 10 * time.Millisecond
 )
 
-// giver has the fetches from one member. Contents.mu guards it.
-type giver struct {
+// donor has the fetches from one member. Contents.mu guards it.
+type donor struct {
 	waiting map[protocol.Fetch]bool
 	order   []protocol.Fetch // of their arrival; it also has some that were urgent and have begun
 	running int
@@ -32,7 +32,7 @@ func (c *Contents) Fetch(f protocol.Fetch) {
 	defer c.mu.Unlock()
 	g := c.givers[f.From]
 	if g == nil {
-		g = &giver{waiting: make(map[protocol.Fetch]bool), window: leastWindow, fastest: pieceFor}
+		g = &donor{waiting: make(map[protocol.Fetch]bool), window: leastWindow, fastest: pieceFor}
 		c.givers[f.From] = g
 	}
 	g.waiting[f] = true
@@ -50,7 +50,7 @@ func (c *Contents) Hurry(f protocol.Fetch) {
 }
 
 // fillWindow starts as many fetches as there is room for. The caller holds mu.
-func (c *Contents) fillWindow(g *giver) {
+func (c *Contents) fillWindow(g *donor) {
 	for len(g.order) > 0 {
 		if g.running >= g.window {
 			return
@@ -64,7 +64,7 @@ func (c *Contents) fillWindow(g *giver) {
 }
 
 // startFetch starts a fetch that waits. The caller holds mu.
-func (c *Contents) startFetch(g *giver, f protocol.Fetch) {
+func (c *Contents) startFetch(g *donor, f protocol.Fetch) {
 	delete(g.waiting, f)
 	started := c.cfg.Go(func(ctx context.Context) { // ends with the fetch
 		c.fetch(ctx, f)

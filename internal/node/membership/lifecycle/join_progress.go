@@ -29,8 +29,8 @@ func (j *Joiner) slowPart() string {
 	switch state := j.cfg.Members.Self().State; {
 	case state == roster.Active && v.Has(j.cfg.ID):
 		text := fmt.Sprintf("it has taken over %d of its %d slots", j.cfg.Slots.Served(), v.Owned)
-		if givers := j.lateGivers(); len(givers) > 0 {
-			text += ", and waits for " + j.namesOf(givers)
+		if donors := j.lateDonors(); len(donors) > 0 {
+			text += ", and waits for " + j.namesOf(donors)
 		}
 		return text
 	case len(v.Table.Reach) == 0 || state > roster.Active:
@@ -52,8 +52,8 @@ func (j *Joiner) slowPart() string {
 	return "it waits for the members and for other nodes that join or leave now"
 }
 
-// lateGivers lists the members that this node's takes wait for.
-func (j *Joiner) lateGivers() []protocol.Member {
+// lateDonors lists the members that this node's takes wait for.
+func (j *Joiner) lateDonors() []protocol.Member {
 	late := make(map[protocol.Member]bool)
 	for slot := range cache.Slots {
 		j.cfg.Slots.Look(slot, func(s *protocol.Slot) {

@@ -196,9 +196,9 @@ func (s *slot) sync(owner int, members, agreeing nodeSet) {
 }
 
 // merge makes one copy of those of the givers. The holders get it, and the others are freed.
-func (s *slot) merge(owner int, givers nodeSet, now time.Duration) {
+func (s *slot) merge(owner int, donors nodeSet, now time.Duration) {
 	var merged contents
-	for j := range givers.all() {
+	for j := range donors.all() {
 		r := &s.at[j]
 		merged.values |= r.values
 		merged.known |= r.known

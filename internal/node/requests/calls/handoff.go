@@ -19,14 +19,14 @@ import (
 // A read waits at a new owner until that has the slot. So the hedge of such a read also goes to the slot's earlier
 // owners, one of which still answers (protocol/frozen.go).
 
-// giversOf returns the earlier owners that may answer a read.
-func (e *Engine) giversOf(o *Op, v *members.View, now time.Duration) []*members.Holder {
+// donorsOf returns the earlier owners that may answer a read.
+func (e *Engine) donorsOf(o *Op, v *members.View, now time.Duration) []*members.Holder {
 	slot := ring.SlotOf(o.Hash)
-	givers := v.Givers(slot, now)
-	if len(givers) == 0 || !o.hedgesAtGivers(e.cfg.Slots.Access(slot)&slots.Served != 0) {
+	donors := v.Donors(slot, now)
+	if len(donors) == 0 || !o.hedgesAtDonors(e.cfg.Slots.Access(slot)&slots.Served != 0) {
 		return nil
 	}
-	return givers
+	return donors
 }
 
 // spareAnswer is an answer that can stand for the owner's.
@@ -36,12 +36,12 @@ type spareAnswer struct {
 }
 
 // firstAnswer asks the givers and the backup, which may be nil, all at once. It returns nil if none knows the answer.
-func firstAnswer(ctx context.Context, givers []*members.Holder, backup *members.Holder, ask func(context.Context, *members.Holder) *spareAnswer) *spareAnswer {
-	if len(givers) == 0 {
+func firstAnswer(ctx context.Context, donors []*members.Holder, backup *members.Holder, ask func(context.Context, *members.Holder) *spareAnswer) *spareAnswer {
+	if len(donors) == 0 {
 		return ask(ctx, backup)
 	}
-	asked := slices.Clip(givers)
-	if backup != nil && !slices.ContainsFunc(givers, func(h *members.Holder) bool { return h.ID == backup.ID }) {
+	asked := slices.Clip(donors)
+	if backup != nil && !slices.ContainsFunc(donors, func(h *members.Holder) bool { return h.ID == backup.ID }) {
 		asked = append(asked, backup)
 	}
 	ctx, cancel := requestctx.WithCancel(ctx)
@@ -58,7 +58,7 @@ func firstAnswer(ctx context.Context, givers []*members.Holder, backup *members.
 // mayMove reports whether the slot of one of these reads may be on its way to its owner.
 func (b *Batch) mayMove(v *members.View, calls []*batchCall) bool {
 	now := b.engine.cfg.Clock.Uptime()
-	return slices.ContainsFunc(calls, func(c *batchCall) bool { return len(b.engine.giversOf(&c.Op, v, now)) > 0 })
+	return slices.ContainsFunc(calls, func(c *batchCall) bool { return len(b.engine.donorsOf(&c.Op, v, now)) > 0 })
 }
 
 // askEachAlone is askBackups while slots move. An owner answers a group only when it can answer all of it, so one

@@ -36,7 +36,7 @@ type extensionState struct {
 
 func cloneExtensions(e *Extensions) *Extensions {
 	c := &Extensions{epochs: maps.Clone(e.epochs), given: maps.Clone(e.given)}
-	c.held.givers = maps.Clone(e.held.givers)
+	c.held.donors = maps.Clone(e.held.donors)
 	c.held.ends = slices.Clone(e.held.ends)
 	c.held.until.Store(e.held.until.Load())
 	c.held.since.Store(e.held.since.Load())
@@ -107,7 +107,7 @@ func searchExtensions() (way string, hits int) {
 		for _, w := range level {
 			for _, n := range w.next() {
 				h := &n.holder.held
-				key := fmt.Sprint(h.held(), h.since.Load(), h.givers[ownerID], n.holder.epochs[ownerID], n.owner.given[holderID], n.extensionState)
+				key := fmt.Sprint(h.held(), h.since.Load(), h.donors[ownerID], n.holder.epochs[ownerID], n.owner.given[holderID], n.extensionState)
 				if seen[key] {
 					continue
 				}

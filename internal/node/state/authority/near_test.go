@@ -38,7 +38,7 @@ func tableOf(members ...protocol.Member) *protocol.Table {
 }
 
 func cloneLeases(l *NearLeases) *NearLeases {
-	c := &NearLeases{givers: maps.Clone(l.givers), asked: maps.Clone(l.asked), given: maps.Clone(l.given), reach: l.reach, former: maps.Clone(l.former)}
+	c := &NearLeases{donors: maps.Clone(l.donors), asked: maps.Clone(l.asked), given: maps.Clone(l.given), reach: l.reach, former: maps.Clone(l.former)}
 	c.ends = slices.Clone(l.ends)
 	c.until.Store(l.until.Load())
 	c.since.Store(l.since.Load())
@@ -49,7 +49,7 @@ func (w *nearWorld) holderTime() time.Duration { return w.now - w.now/64 + 1 }
 
 func (w *nearWorld) key() string {
 	h, o := w.holder, w.owner
-	return fmt.Sprint(h.held(), h.since.Load(), h.givers, o.given, o.former, w.now, w.flying, w.asked, w.stale, w.apart, w.removed)
+	return fmt.Sprint(h.held(), h.since.Load(), h.donors, o.given, o.former, w.now, w.flying, w.asked, w.stale, w.apart, w.removed)
 }
 
 // next lists the worlds after one event. The owner gives leases of these lengths.

@@ -12,41 +12,41 @@ import (
 // move is over, so a reader remembers several earlier owners: the givers. Asking a wrong one only costs a request.
 
 const (
-	maxGivers = 8 // of one slot
-	// giversFor is how long givers are asked after the last change of an owner. A backup lease shows earlier
+	maxDonors = 8 // of one slot
+	// donorsFor is how long givers are asked after the last change of an owner. A backup lease shows earlier
 	// that all slots have arrived, but clients and clusters without backups have none.
-	giversFor = 30 * time.Second
+	donorsFor = 30 * time.Second
 )
 
-// givers are the earlier owners that have stayed in the table. It never changes.
-type givers struct {
+// donors are the earlier owners that have stayed in the table. It never changes.
+type donors struct {
 	all    []*Holder               // slot after slot, the oldest first
 	starts [cache.Slots + 1]uint32 // where each slot begins in all
 	until  time.Duration
 }
 
-// Givers returns the earlier owners of a slot that may still answer its reads. One may be this node. Do not change the list.
-func (v *View) Givers(slot int, now time.Duration) []*Holder {
-	g := v.givers.Load()
+// Donors returns the earlier owners of a slot that may still answer its reads. One may be this node. Do not change the list.
+func (v *View) Donors(slot int, now time.Duration) []*Holder {
+	g := v.donors.Load()
 	if g == nil || now >= g.until {
 		return nil
 	}
 	return slices.Clip(g.all[g.starts[slot]:g.starts[slot+1]])
 }
 
-// inheritGivers is called before v replaces old.
-func (m *Members) inheritGivers(v, old *View) {
+// inheritDonors is called before v replaces old.
+func (m *Members) inheritDonors(v, old *View) {
 	if v.Ring == old.Ring && v.Table.Digest == old.Table.Digest {
-		v.givers.Store(old.givers.Load())
+		v.donors.Store(old.donors.Load())
 		return
 	}
 	now := m.cfg.Clock.Uptime()
-	next := new(givers)
-	if last := old.givers.Load(); last != nil {
+	next := new(donors)
+	if last := old.donors.Load(); last != nil {
 		next.until = last.until
 	}
 	if v.Ring != old.Ring && len(old.Holders) > 0 {
-		next.until = now + giversFor
+		next.until = now + donorsFor
 	}
 	if now >= next.until || len(v.Holders) == 0 {
 		return
@@ -61,13 +61,13 @@ func (m *Members) inheritGivers(v, old *View) {
 	}
 	for slot := range cache.Slots {
 		var list []*Holder
-		for _, h := range append(old.Givers(slot, now), old.Owner(slot)) {
+		for _, h := range append(old.Donors(slot, now), old.Owner(slot)) {
 			if h != nil && h.ID != v.Owner(slot).ID && present[h.ID] != nil {
 				list = append(list, present[h.ID])
 			}
 		}
-		next.all = append(next.all, list[max(len(list)-maxGivers, 0):]...)
+		next.all = append(next.all, list[max(len(list)-maxDonors, 0):]...)
 		next.starts[slot+1] = uint32(len(next.all))
 	}
-	v.givers.Store(next)
+	v.donors.Store(next)
 }
