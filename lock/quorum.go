@@ -19,7 +19,7 @@ func (l *Locker) leaseLeft(before uint64) time.Duration {
 // watchQuorum ends the context with the lease. A new table may shorten that.
 func (k *Lock) watchQuorum() {
 	for k.Context().Err() == nil {
-		replaced := node.Of(k.claim.node).Members.View().Replaced
-		tasks.Doze(k.ctx, min(k.claim.leaseLeft(k.lapses), time.Second), replaced) // the lease may not know of that view yet
+		replaced := node.Of(k.acquisition.node).Members.View().Replaced
+		tasks.Doze(k.ctx, min(k.acquisition.leaseLeft(k.lapses), time.Second), replaced) // the lease may not know of that view yet
 	}
 }

@@ -132,7 +132,7 @@ func TestSimDeclinedCommandKeepsItsDeadline(t *testing.T) {
 		here := node.Of(nodes[0].Node)
 		here.Editors.Register(editors.Redis, func(_ []byte, d protocol.Draft) (protocol.Draft, bool) {
 			ns := here.Caches.Get("redis-0")
-			ns.Permits.Request(tasks.Claim{Key: ns.Hasher.Hash(key)}, func(bool) {}) // so the read begins after the partition
+			ns.Permits.Request(tasks.PermitRequest{Key: ns.Hasher.Hash(key)}, func(bool) {}) // so the read begins after the partition
 			time.AfterFunc(tasks.PermitFor/2, func() { s.Isolate(nodes[0]) })
 			return d, false
 		})

@@ -50,7 +50,7 @@ func (p *Party) See(found *Record, now time.Time) *Record {
 		if found.Founded <= r.Founded { // otherwise it is from a node that has started alone
 			r.Founded, r.InForce = found.Founded, found.InForce
 		}
-		r.Used, r.Claims = append(r.Used, found.Used...), found.Claims
+		r.Used, r.Announcements = append(r.Used, found.Used...), found.Announcements
 	}
 	for _, pattern := range r.InForce {
 		r.Used = append(r.Used, pattern.Cache)
@@ -59,8 +59,8 @@ func (p *Party) See(found *Record, now time.Time) *Record {
 	r.Used, p.known = slices.Compact(r.Used), r
 	back := now.Sub(p.seen) > outage // silence was no consent then, so Notice and lapse begin again
 	p.seen = now
-	all := make(map[string]heard, len(r.Claims))
-	for _, c := range r.Claims {
+	all := make(map[string]heard, len(r.Announcements))
+	for _, c := range r.Announcements {
 		h, ok := p.heard[c.ID]
 		if !ok || back {
 			h.since = now
@@ -74,27 +74,27 @@ func (p *Party) See(found *Record, now time.Time) *Record {
 	return r
 }
 
-// Own returns this listener's claim, or the zero Claim.
-func (p *Party) Own(r *Record) Claim {
-	if i := slices.IndexFunc(r.Claims, func(c Claim) bool { return c.ID == p.ID }); i >= 0 {
-		return r.Claims[i]
+// Own returns this listener's claim, or the zero Announcement.
+func (p *Party) Own(r *Record) Announcement {
+	if i := slices.IndexFunc(r.Announcements, func(c Announcement) bool { return c.ID == p.ID }); i >= 0 {
+		return r.Announcements[i]
 	}
-	return Claim{}
+	return Announcement{}
 }
 
 // Opposed reports whether another listener claims other places.
 func (p *Party) Opposed(r *Record) bool {
-	return slices.ContainsFunc(r.Claims, func(c Claim) bool { return !c.Layout.samePlaces(p.Layout) })
+	return slices.ContainsFunc(r.Announcements, func(c Announcement) bool { return !c.Layout.samePlaces(p.Layout) })
 }
 
 // Next returns what this listener makes of the record that See has just returned.
 func (p *Party) Next(r *Record, now time.Time) *Record {
 	own, next := p.Own(r), p.Without(r)
-	next.Claims = slices.DeleteFunc(next.Claims, func(c Claim) bool { return now.Sub(p.heard[c.ID].changed) > lapse })
-	differs := slices.ContainsFunc(next.Claims, func(c Claim) bool { return !slices.Equal(c.Layout, p.Layout) })
+	next.Announcements = slices.DeleteFunc(next.Announcements, func(c Announcement) bool { return now.Sub(p.heard[c.ID].changed) > lapse })
+	differs := slices.ContainsFunc(next.Announcements, func(c Announcement) bool { return !slices.Equal(c.Layout, p.Layout) })
 	aged := own.ID != "" && now.Sub(p.heard[p.ID].since) >= Notice
 	switch {
-	case !aged || p.Opposed(next) || slices.ContainsFunc(next.Claims, func(c Claim) bool { return c.Purge != 0 }):
+	case !aged || p.Opposed(next) || slices.ContainsFunc(next.Announcements, func(c Announcement) bool { return c.Purge != 0 }):
 		own.Purge = 0
 	case r.InForce.samePlaces(p.Layout):
 		if own.Purge = 0; !differs {
@@ -110,18 +110,18 @@ func (p *Party) Next(r *Record, now time.Time) *Record {
 			own.Renewed = now.UnixMilli()
 		}
 		own.ID, own.Node, own.Layout = p.ID, p.Node, p.Layout
-		i, _ := slices.BinarySearchFunc(next.Claims, own, compareClaims)
-		next.Claims = slices.Insert(next.Claims, i, own)
+		i, _ := slices.BinarySearchFunc(next.Announcements, own, compareAnnouncements)
+		next.Announcements = slices.Insert(next.Announcements, i, own)
 	}
 	return next
 }
 
-func compareClaims(a, b Claim) int {
+func compareAnnouncements(a, b Announcement) int {
 	return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
 }
 
 // Without returns a copy of the record without this listener's claim.
 func (p *Party) Without(r *Record) *Record {
-	others := slices.DeleteFunc(slices.Clone(r.Claims), func(c Claim) bool { return c.ID == p.ID })
-	return &Record{Founded: r.Founded, InForce: r.InForce, Used: r.Used, Claims: others}
+	others := slices.DeleteFunc(slices.Clone(r.Announcements), func(c Announcement) bool { return c.ID == p.ID })
+	return &Record{Founded: r.Founded, InForce: r.InForce, Used: r.Used, Announcements: others}
 }

@@ -20,7 +20,7 @@ func TestOlderRecordOutlivesAMerge(t *testing.T) {
 		for _, p := range slices.Repeat(parties, 2) {
 			r = p.Next(p.See(r, now), now)
 		}
-		if !slices.Equal(r.InForce, parties[0].Layout) || !slices.Equal(r.Used, []Text{"x", "y"}) || len(r.Claims) != 2 {
+		if !slices.Equal(r.InForce, parties[0].Layout) || !slices.Equal(r.Used, []Text{"x", "y"}) || len(r.Announcements) != 2 {
 			t.Errorf("the record of %s has become %s", parties[winner].ID, r.Encode())
 		}
 	}

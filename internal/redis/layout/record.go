@@ -20,12 +20,12 @@ type Record struct {
 	InForce Layout `json:"in_force"`
 	// Used has the caches of all patterns that were ever in force, sorted. They may hold old values.
 	Used []Text `json:"used,omitempty"`
-	// Claims is empty while all listeners have the patterns in force.
-	Claims []Claim `json:"claims,omitempty"`
+	// Announcements is empty while all listeners have the patterns in force.
+	Announcements []Announcement `json:"claims,omitempty"`
 }
 
-// Claim says that a listener runs, and which patterns it has.
-type Claim struct {
+// Announcement says that a listener runs, and which patterns it has.
+type Announcement struct {
 	ID     string `json:"id"`
 	Node   Text   `json:"node"`
 	Layout Layout `json:"layout"`
@@ -52,7 +52,7 @@ func (r *Record) Encode() []byte {
 // Disputes returns the keys for which the record and the given layouts have more than one place.
 func (r *Record) Disputes(more ...Layout) Disputes {
 	more = append(more, r.InForce)
-	for _, c := range r.Claims {
+	for _, c := range r.Announcements {
 		more = append(more, c.Layout)
 	}
 	return Compare(more...)
@@ -68,7 +68,7 @@ func (r *Record) Stale(p Place) (whole, part bool) {
 // Difference describes the worst difference between the listeners, or returns "". It is a conflict
 // if keys are disputed.
 func (r *Record) Difference() (text string, conflict bool) {
-	sides := append(slices.Clone(r.Claims), Claim{Node: "the cluster", Layout: r.InForce})
+	sides := append(slices.Clone(r.Announcements), Announcement{Node: "the cluster", Layout: r.InForce})
 	for _, a := range sides {
 		for _, b := range sides {
 			if slices.Equal(a.Layout, b.Layout) {

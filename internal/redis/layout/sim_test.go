@@ -132,7 +132,7 @@ func (w *world) settle(goal Layout) error {
 			w.round(l)
 		}
 	}
-	if r := Decode(w.stored); len(r.Claims) > 0 || !slices.Equal(r.InForce, goal) {
+	if r := Decode(w.stored); len(r.Announcements) > 0 || !slices.Equal(r.InForce, goal) {
 		return fmt.Errorf("the record has not settled: %s", w.stored)
 	}
 	for _, key := range simKeys {

@@ -50,7 +50,7 @@ func New(cfg Config) *Permits {
 // one if the owner is silent, is busy, or has a version without permits.
 
 // PermitService is the service of Ask that every node has for permits. A request is one of the bytes
-// below, the three numbers of a tasks.Claim, and the name of the cache. The answer to permitWanted
+// below, the three numbers of a tasks.PermitRequest, and the name of the cache. The answer to permitWanted
 // has one byte if another node was ahead, and is empty otherwise.
 const PermitService = "\x00update"
 
@@ -61,7 +61,7 @@ const (
 
 // Permit is a claim that this node must release. The zero value is none.
 type Permit struct {
-	tasks.Claim
+	tasks.PermitRequest
 	namespace *registry.Namespace
 	owner     *peers.Peer // nil: this node
 }
@@ -73,7 +73,7 @@ func (ps *Permits) AwaitPermit(ctx context.Context, ns *registry.Namespace, hash
 	if h == nil || h.Peer != nil && !ns.Streaks.Due(hash) || ps.cfg.Gate.Refusal() != nil {
 		return Permit{}
 	}
-	p := Permit{Claim: tasks.Claim{Key: hash, Node: uint64(ps.cfg.ID), Number: rand.Uint64()}, namespace: ns, owner: h.Peer}
+	p := Permit{PermitRequest: tasks.PermitRequest{Key: hash, Node: uint64(ps.cfg.ID), Number: rand.Uint64()}, namespace: ns, owner: h.Peer}
 	if p.owner == nil {
 		ps.awaitPermitHere(ctx, p)
 		return p
@@ -90,7 +90,7 @@ func (ps *Permits) AwaitPermit(ctx context.Context, ns *registry.Namespace, hash
 
 func (ps *Permits) awaitPermitHere(ctx context.Context, p Permit) {
 	granted := make(chan struct{}, 1)
-	if !p.namespace.Permits.Request(p.Claim, func(bool) { granted <- struct{}{} }) || len(granted) > 0 {
+	if !p.namespace.Permits.Request(p.PermitRequest, func(bool) { granted <- struct{}{} }) || len(granted) > 0 {
 		return
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, ps.cfg.Gate.Timeout(ctx)/2)
@@ -106,7 +106,7 @@ func (ps *Permits) ReleasePermit(p Permit) {
 			_, _ = p.owner.Call(ctx, codec.KindAsk, p.request(permitReturned), tasks.PermitFor)
 		})
 	case p.namespace != nil:
-		p.namespace.Permits.Release(p.Claim)
+		p.namespace.Permits.Release(p.PermitRequest)
 	}
 }
 
@@ -125,7 +125,7 @@ func (ps *Permits) onPermit(request string, done func([]byte, error)) error {
 		return fmt.Errorf("%w: a request for a permit", codec.ErrMalformed)
 	}
 	number := func(i int) uint64 { return binary.BigEndian.Uint64([]byte(request[1+8*i:][:8])) }
-	claim := tasks.Claim{Key: number(0), Node: number(1), Number: number(2)}
+	permitRequest := tasks.PermitRequest{Key: number(0), Node: number(1), Number: number(2)}
 	answer := func(contended bool) {
 		var b []byte
 		if contended {
@@ -137,10 +137,10 @@ func (ps *Permits) onPermit(request string, done func([]byte, error)) error {
 	case ns == nil: // no write of this cache has come yet
 		answer(false)
 	case request[0] == permitReturned:
-		ns.Permits.Release(claim)
+		ns.Permits.Release(permitRequest)
 		answer(false)
-	case !ns.Permits.Request(claim, answer):
-		return fmt.Errorf("%w: %d requests for permits wait", failure.ErrOverloaded, tasks.MaxClaims)
+	case !ns.Permits.Request(permitRequest, answer):
+		return fmt.Errorf("%w: %d requests for permits wait", failure.ErrOverloaded, tasks.MaxPermitRequests)
 	}
 	return nil
 }

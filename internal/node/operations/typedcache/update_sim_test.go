@@ -111,8 +111,8 @@ func TestSimUpdateWithoutPermits(t *testing.T) {
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		_, caches, key := s.Numbers()
 		ns, _ := register(caches[0])
-		for i := range uint64(tasks.MaxClaims) { // they expire one after the other
-			ns.Permits.Request(tasks.Claim{Number: i}, func(bool) {})
+		for i := range uint64(tasks.MaxPermitRequests) { // they expire one after the other
+			ns.Permits.Request(tasks.PermitRequest{Number: i}, func(bool) {})
 		}
 		runRace(s.T, caches[1:], key, 5, tasks.PermitFor/2)
 	})

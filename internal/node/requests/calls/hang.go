@@ -24,8 +24,8 @@ func (t *attempt) awaitsOwner(o *Op) bool {
 	return o.writeTimeout > 0 && t.owner.Peer.Overdue()
 }
 
-// readBeforeClaim reports whether a claim is sent now. If not, the attempt has ended.
-func (e *Engine) readBeforeClaim(ctx context.Context, o *Op, a *protocol.Answer, t *attempt, when gate.Timing) bool {
+// readBeforeAdd reports whether a claim is sent now. If not, the attempt has ended.
+func (e *Engine) readBeforeAdd(ctx context.Context, o *Op, a *protocol.Answer, t *attempt, when gate.Timing) bool {
 	read := Reading(o.Namespace, o.Hash, o.Key, codec.Want{Near: protocol.NoLease})
 	first := attempt{view: t.view, owner: t.owner}
 	var found protocol.Answer

@@ -50,7 +50,7 @@ func (t *Table) Run(ref cache.Ref, args []byte, d protocol.Draft) (protocol.Draf
 	}
 	edit := t.byNumber[args[0]].Load()
 	// A caller with a permit reads the key and then writes it. It would lose to each edit, so edits get in line with it.
-	if edit == nil || t.cfg.Caches.Numbered(ref.Cache).Permits.IsClaimed(ref.Hash) {
+	if edit == nil || t.cfg.Caches.Numbered(ref.Cache).Permits.IsHeld(ref.Hash) {
 		return d, protocol.Declined
 	}
 	var ok bool

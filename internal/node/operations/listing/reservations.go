@@ -26,26 +26,26 @@ const (
 	Shared Use = "shared"
 )
 
-// claims has the names that the application here has opened, or is opening.
-type claims struct {
+// reservations has the names that the application here has opened, or is opening.
+type reservations struct {
 	mu     sync.Mutex // guards byName and the claims in it
-	byName map[string]*claim
+	byName map[string]*reservation
 }
 
-type claim struct {
+type reservation struct {
 	use     Use
-	opening int  // calls of Claim that have not returned
+	opening int  // calls of ReserveName that have not returned
 	isOpen  bool // one of them has succeeded
 }
 
-// Claim calls open, unless a member uses the name for the other kind of cache. Only the first cache of a name asks the members.
+// ReserveName calls open, unless a member uses the name for the other kind of cache. Only the first cache of a name asks the members.
 // One that does not answer is passed over, because a hung replica must not keep the others from starting.
-func (ls *Lister) Claim(name string, use Use, open func() error) (err error) {
-	wasOpen, err := ls.claims.begin(name, use)
+func (ls *Lister) ReserveName(name string, use Use, open func() error) (err error) {
+	wasOpen, err := ls.reservations.begin(name, use)
 	if err != nil {
 		return err
 	}
-	defer func() { ls.claims.end(name, err == nil) }()
+	defer func() { ls.reservations.end(name, err == nil) }()
 	if !wasOpen && !registry.IsOwn(name) {
 		if err := ls.findOtherUse(name, use); err != nil {
 			return err
@@ -56,8 +56,8 @@ func (ls *Lister) Claim(name string, use Use, open func() error) (err error) {
 
 // AssumeShared lets a shared cache of this name open without asking the members.
 func (ls *Lister) AssumeShared(name string) {
-	if _, err := ls.claims.begin(name, Shared); err == nil {
-		ls.claims.end(name, true)
+	if _, err := ls.reservations.begin(name, Shared); err == nil {
+		ls.reservations.end(name, true)
 	}
 }
 
@@ -87,12 +87,12 @@ func (ls *Lister) findOtherUse(name string, use Use) (found error) {
 	return found
 }
 
-func (cs *claims) begin(name string, use Use) (wasOpen bool, err error) {
+func (cs *reservations) begin(name string, use Use) (wasOpen bool, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c := cs.byName[name]
 	if c == nil {
-		c = &claim{use: use}
+		c = &reservation{use: use}
 		cs.byName[strings.Clone(name)] = c
 	}
 	if c.use != use {
@@ -102,7 +102,7 @@ func (cs *claims) begin(name string, use Use) (wasOpen bool, err error) {
 	return c.isOpen, nil
 }
 
-func (cs *claims) end(name string, isOpen bool) {
+func (cs *reservations) end(name string, isOpen bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c := cs.byName[name]
@@ -113,7 +113,7 @@ func (cs *claims) end(name string, isOpen bool) {
 	}
 }
 
-func (cs *claims) useOf(name string) Use {
+func (cs *reservations) useOf(name string) Use {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if c := cs.byName[name]; c != nil {
