@@ -117,9 +117,9 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 		f.noteRemoved(records, isFinal)
 		return nil
 	}
-	hasKeys := namesKeys(records)
+	hasKeys := invalidatesKeys(records)
 	for batch := range slices.Chunk(records, maxRemoval) {
-		err := removeNamed(ctx, f.caches[name], batch, hasKeys)
+		err := invalidateBatch(ctx, f.caches[name], batch, hasKeys)
 		if f.noteMisfit(err) {
 			err = f.clearCache(ctx, name)
 		}
@@ -151,12 +151,12 @@ func needsClear(records []record) bool {
 	return len(records) > maxBacklog
 }
 
-// namesKeys reports whether a cache's records name a key. The cache then needs no tags, as in a Change.
-func namesKeys(records []record) bool {
+// invalidatesKeys reports whether a cache's records name a key. The cache then needs no tags, as in a Change.
+func invalidatesKeys(records []record) bool {
 	return slices.ContainsFunc(records, func(r record) bool { return r.Kind == kindKey })
 }
 
-func removeNamed(ctx context.Context, cache Cache, records []record, needsNoTags bool) (err error) {
+func invalidateBatch(ctx context.Context, cache Cache, records []record, needsNoTags bool) (err error) {
 	keys, tags := namesOf(records)
 	if len(keys) > 0 {
 		err = cache.Delete(ctx, keys...)
