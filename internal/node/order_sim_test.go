@@ -37,7 +37,7 @@ func TestSimGoodbyeFollowsTheLastGrants(t *testing.T) {
 		var goodbye sync.WaitGroup
 		goodbye.Go(func() {
 			grantBehindTags(nodes[0], nodes[1], tags)
-			node.Of(nodes[0]).Inside().Leaver.SayGoodbye(ctx)
+			node.Of(nodes[0]).Inside().Leaver.AnnounceLeave(ctx)
 		})
 		harness.Eventually(s.T, "the goodbye is sent", func() bool { return meetings() > before || len(nodes[1].Members()) == 1 })
 		if got := node.Of(nodes[1]).Inside().Store.TagChanges(); got < tags {

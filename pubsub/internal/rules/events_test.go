@@ -14,7 +14,7 @@ type step struct {
 }
 
 var typeNames = map[Type]string{
-	Knock: "knock", Open: "open", Ack: "ack", Interest: "interest", Bye: "bye",
+	Knock: "knock", Open: "open", Ack: "ack", Interest: "interest", LeaveNotice: "bye",
 	Numbered: "message", Resume: "resume", Lost: "lost", Unordered: "unordered", TimedInterest: "timed interest",
 }
 
@@ -79,7 +79,7 @@ func (n *successors) calls() {
 	if w.leaves > 0 && waiting < 0 {
 		n.add(nodeP, "leaves", func(w *world) {
 			w.leaves, w.sides[nodeP].leaving = 0, true
-			if w.sides[nodeP].peer.Goodbye(noTag, w.clock(nodeP)) {
+			if w.sides[nodeP].peer.QueueLeaveNotice(noTag, w.clock(nodeP)) {
 				w.pump(nodeP)
 			}
 		})

@@ -179,7 +179,7 @@ func (w *world) handle(x int, f *Frame) {
 		}
 		s.route = s.wants
 		if s.leaving {
-			s.peer.Goodbye(noTag, now)
+			s.peer.QueueLeaveNotice(noTag, now)
 		}
 	case Numbered:
 		w.deliver(int(f.Body[0] - '0'))
@@ -192,7 +192,7 @@ func (w *world) handle(x int, f *Frame) {
 				w.fates[i].overtaken = m.overtaken && f.Position == 0
 			}
 		}
-	case Bye:
+	case LeaveNotice:
 		if s.peer.Overdue(now) {
 			w.onLost(&Frame{Position: other.node.position, Detail: &Detail{Channels: Channels{All: true}}})
 		}
@@ -215,7 +215,7 @@ func (w *world) onAck(x int, f *Frame) {
 	switch {
 	case !ok:
 		w.wrong = malformed
-	case e.Type == Bye:
+	case e.Type == LeaveNotice:
 		w.sides[x].gone = true
 		w.end(x)
 	case (e.Tag == confirms || e.Type == TimedInterest) && w.interest != w.promised:

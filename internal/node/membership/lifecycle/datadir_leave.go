@@ -80,7 +80,7 @@ var errNotLast = errors.New("cluster: entries were not handed over, and another 
 func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 	farewell := rs.farewell(ctx)
 	node.RefuseCalls()
-	rs.leaver.SayGoodbye(ctx)
+	rs.leaver.AnnounceLeave(ctx)
 	node.HangUp()
 
 	var memory *datadir.Memory
@@ -118,7 +118,7 @@ func (rs *Restarts) Saving() bool { return rs.saving.Load() }
 // farewell returns what this node knows at the end of its run.
 func (rs *Restarts) farewell(ctx context.Context) restart.Farewell {
 	rs.cfg.Members.Until(ctx, func() bool { return !rs.cfg.Authority.Behind() })
-	rs.cfg.Members.HearGoodbyes()
+	rs.cfg.Members.HearLeaveNotices()
 	return ask(rs, func(m *restart.Machine) restart.Farewell {
 		if rs.takingOver {
 			rs.logUnfit()

@@ -117,7 +117,7 @@ func (m *Members) hear(e gossip.Event) {
 	}
 	heard := func(r *roster.Roster, now time.Duration) { r.Heard(now, roster.FromGossip, rec) }
 	if rec.State == roster.Left { // gossip's next event may be a failure, which must not wait
-		tell := m.news.addGoodbye(heard)
+		tell := m.news.addLeaveNotice(heard)
 		m.cfg.Tasks.Go(func(context.Context) { tell() })
 		return
 	}

@@ -107,8 +107,10 @@ func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Du
 	return mt.m.cfg.Slots.EverServed() == mine.Served
 }
 
-// TellGoodbye tells a member that this node has left. Advance comes first.
-func (mt *Meetings) TellGoodbye(ctx context.Context, p *peers.Peer) { mt.meetOnce(ctx, p, GoodbyeFor) }
+// SendLeaveNotice tells a member that this node has left. Advance comes first.
+func (mt *Meetings) SendLeaveNotice(ctx context.Context, p *peers.Peer) {
+	mt.meetOnce(ctx, p, LeaveNoticeFor)
+}
 
 // OnMeet takes another member's terms and answers with this node's. Or the other says goodbye.
 func (mt *Meetings) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
@@ -117,7 +119,7 @@ func (mt *Meetings) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	if rec.State == roster.Left {
-		tell := mt.m.news.addGoodbye(func(r *roster.Roster, now time.Duration) { r.SaidGoodbye(now, &rec) })
+		tell := mt.m.news.addLeaveNotice(func(r *roster.Roster, now time.Duration) { r.LeftGracefully(now, &rec) })
 		tell()
 		return nil, nil
 	}

@@ -38,16 +38,16 @@ func (n *news) tell(r *roster.Roster, now time.Duration) {
 	}
 }
 
-// GoodbyeFor bounds the goodbye to every member, and then that by gossip. One that has not
+// LeaveNoticeFor bounds the goodbye to every member, and then that by gossip. One that has not
 // heard it notices that the node is gone.
-const GoodbyeFor = time.Second
+const LeaveNoticeFor = time.Second
 
 // The goodbyes of a wave can arrive as fast as a starved node switches tables. The roster's lock would then never be
 // free, and all calls would wait behind heartbeats. So a rest follows each switch, in which goodbyes
 // are only collected. Any other news takes them along at once, so a failover does not wait.
 const (
 	restPerSwitch = 3 // times as long as the switch took
-	maxRest       = GoodbyeFor / 4
+	maxRest       = LeaveNoticeFor / 4
 )
 
 // beginRest is called with Members.mu held. A member that has left answers no pings, so the rest is at most one heartbeat.
@@ -55,8 +55,8 @@ func (n *news) beginRest(switchTook time.Duration) {
 	n.restUntil = n.m.cfg.Clock.Uptime() + min(restPerSwitch*switchTook, maxRest, n.m.View().Times.Renew)
 }
 
-// addGoodbye adds a goodbye to the news. The caller must run tell, which returns when the roster has heard it.
-func (n *news) addGoodbye(event func(r *roster.Roster, now time.Duration)) (tell func()) {
+// addLeaveNotice adds a goodbye to the news. The caller must run tell, which returns when the roster has heard it.
+func (n *news) addLeaveNotice(event func(r *roster.Roster, now time.Duration)) (tell func()) {
 	told := false // guarded by Members.mu
 	n.add(func(r *roster.Roster, now time.Duration) {
 		event(r, now)
@@ -80,5 +80,5 @@ func (n *news) addGoodbye(event func(r *roster.Roster, now time.Duration)) (tell
 	}
 }
 
-// HearGoodbyes comes before a step that must not take a member that has left for failed, or for present.
-func (m *Members) HearGoodbyes() { m.Update(m.news.tell) }
+// HearLeaveNotices comes before a step that must not take a member that has left for failed, or for present.
+func (m *Members) HearLeaveNotices() { m.Update(m.news.tell) }

@@ -203,8 +203,8 @@ func (w *world) deaths() (list []event) {
 			add("voids its folder, and crashes", func(w *world) { w.markUsed(i) })
 		}
 		if n.stage == parting {
-			add("says goodbye, and crashes", func(w *world) { w.sayGoodbye(i) })
-			add("crashes while it saves", func(w *world) { w.sayGoodbye(i); w.writeManifest(i, datadir.Saving) })
+			add("says goodbye, and crashes", func(w *world) { w.sendLeaveNotice(i) })
+			add("crashes while it saves", func(w *world) { w.sendLeaveNotice(i); w.writeManifest(i, datadir.Saving) })
 		}
 	}
 	return list

@@ -207,7 +207,7 @@ func (w *world) step(i int) {
 	case handing:
 		w.takeFarewell(i)
 	case parting:
-		w.sayGoodbye(i)
+		w.sendLeaveNotice(i)
 		w.writeManifest(i, datadir.Saved)
 		w.end(i)
 	}
@@ -311,7 +311,7 @@ func (w *world) takeFarewell(i int) {
 	}
 }
 
-func (w *world) sayGoodbye(i int) {
+func (w *world) sendLeaveNotice(i int) {
 	for _, j := range w.reachedBy(i) {
 		w.drop(j, i, true, false)
 	}

@@ -25,7 +25,7 @@ func (o member) inTable() bool { return o.state == roster.Active || o.state == r
 
 type former struct {
 	member
-	goodbye, refused bool
+	leaveNotice, refused bool
 }
 
 // members stands for a node's roster, which has a search of its own.
@@ -61,7 +61,7 @@ func (r *members) Others() []roster.Record {
 func (r *members) Formers() (list []roster.Former) {
 	for _, g := range r.gone {
 		if g.dirID != 0 && g.inTable() {
-			stopped, died := g.goodbye || g.state == roster.Leaving, g.goodbye || g.refused && r.fence == 0
+			stopped, died := g.leaveNotice || g.state == roster.Leaving, g.leaveNotice || g.refused && r.fence == 0
 			list = append(list, roster.Former{Record: r.record(g.member), Stopped: stopped, Died: died})
 		}
 	}
@@ -157,14 +157,14 @@ func (w *world) spread(i int) {
 }
 
 // drop lets node j take the member of machine i out.
-func (w *world) drop(j, i int, goodbye, refused bool) {
+func (w *world) drop(j, i int, leaveNotice, refused bool) {
 	n := w.edit(j)
 	o := n.members.others[i]
 	n.members.others[i], n.tells[i], n.asks[i] = member{}, false, false
-	n.members.gone = append(slices.Clip(n.members.gone), former{o, goodbye, refused})
+	n.members.gone = append(slices.Clip(n.members.gone), former{o, leaveNotice, refused})
 	slices.SortFunc(n.members.gone, func(a, b former) int { return int(a.id) - int(b.id) })
 	if o.inTable() {
-		w.update(n, roster.Departure{Name: nameOf(o.id), Left: goodbye, DirID: o.dirID, Run: o.run})
+		w.update(n, roster.Departure{Name: nameOf(o.id), Left: leaveNotice, DirID: o.dirID, Run: o.run})
 	} else {
 		w.update(n)
 	}

@@ -13,8 +13,8 @@ import (
 
 // Outline is what a member tells a client of its roster.
 type Outline struct {
-	Records  []Record          // of the table's members, and of those that are joining
-	Goodbyes []protocol.Member // have left in order a short time ago
+	Records      []Record          // of the table's members, and of those that are joining
+	LeaveNotices []protocol.Member // have left in order a short time ago
 }
 
 // Outline returns that of the table that Effects has just returned.
@@ -33,7 +33,7 @@ func (r *Roster) Outline(now time.Duration) (o Outline) {
 	}
 	for id, g := range r.Members.gone {
 		if g.hasLeft() && now < g.at+lostFor {
-			o.Goodbyes = append(o.Goodbyes, id)
+			o.LeaveNotices = append(o.LeaveNotices, id)
 		}
 	}
 	return o
@@ -66,10 +66,10 @@ func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
 	maps.DeleteFunc(r.Members.gone, func(_ protocol.Member, g *departed) bool { return now >= g.at+lostFor })
 	for id, was := range old {
 		if is := r.Members.others[id]; was.InTable() && (is == nil || !is.InTable()) {
-			left := slices.Contains(o.Goodbyes, id)
+			left := slices.Contains(o.LeaveNotices, id)
 			g := &departed{Record: was.Record}
 			if left {
-				g.fate = saidGoodbye
+				g.fate = leftGracefully
 			}
 			r.Members.keep(now, g)
 			r.out.Departed = append(r.out.Departed, Departure{Name: was.Name, Peer: was.Peer, Left: left, Why: "the members do not list it any more"})

@@ -12,8 +12,8 @@ import (
 var recordRules = map[string]func(*Roster) bool{
 	"lost-member-needs-no-signature": func(r *Roster) bool {
 		r.Refused(t0, 'b')
-		last, goodbye := recordOf('b', Active), recordOf('b', Left)
-		return r.Members.Has(&last) && !r.Members.Has(&goodbye)
+		last, leaveNotice := recordOf('b', Active), recordOf('b', Left)
+		return r.Members.Has(&last) && !r.Members.Has(&leaveNotice)
 	},
 	"confirmed-hearsay-is-not-dialed": func(r *Roster) bool {
 		r.Heard(t0, FromOthers, recordOf('f', Active))

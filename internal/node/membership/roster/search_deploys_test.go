@@ -77,15 +77,15 @@ func isToldToLeave(c byte) bool { return strings.IndexByte("lk", c) >= 0 }
 
 // deployed is what a process needs in a deploy.
 type deployed struct {
-	leaves     bool
-	copies     bool          // it is joining, and turns active in the next phase
-	reconnects bool          // it is cut off for one more beat, but already finds closed ports
-	activeFrom time.Duration // by then, the answers of a crashed predecessor have stopped counting
-	goodbye    *Record
-	goodbyeIn  [mostNodes]int // beats until the goodbye of another node arrives; 0: none is on its way
-	linkedFor  [mostNodes]int
-	gossiped   [mostNodes]State // what passGossip has last told of each node
-	counts     nodeSet          // the members when it last reached all, without those that it has seen leave
+	leaves        bool
+	copies        bool          // it is joining, and turns active in the next phase
+	reconnects    bool          // it is cut off for one more beat, but already finds closed ports
+	activeFrom    time.Duration // by then, the answers of a crashed predecessor have stopped counting
+	leaveNotice   *Record
+	leaveNoticeIn [mostNodes]int // beats until the goodbye of another node arrives; 0: none is on its way
+	linkedFor     [mostNodes]int
+	gossiped      [mostNodes]State // what passGossip has last told of each node
+	counts        nodeSet          // the members when it last reached all, without those that it has seen leave
 
 	toExchange nodeSet
 	toAsk      [mostNodes]uint64 // the round of an open question; 0: none
@@ -114,7 +114,7 @@ func (w *world) change(i int, c condition) {
 		w.endInSilence(i, c == vanished)
 		c = crashed
 	case givingUp:
-		w.sayGoodbye(i)
+		w.sendLeaveNotice(i)
 		c = crashed
 	}
 	n.condition = c
@@ -217,7 +217,7 @@ func (w *world) deploy(i int) {
 	case state == Active && n.leaves && !n.AwaitsSuccessor():
 		n.Advance(Leaving)
 	case state == Leaving && (isLast || !w.holdsCopies(i)):
-		w.sayGoodbye(i)
+		w.sendLeaveNotice(i)
 		n.condition = left
 		return
 	}
@@ -260,14 +260,14 @@ func (w *world) holdsCopies(i int) bool {
 	return slices.ContainsFunc(w.slots, func(s slot) bool { return s.at[i].term != 0 })
 }
 
-func (w *world) sayGoodbye(i int) {
+func (w *world) sendLeaveNotice(i int) {
 	n := &w.nodes[i]
 	if w.holdsCopies(i) {
 		n.GiveUp()
 	}
 	n.Advance(Left)
-	goodbye := n.Self()
-	n.goodbye = &goodbye
+	leaveNotice := n.Self()
+	n.leaveNotice = &leaveNotice
 	first := -1 // a member that stays, if there is one
 	for j := range w.linked(i).all() {
 		if first < 0 || w.nodes[first].leaves {
@@ -283,12 +283,12 @@ func (w *world) sayGoodbye(i int) {
 		switch {
 		case j == i:
 		case isLinked && (w.farewell != late || j == first):
-			to.Heard(w.now, FromItself, goodbye)
+			to.Heard(w.now, FromItself, leaveNotice)
 			w.apply(j)
 		case w.farewell == late:
-			to.goodbyeIn[i] = 1 + lateBeats
+			to.leaveNoticeIn[i] = 1 + lateBeats
 		case w.farewell == early:
-			to.goodbyeIn[i] = 1
+			to.leaveNoticeIn[i] = 1
 		}
 	}
 	allLeave := !slices.ContainsFunc(slices.Collect(w.living().all()), func(j int) bool { return !w.nodes[j].leaves })
@@ -296,14 +296,14 @@ func (w *world) sayGoodbye(i int) {
 	w.abandoned = w.abandoned || unheard || allLeave && n.Members.self.GaveUp
 }
 
-// getGoodbyes delivers those that were on their way.
-func (w *world) getGoodbyes(i int) {
+// getLeaveNotices delivers those that were on their way.
+func (w *world) getLeaveNotices(i int) {
 	n := &w.nodes[i]
-	for j, beats := range n.goodbyeIn {
-		n.goodbyeIn[j] = max(beats-1, 0)
+	for j, beats := range n.leaveNoticeIn {
+		n.leaveNoticeIn[j] = max(beats-1, 0)
 		if beats == 1 {
 			n.Heard(w.now, FromGossip, w.nodes[j].Others()...) // gossip has named these earlier
-			n.Heard(w.now, FromGossip, *w.nodes[j].goodbye)
+			n.Heard(w.now, FromGossip, *w.nodes[j].leaveNotice)
 			w.apply(i)
 		}
 	}
