@@ -111,7 +111,7 @@ func (c *conn) blameEnd(why error) {
 	case errors.Is(why, resp.ErrNoMemory):
 		c.blame(closedMemory, "limit", c.o.MaxBuffers)
 	case c.closing.Load(), c.blamed.Load(): // the server itself has closed the socket
-	case errors.Is(why, net.ErrClosed) && c.in.Guest && c.outbox.Err() == nil: // a newer guest has its place
+	case errors.Is(why, net.ErrClosed) && c.in.Guest && c.sendQueue.Err() == nil: // a newer guest has its place
 		c.blame(closedTooManyGuests)
 	default:
 		c.log.Debug("redisfront: a connection has broken", "client", c.label(), "err", why)

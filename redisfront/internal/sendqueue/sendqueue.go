@@ -1,8 +1,8 @@
-// Package outbox queues what a client does not read yet.
+// Package sendqueue queues what a client does not read yet.
 //
 // Some clients write a whole pipeline before they read the first reply. A server that waited in
 // a write would stop reading, and both would wait for ever.
-package outbox
+package sendqueue
 
 import (
 	"bytes"
