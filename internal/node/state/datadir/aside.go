@@ -119,7 +119,7 @@ func (f *Dir) NamesAside() bool {
 }
 
 // LoadAside adds the entries of the file that is set aside to an image. For each key the newer entry stays. The file may
-// be from before the node got its first secret. Void then removes it. A file that is damaged adds nothing.
+// be from before the node got its first secret. MarkUsed then removes it. A file that is damaged adds nothing.
 func (f *Dir) LoadAside(ctx context.Context, image *Image) *Fault {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -25,7 +25,7 @@ func sameAt(v reflect.Value, at place) any {
 	return same(v)
 }
 
-// rebuild returns a stand-in for a struct. standIns has those of its fields, or nil.
+// rebuild returns a stand-in for a struct. placeholders has those of its fields, or nil.
 func rebuild(v reflect.Value, s *shape, placeholders []any) any {
 	out := reflect.New(s.placeholder()).Elem()
 	var rest any
