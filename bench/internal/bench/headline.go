@@ -23,7 +23,11 @@ var workloads = []workload{
 	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
 }
 
-var visitedSites = []workload{{"views", oneBackup, "3 replicas"}, {"views12", oneBackup, "12 replicas"}}
+var visitedSites = []workload{
+	{"views", oneBackup, "3 replicas"},
+	{"views12", oneBackup, "12 replicas"},
+	{"service", oneBackup, "The README's service, 3 replicas"},
+}
 
 func benchesOf(list []workload) (names []string) {
 	for _, w := range list {

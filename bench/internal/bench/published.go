@@ -39,6 +39,7 @@ func Published() []Step {
 		{Name: "pages", Takes: 30 * time.Second},
 		{Name: "views", Takes: 30 * time.Second, turn: medium},
 		{Name: "views12", Takes: 35 * time.Second, turn: medium},
+		{Name: "service", Takes: 80 * time.Second, turn: time.Second},
 		{Name: "delay", Takes: 55 * time.Second, turn: short},
 	}
 }

@@ -16,6 +16,7 @@ const (
 	Sessions  = "sessions"  // 95 of 100 get, 4 set, 1 delete
 	Catalogue = "catalogue" // 999 of 1,000 get
 	Pages     = "pages"     // a request through scs
+	Service   = "service"   // a request to the service in the project's README
 )
 
 // Work says which calls to make.
@@ -48,9 +49,12 @@ func (w Work) eachOfShare(f func(key int) error) error {
 	return load.Each(w.shareSize(), func(i int) error { return f(w.Share + i*w.Of) })
 }
 
-// draws returns the keys of this process's calls, by Zipf's law.
+// draws returns the keys of this process's calls, by Zipf's law unless they go to a Service.
 func (w Work) draws() []uint32 {
 	count := max(1<<20, 10*w.Keys)
+	if w.Kind == Service {
+		return evenDraws(w.Keys, count)
+	}
 	if !w.Sticky {
 		return load.ZipfDraws(w.Keys, count, 1)
 	}
@@ -73,6 +77,8 @@ func newWork(ctx context.Context, p *product.Part, w Work) (*work, error) {
 	switch w.Kind {
 	case Pages:
 		return newPages(p, w)
+	case Service:
+		return newService(ctx, p, w)
 	case Sessions, Catalogue:
 		return newSessions(ctx, p, w)
 	}

@@ -88,9 +88,10 @@ type Part struct {
 	Leave func(ctx context.Context) error
 	// Store is the product as a store of scs.
 	Store scs.Store
-	// Node and Rueidis are for a benchmark that makes its own calls.
-	Node    *cluster.Node
-	Rueidis rueidis.Client
+	// Node, Rueidis and RedisAddr are for a benchmark that makes its own calls.
+	Node      *cluster.Node
+	Rueidis   rueidis.Client
+	RedisAddr string
 
 	// Load is set where values come from a loader: what is asked for is there.
 	Load bool
