@@ -4,7 +4,8 @@ package feed
 
 import "context"
 
-// Kind says what a subscriber's name stands for. The numbers go over the wire.
+// Kind says whether a name that a client subscribes to is a channel, a pattern or a sharded channel.
+// The numbers are sent between nodes.
 type Kind int
 
 // The kinds of names.
@@ -15,20 +16,22 @@ const (
 	Kinds
 )
 
-// Feed is a subscription whose reader passes the messages on to a connection.
+// Feed is a pub/sub subscription whose reader forwards the messages to a Redis client's connection.
 type Feed interface {
-	// Add adds all names or none, and does not wait. Their messages may arrive at once, but some may be missing
-	// without a gap until Confirm has returned.
+	// Add subscribes to all of the names or to none, without waiting for other members. Messages for the names may
+	// arrive at once, but until Confirm has returned, some may be missed without a report of a gap.
 	Add(ctx context.Context, kind Kind, names []string) error
-	// Confirm waits until the members know of all names, as Subscribe does.
+	// Confirm waits until the other members know of all subscribed names, as pubsub.Bus.Subscribe does.
 	Confirm(ctx context.Context) error
-	// Remove removes names, and does not wait.
+	// Remove unsubscribes from the names, without waiting for other members.
 	Remove(kind Kind, names []string)
-	// Waiting returns how many messages and gaps Poll has now.
+	// Waiting returns how many messages and gap reports are queued for the subscription's Poll.
 	Waiting() int
-	// OnOverflow names a function that closes the connection. It is called once, in a goroutine of its own, when
-	// the backlog is dropped. From now on a message is a part of the backlog until the Poll after its own.
+	// OnOverflow registers a function that closes the client's connection. It is called once, in its own goroutine,
+	// when the backlog of unread messages overflows and is dropped. After OnOverflow, a polled message still counts
+	// towards the backlog until the next Poll.
 	OnOverflow(disconnect func(why error))
-	// Hold adds bytes to the backlog that the reader has copied and not sent yet. A negative number takes them back.
+	// Hold counts bytes towards the backlog that the reader has copied but not yet sent to its client.
+	// A negative number releases them.
 	Hold(bytes int)
 }

@@ -12,7 +12,7 @@ func Match(pattern, key []byte) bool {
 	if len(key) == 0 {
 		return len(pattern) == 0 || string(pattern) == "*"
 	}
-	// Only the last star needs to take more bytes: it can take whatever an earlier one could.
+	// After a mismatch, it is enough to backtrack to the last star, which can match whatever an earlier star could.
 	afterStar, starEnd := -1, 0
 	p := 0
 	for k := 0; k < len(key); {
@@ -52,7 +52,8 @@ func matchByte(pattern []byte, c byte) (width int, ok bool) {
 	return 1, pattern[0] == c
 }
 
-// matchClass is matchByte for a class. A class without its ] ends with the pattern.
+// matchClass compares c with the class, such as [a-c], at the start of the pattern, and returns the class's width.
+// A class without its ] extends to the end of the pattern.
 func matchClass(pattern []byte, c byte) (width int, ok bool) {
 	rest := pattern[1:]
 	negated := len(rest) > 0 && rest[0] == '^'

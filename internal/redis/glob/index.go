@@ -11,10 +11,12 @@ import (
 // begins with. Its zero value is empty.
 type Index struct{ root branch }
 
-// Cost is what patterns take that are compared with one key.
+// Cost measures the work of matching one key against the patterns in an Index.
 type Cost struct {
 	Patterns int
-	Searched int // their bytes after the first star, which may be compared anew at each byte of the key
+	// Searched is the total length of those patterns after their first star. Backtracking may compare these bytes
+	// again at each byte of the key.
+	Searched int
 }
 
 // branch is a node of a radix tree. The labels from the root to a branch spell the prefix of its patterns.
@@ -22,10 +24,10 @@ type Cost struct {
 type branch struct {
 	label    string
 	children []*branch
-	initials []byte // of the children's labels
+	initials []byte // the first byte of each child's label
 	patterns []string
-	searched int  // the sum over patterns
-	worst    Cost // of any key, from this branch on
+	searched int  // the sum of Cost.Searched over this branch's patterns
+	worst    Cost // the highest cost of any key in this branch and below it
 }
 
 // Add adds a pattern that the index does not have.
@@ -34,7 +36,7 @@ func (x *Index) Add(pattern string) { x.root.add(string(Prefix([]byte(pattern)))
 // Remove removes a pattern that the index has.
 func (x *Index) Remove(pattern string) { x.root.remove(string(Prefix([]byte(pattern))), pattern) }
 
-// Worst returns the most that any key costs, for each figure.
+// Worst returns the highest cost of matching any one key. Each field of Cost is maximized separately.
 func (x *Index) Worst() Cost { return x.root.worst }
 
 // Matching yields the patterns that match a key.
@@ -51,7 +53,7 @@ func (x *Index) Matching(key string) iter.Seq[string] {
 	}
 }
 
-// child returns the child whose label begins as text does, or nil.
+// child returns the child whose label has the same first byte as text, or nil.
 func (b *branch) child(text string) *branch {
 	if text == "" {
 		return nil
@@ -62,7 +64,8 @@ func (b *branch) child(text string) *branch {
 	return nil
 }
 
-// add takes the rest of the pattern's prefix, after the branch's label. So does remove.
+// add inserts a pattern into this subtree. rest is the part of the pattern's literal prefix that follows the
+// branch's label.
 func (b *branch) add(rest, pattern string) {
 	defer b.measure()
 	if rest == "" {
@@ -86,7 +89,8 @@ func (b *branch) add(rest, pattern string) {
 	child.add(rest[shared:], pattern)
 }
 
-// split moves all that the branch has to a new child, which gets the label from an offset on.
+// split cuts the branch's label at an offset. A new child gets the rest of the label, and all of the branch's
+// patterns and children.
 func (b *branch) split(at int) {
 	tail := *b
 	tail.label = b.label[at:]
@@ -121,7 +125,7 @@ func (b *branch) remove(rest, pattern string) {
 	}
 }
 
-// measure updates worst after a change of the branch or of a child.
+// measure recomputes the branch's worst-case cost after the branch or one of its children has changed.
 func (b *branch) measure() {
 	var below Cost
 	for _, child := range b.children {

@@ -1,5 +1,5 @@
-// Package growth notes the hashes, sets and sorted sets of Redis clients that grow towards the limit of a value.
-// The listener writes a node's Record, and its metrics and the dashboard read it. It has no keys.
+// Package growth tracks the hashes, sets and sorted sets of Redis clients that approach the size limit of a value.
+// The Redis listener writes a node's Record, and the metrics and the dashboard read it. A Record contains no keys.
 package growth
 
 import (
@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// WarnAbove is the part of the limit above which a collection is noted, when it grows.
+	// WarnAbove is the fraction of the value size limit above which a growing collection is recorded.
 	WarnAbove = 0.25
-	// Kept is how long a note lasts. It is also the time between two lines in the log.
+	// Kept is how long a large collection stays in the Record. It is also the interval between repeated log warnings.
 	Kept = 15 * time.Minute
 )
 
-// Collection is the largest of its type that has recently grown in a cache.
+// Collection describes the largest hash, set or sorted set of its type that has recently grown in a cache.
 type Collection struct {
 	Cache string `json:"cache"`
-	Type  string `json:"type"`  // as TYPE says it
+	Type  string `json:"type"`  // as the TYPE command reports it
 	Bytes int    `json:"bytes"` // over Limit if the write was refused
 	Limit int    `json:"limit"`
 }
 
-// Fill returns the part of the limit that the collection takes.
+// Fill returns the collection's size as a fraction of the limit.
 func (c Collection) Fill() float64 { return float64(c.Bytes) / float64(max(c.Limit, 1)) }
 
-// Record has one note for each cache and type. The zero Record has none.
+// Record holds the largest recently grown collection for each cache and type. The zero Record is empty.
 type Record struct {
 	mu    sync.Mutex // guards notes
 	notes map[[2]string]note
@@ -43,8 +43,8 @@ type note struct {
 // Of returns the record of a *cluster.Node.
 func Of(n node.Public) *Record { return node.Attached[Record](node.Of(n)) }
 
-// Note records that a collection has grown. It reports whether the log should say so: once in Kept, and
-// when the collection has become full.
+// Note records that a collection has grown. It reports whether the caller should log a warning, which is due once
+// per Kept, and whenever the collection has just become full.
 func (r *Record) Note(c Collection, now time.Time) (log bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -56,7 +56,7 @@ func (r *Record) Note(c Collection, now time.Time) (log bool) {
 	if log = now.Sub(n.logged) >= Kept || c.Fill() > 1 && n.Fill() <= 1; log {
 		n.logged = now
 	}
-	// The refused writes of a full collection differ in size, and each of them keeps the note.
+	// Any refused write renews the entry of a full collection, even if an earlier refused write was larger.
 	if c.Bytes >= min(n.Bytes, c.Limit+1) || now.Sub(n.at) >= Kept {
 		n.Collection, n.at = c, now
 	}
@@ -64,7 +64,7 @@ func (r *Record) Note(c Collection, now time.Time) (log bool) {
 	return log
 }
 
-// Recent returns the notes that still last, the largest first.
+// Recent returns the collections that were recorded within the last Kept, the largest first.
 func (r *Record) Recent(now time.Time) (list []Collection) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// Disputes are the keys that some layouts put into different places. It is empty if there are none.
+// Disputes describes the keys that different layouts route to different caches. It is empty if the layouts agree.
 type Disputes []region
 
-// region has the keys with a prefix, but for those of a region with a longer one.
+// region is the set of keys with one prefix, except those that belong to a region with a longer prefix.
 type region struct {
-	Place    // without a Cache
+	Place    // only DB and Prefix are set
 	disputed bool
 }
 
-// Compare returns the disputes between layouts.
+// Compare returns the keys that the given layouts route to different caches.
 func Compare(layouts ...Layout) (d Disputes) {
 	if !slices.ContainsFunc(layouts, func(l Layout) bool { return !l.samePlaces(layouts[0]) }) {
 		return nil
@@ -28,7 +28,7 @@ func Compare(layouts ...Layout) (d Disputes) {
 	return slices.Compact(d)
 }
 
-// Has reports whether a key is disputed.
+// Has reports whether the layouts disagree on the cache of this key.
 func (d Disputes) Has(db int, key []byte) bool {
 	for _, r := range d {
 		if r.DB == db && len(key) >= len(r.Prefix) && string(key[:len(r.Prefix)]) == string(r.Prefix) {
@@ -38,14 +38,14 @@ func (d Disputes) Has(db int, key []byte) bool {
 	return false
 }
 
-// HasPrefix reports whether any key with a prefix is disputed.
+// HasPrefix reports whether the layouts disagree on the cache of any key that begins with prefix.
 func (d Disputes) HasPrefix(db int, prefix []byte) bool {
 	return d.Has(db, prefix) || slices.ContainsFunc(d, func(r region) bool {
 		return r.disputed && r.DB == db && strings.HasPrefix(string(r.Prefix), string(prefix))
 	})
 }
 
-// Places returns the places that a layout has for the disputed keys.
+// Places returns the prefixes and caches to which layout l routes the disputed keys.
 func (d Disputes) Places(l Layout) (places []Place) {
 	for _, r := range d {
 		if p := l.Find(r.DB, r.Prefix); r.disputed && !slices.Contains(places, p) {

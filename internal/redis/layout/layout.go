@@ -1,13 +1,13 @@
-// Package layout decides which patterns the Redis listeners of a cluster may use. A pattern says in which
-// cache a key is. If two listeners differed in that, one would serve what the other has deleted.
+// Package layout decides which patterns the Redis listeners of a cluster may use. A pattern routes the keys with one
+// prefix to a cache. If two listeners routed a key differently, one would serve a value that the other has deleted.
 //
-// The listeners share one Record, which is an entry of the cluster. It has the patterns in force. A
-// listener with other patterns adds a claim, and the others answer with theirs. While the record has two
-// places for a key, no listener serves that key. A claim that nobody opposes comes into force, once the
-// old values in its new places are removed.
+// The listeners share one Record, which is stored as an entry in the cluster and lists the patterns in force. A
+// listener with other patterns announces them by adding a Announcement, and the other listeners respond with their own.
+// While the record routes a key to two different caches, the key is disputed, and no listener serves it. An
+// announcement that nobody opposes comes into force once the stale values in its new caches are removed.
 //
-// record.go has the record, party.go the rules by which a listener changes it, and disputes.go finds the
-// keys with two places. The package starts no goroutine and reads no clock.
+// record.go defines the record, party.go has the rules by which a listener changes it, and disputes.go finds the
+// disputed keys. The package starts no goroutine and reads no clock.
 package layout
 
 import (
@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// Text is a string that keeps all its bytes in JSON.
+// Text is a string that survives a JSON round trip byte for byte, even if it is not valid UTF-8.
 type Text string
 
 // MarshalText escapes what is not ASCII.
@@ -34,14 +34,14 @@ func (t *Text) UnmarshalText(b []byte) error {
 	return err
 }
 
-// Place says that the keys of a database with one prefix are in a cache. The zero Cache is the database's own.
+// Place routes the keys with one prefix in one database to a cache. An empty Cache means the database's default cache.
 type Place struct {
 	DB     int  `json:"db,omitempty"`
 	Prefix Text `json:"prefix"`
 	Cache  Text `json:"cache"`
 }
 
-// Pattern is a place with the options of its cache.
+// Pattern routes a key prefix to a cache, and carries that cache's options.
 type Pattern struct {
 	Place
 	KeepDeleted time.Duration `json:"keep_deleted,omitempty"`
@@ -50,7 +50,7 @@ type Pattern struct {
 	Tags        Text          `json:"tags,omitempty"`
 }
 
-// Layout has the patterns of a listener, in the order that New gives them.
+// Layout is the list of a listener's patterns, sorted by database and then with longer prefixes first.
 type Layout []Pattern
 
 // New sorts patterns by their database, and longer prefixes first.
@@ -62,7 +62,7 @@ func comparePlaces(a, b Place) int {
 	return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(len(b.Prefix), len(a.Prefix)), cmp.Compare(a.Prefix, b.Prefix))
 }
 
-// Find returns the place of a key.
+// Find returns the route with the longest prefix that matches the key, or else the database's default route.
 func (l Layout) Find(db int, key Text) Place {
 	for _, p := range l {
 		if p.DB == db && strings.HasPrefix(string(key), string(p.Prefix)) {
@@ -72,12 +72,12 @@ func (l Layout) Find(db int, key Text) Place {
 	return Place{DB: db}
 }
 
-// Has reports whether a pattern has this place.
+// Has reports whether the layout has a pattern with exactly this database, prefix and cache.
 func (l Layout) Has(place Place) bool {
 	return slices.ContainsFunc(l, func(p Pattern) bool { return p.Place == place })
 }
 
-// Beyond returns the places that another layout lacks, as users write them.
+// Beyond returns the routes of l that the other layout lacks, in the text form that users write.
 func (l Layout) Beyond(other Layout) (places []string) {
 	for _, p := range l {
 		if !other.Has(p.Place) {
@@ -87,7 +87,7 @@ func (l Layout) Beyond(other Layout) (places []string) {
 	return places
 }
 
-// samePlaces reports whether two layouts differ in options at most.
+// samePlaces reports whether two layouts route all keys in the same way. Their cache options may differ.
 func (l Layout) samePlaces(other Layout) bool {
 	return slices.EqualFunc(l, other, func(a, b Pattern) bool { return a.Place == b.Place })
 }

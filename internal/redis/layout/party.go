@@ -7,47 +7,50 @@ import (
 )
 
 const (
-	// Trust is how long a listener may rely on a reading of the record, from the start of that read.
+	// Trust is how long a listener may rely on its copy of the shared record, counted from the start of the read.
 	Trust = 3 * time.Second
-	// Notice is how long a claim must stand before it comes into force. It is longer than Trust, so
-	// every listener has stopped serving the disputed keys by then.
+	// Notice is how long new patterns must be announced before they come into force. It is longer than Trust, so by
+	// then every listener has stopped serving the keys whose cache changes.
 	Notice = Trust + time.Second
-	// Renew is how often a listener renews its claim, and reads the record at least.
+	// Renew is how often a listener renews the announcement of its patterns. It reads the record at least this often.
 	Renew = time.Second
-	// lapse is how long a claim lasts without that.
+	// lapse is how long a listener's announcement of its patterns stays in the record without being renewed.
 	lapse = 10 * time.Second
-	// outage is a time between two readings in which the record may have been out of everybody's reach.
+	// outage is the gap between two reads of the record above which a listener assumes that no listener could
+	// reach the record meanwhile.
 	outage = 2 * Renew
 )
 
-// Party is one listener. One goroutine uses it.
+// Party is one Redis listener's state in the agreement on patterns. It is not safe for concurrent use.
 type Party struct {
 	ID     string
 	Node   Text
 	Layout Layout
-	// Purged is the Purge of this listener's claim, once that has removed all old values.
+	// Purged is the Announcement.Purge number of this listener's last attempt that removed all stale values.
 	Purged int64
 
-	known *Record          // the last one that was seen
-	seen  time.Time        // when that was
-	heard map[string]heard // by the ID of a claim, also this listener's own
+	known *Record          // the last record that See was given, merged with the earlier ones
+	seen  time.Time        // when See last updated known
+	heard map[string]heard // when each Announcement was observed, by its ID; includes this listener's own
 }
 
-// heard has the times of this listener, because the clocks of others may be wrong.
+// heard records when this listener first saw an Announcement, and when it last saw the Announcement renewed. The times come from
+// the local clock, because other listeners' clocks may be wrong.
 type heard struct {
 	renewed        int64
 	since, changed time.Time
 }
 
-// See takes the record that the cluster has, or nil if there is none. It returns that, with what this
-// listener remembers better.
+// See takes the record that was read from the cluster, or nil if there is none. It returns that record merged with
+// what this listener remembers, so that a lost or newly founded record does not replace the patterns in force.
 func (p *Party) See(found *Record, now time.Time) *Record {
-	if p.known = cmp.Or(p.known, found); p.known == nil { // another listener may still be first
+	// Propose a first record, but do not remember it, because another listener may still write its own first.
+	if p.known = cmp.Or(p.known, found); p.known == nil {
 		return &Record{Founded: now.UnixNano(), InForce: p.Layout}
 	}
 	r := &Record{Founded: p.known.Founded, InForce: p.known.InForce, Used: slices.Clone(p.known.Used)}
 	if found != nil {
-		if found.Founded <= r.Founded { // otherwise it is from a node that has started alone
+		if found.Founded <= r.Founded { // a younger record comes from a node that started alone
 			r.Founded, r.InForce = found.Founded, found.InForce
 		}
 		r.Used, r.Announcements = append(r.Used, found.Used...), found.Announcements
@@ -57,7 +60,8 @@ func (p *Party) See(found *Record, now time.Time) *Record {
 	}
 	slices.Sort(r.Used)
 	r.Used, p.known = slices.Compact(r.Used), r
-	back := now.Sub(p.seen) > outage // silence was no consent then, so Notice and lapse begin again
+	// During an outage nobody could oppose or renew an announcement, so the Notice and lapse timers restart.
+	back := now.Sub(p.seen) > outage
 	p.seen = now
 	all := make(map[string]heard, len(r.Announcements))
 	for _, c := range r.Announcements {
@@ -65,7 +69,8 @@ func (p *Party) See(found *Record, now time.Time) *Record {
 		if !ok || back {
 			h.since = now
 		}
-		if !ok || h.renewed != c.Renewed || back && c.ID != p.ID { // the own claim stays due for renewal
+		// An outage does not restart the timer of this listener's own announcement, which stays due for renewal.
+		if !ok || h.renewed != c.Renewed || back && c.ID != p.ID {
 			h.renewed, h.changed = c.Renewed, now
 		}
 		all[c.ID] = h
@@ -74,7 +79,7 @@ func (p *Party) See(found *Record, now time.Time) *Record {
 	return r
 }
 
-// Own returns this listener's claim, or the zero Announcement.
+// Own returns this listener's announcement in the record, or the zero Announcement.
 func (p *Party) Own(r *Record) Announcement {
 	if i := slices.IndexFunc(r.Announcements, func(c Announcement) bool { return c.ID == p.ID }); i >= 0 {
 		return r.Announcements[i]
@@ -82,12 +87,13 @@ func (p *Party) Own(r *Record) Announcement {
 	return Announcement{}
 }
 
-// Opposed reports whether another listener claims other places.
+// Opposed reports whether another listener has announced patterns that route keys differently from this listener's.
 func (p *Party) Opposed(r *Record) bool {
 	return slices.ContainsFunc(r.Announcements, func(c Announcement) bool { return !c.Layout.samePlaces(p.Layout) })
 }
 
-// Next returns what this listener makes of the record that See has just returned.
+// Next returns the record that this listener should write. It drops expired announcements, adds or renews this
+// listener's own, and puts its patterns into force when that is allowed. r must be the latest result of See.
 func (p *Party) Next(r *Record, now time.Time) *Record {
 	own, next := p.Own(r), p.Without(r)
 	next.Announcements = slices.DeleteFunc(next.Announcements, func(c Announcement) bool { return now.Sub(p.heard[c.ID].changed) > lapse })
@@ -120,7 +126,7 @@ func compareAnnouncements(a, b Announcement) int {
 	return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
 }
 
-// Without returns a copy of the record without this listener's claim.
+// Without returns a copy of the record without this listener's announcement.
 func (p *Party) Without(r *Record) *Record {
 	others := slices.DeleteFunc(slices.Clone(r.Announcements), func(c Announcement) bool { return c.ID == p.ID })
 	return &Record{Founded: r.Founded, InForce: r.InForce, Used: r.Used, Announcements: others}

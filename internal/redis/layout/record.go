@@ -6,36 +6,38 @@ import (
 	"slices"
 )
 
-// The record is the value of Key in the cache Cache.
+// The listeners' shared Record is stored in the cache named Cache, under Key.
 const (
 	Cache = "peercache-redis"
 	Key   = "patterns"
 )
 
-// Record is what the listeners know of each other. All versions share it, so its JSON may only gain fields.
+// Record is the state that a cluster's Redis listeners share to agree on their patterns. All releases read and
+// write it, so its JSON may only gain fields.
 type Record struct {
 	// Founded is when the first listener wrote the record, as a Unix time in nanoseconds. If two clusters
 	// merge, the patterns of the older record stay in force.
 	Founded int64  `json:"founded"`
 	InForce Layout `json:"in_force"`
-	// Used has the caches of all patterns that were ever in force, sorted. They may hold old values.
+	// Used lists the caches of all patterns that were ever in force, sorted. They may still hold stale values.
 	Used []Text `json:"used,omitempty"`
-	// Announcements is empty while all listeners have the patterns in force.
+	// Announcements has the patterns that each listener announces. It is empty while all listeners use the patterns in force.
 	Announcements []Announcement `json:"claims,omitempty"`
 }
 
-// Announcement says that a listener runs, and which patterns it has.
+// Announcement is an entry in the shared Record by which a listener says that it is running, and which patterns it has.
 type Announcement struct {
 	ID     string `json:"id"`
 	Node   Text   `json:"node"`
 	Layout Layout `json:"layout"`
-	// Renewed is a Unix time in milliseconds, by the listener's clock. Other listeners only watch it change.
+	// Renewed is when the listener last renewed the announcement, in Unix milliseconds by its own clock.
+	// Other listeners only check whether the number changes.
 	Renewed int64 `json:"renewed"`
-	// Purge is not 0 while the listener removes old values. It tells its attempts apart.
+	// Purge is nonzero while the listener removes stale values from its new caches. It numbers the attempts.
 	Purge int64 `json:"purge,omitempty"`
 }
 
-// Decode returns nil for anything but a record.
+// Decode parses a stored Record. It returns nil if b does not contain one.
 func Decode(b []byte) (r *Record) {
 	if json.Unmarshal(b, &r) != nil {
 		return nil
@@ -45,11 +47,12 @@ func Decode(b []byte) (r *Record) {
 
 // Encode is the inverse of Decode.
 func (r *Record) Encode() []byte {
-	b, _ := json.Marshal(r) // only a Reserve that is no number could fail, and no pattern has one
+	// Marshal could only fail if a Reserve were NaN or infinite, which no valid pattern allows.
+	b, _ := json.Marshal(r)
 	return b
 }
 
-// Disputes returns the keys for which the record and the given layouts have more than one place.
+// Disputes returns the keys on whose cache the patterns in force, the announced ones and the given layouts disagree.
 func (r *Record) Disputes(more ...Layout) Disputes {
 	more = append(more, r.InForce)
 	for _, c := range r.Announcements {
@@ -58,15 +61,16 @@ func (r *Record) Disputes(more ...Layout) Disputes {
 	return Compare(more...)
 }
 
-// Stale says where old values may be, in a place that gets keys from elsewhere. That is the whole of
-// its cache, or the part with those keys. A cache that no pattern has had yet has only the values of Go code.
+// Stale reports where stale values may be when a pattern change moves keys to p's cache. whole means anywhere in
+// that cache, and part means only under the moved keys. Both are false for a cache that no pattern has ever used,
+// because it holds only values that Go code has written.
 func (r *Record) Stale(p Place) (whole, part bool) {
 	part = p.Cache == "" || r.InForce.Has(p)
 	return !part && slices.Contains(r.Used, p.Cache), part
 }
 
-// Difference describes the worst difference between the listeners, or returns "". It is a conflict
-// if keys are disputed.
+// Difference describes the most serious difference between the listeners' patterns, or returns "". conflict is true
+// if they route keys differently, and false if only their options differ.
 func (r *Record) Difference() (text string, conflict bool) {
 	sides := append(slices.Clone(r.Announcements), Announcement{Node: "the cluster", Layout: r.InForce})
 	for _, a := range sides {
@@ -87,10 +91,10 @@ func (r *Record) Difference() (text string, conflict bool) {
 	return text, false
 }
 
-// String returns the place as users write it, in quotes.
+// String returns the route in the form that users write, PREFIX*=CACHE, in quotes.
 func (p Place) String() string { return fmt.Sprintf("%q", p.Unquoted()) }
 
-// Unquoted is String for a log, which adds quotes itself.
+// Unquoted is String without the quotes, for a logger that adds its own.
 func (p Place) Unquoted() string {
 	text := string(p.Prefix + "*=" + p.Cache)
 	if p.DB != 0 {
