@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// These replies never change.
+// These replies are shared by all commands, and must not be modified.
 var (
 	replyOK       = resp.Status("OK")
 	errUnknown    = resp.Error("ERR unknown command")
@@ -35,7 +35,7 @@ func boolean(b bool) resp.Reply {
 // MaxWord is longer than the name of any command or option.
 const MaxWord = 32
 
-// Lower returns word in lower case, in buffer. It returns nothing for a word that does not fit.
+// Lower writes word in lower case into buffer, and returns that part of buffer. It returns nil if word does not fit.
 func Lower(buffer *[MaxWord]byte, word []byte) []byte {
 	if len(word) > MaxWord {
 		return nil

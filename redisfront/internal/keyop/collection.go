@@ -6,10 +6,11 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// memberCommand gets the arguments after the key. It may look only for names among them.
+// memberCommand runs a command on a hash, set or sorted set. args are the arguments after the key. It may look up only
+// members that args names, because the others may not be indexed.
 type memberCommand = func(d *draft, args [][]byte) resp.Reply
 
-// onMembers is the parser of a memberCommand.
+// onMembers returns the parser for a command that runs on individual members of a collection of kind k.
 func onMembers(k kind, run memberCommand) parser {
 	return func(args [][]byte) (Op, resp.Reply) { return accept(withMembers(k, args[2:], run)) }
 }
@@ -24,10 +25,10 @@ func withMembers(k kind, args [][]byte, run memberCommand) runner {
 	}
 }
 
-// sketches is a set of names that may have false members.
+// sketches is a Bloom filter of member names, with a single one-byte hash. It may give false positives.
 type sketches [256]bool
 
-// sketch is a quick hash. Most names differ in their length or near their end.
+// sketch is a cheap one-byte hash of a member's name. It uses the length and the last two bytes, where most names differ.
 func sketch(name []byte) byte {
 	if len(name) < 2 {
 		return 0
@@ -35,13 +36,14 @@ func sketch(name []byte) byte {
 	return byte(len(name))<<4 + name[len(name)-1] + name[len(name)-2]*13
 }
 
-// locate counts the members of a body, and appends the positions of the wanted ones. It returns false if the body is damaged.
+// locate counts the members of an encoded collection, and appends to found the offsets of those whose names pass the
+// filter wanted. It returns false if the encoding is damaged.
 func locate(k kind, body []byte, wanted *sketches, found []int32) (_ []int32, count int, ok bool) {
 	for at := 0; at < len(body); count++ {
 		var name []byte
 		var end int
 		if size := int(body[at]); size < 0x80 && at+size+scoreLen < len(body) && (k != kindHash || body[at+size+1] < 0x80) {
-			// Each length has one byte. This is entryAt without its calls.
+			// This is entryAt inlined, as a fast path for an entry whose lengths each fit into one byte.
 			name, end = body[at+1:at+1+size], at+1+size
 			switch {
 			case k == kindHash:
@@ -87,7 +89,7 @@ func countMembers(d *draft, _ [][]byte) resp.Reply { return resp.Int(int64(d.cou
 
 func isMember(d *draft, args [][]byte) resp.Reply { return boolean(d.find(args[0]).present) }
 
-// valueOf returns the command that shows the value of a member, or null.
+// valueOf returns a command such as HGET, which replies with one member's value as show formats it, or with null.
 func valueOf(show func(value []byte) resp.Reply) memberCommand {
 	return func(d *draft, args [][]byte) resp.Reply {
 		if m := d.find(args[0]); m.present {
@@ -97,7 +99,7 @@ func valueOf(show func(value []byte) resp.Reply) memberCommand {
 	}
 }
 
-// valuesOf is valueOf for several members.
+// valuesOf is like valueOf for a command such as HMGET, which replies with an array of several members' values.
 func valuesOf(show func(value []byte) resp.Reply) memberCommand {
 	one := valueOf(show)
 	return func(d *draft, names [][]byte) resp.Reply {
@@ -109,7 +111,7 @@ func valuesOf(show func(value []byte) resp.Reply) memberCommand {
 	}
 }
 
-// onAll is the parser of a command that reads all items of a collection, as Items returns them.
+// onAll returns the parser for a command that reads a whole collection. run gets the items as Items returns them.
 func onAll(k kind, run func(items, args [][]byte) resp.Reply) parser {
 	return func(args [][]byte) (Op, resp.Reply) {
 		return accept(func(r *Record, _ int64) resp.Reply {

@@ -11,61 +11,62 @@ import (
 )
 
 const (
-	// editCost is about what an edit takes beside its entry.
+	// editCost estimates the memory overhead of one pending change to a collection, besides the member's bytes.
 	editCost = 64
-	// leastWaste is how many bytes of replaced entries even a small draft may keep.
+	// leastWaste is how many bytes of superseded entries a collection may always accumulate before it is re-encoded.
 	leastWaste = 64 << 10
 )
 
-// draft is a hash, a set or a sorted set while commands work on it: its stored bytes, and the edits since.
+// draft is a hash, a set or a sorted set while commands work on it: its stored bytes, plus a log of pending edits.
 // If each command rewrote the stored bytes, filling a collection would take quadratic time.
 //
-// A command works on a copy of its record's draft, and saves that if it succeeds. Edits are only appended,
+// A command works on a copy of its record's draft, and saves the copy if it succeeds. Edits are only appended,
 // so an earlier copy stays valid. That is how a failed command or a stopped script changes nothing.
 //
-// A position below len(body) is that of a stored entry. Position len(body)+i is edits[i].
+// A position below len(body) is the offset of a stored entry. Position len(body)+i refers to edits[i].
 type draft struct {
-	record *Record // of the command that runs
+	record *Record // the record that the current command works on
 	kind   kind
 	body   []byte
 	edits  []edit
 	index  *index
 
-	count     int  // of the members, with the edits
-	size      int  // of the stored form, with the edits
-	waste     int  // bytes that the edits have replaced
-	overflows bool // the command has added more than a value may have
+	count     int  // the number of members once the edits are applied
+	size      int  // the encoded size once the edits are applied
+	waste     int  // bytes of entries that edits have superseded
+	overflows bool // the current command has added more bytes than a whole value may have
 }
 
-// member is what a draft has for a name. A member of a hash is a field.
+// member is the result of looking up a name in a collection: a member of a set or sorted set, or a field of a hash.
 type member struct {
 	name    []byte
-	value   []byte // of a field, or the stored form of a score
-	entry   []byte // the stored form of both
-	place   int    // the position at which it was added, which orders a hash or a set
+	value   []byte // a hash field's value, or a sorted set member's encoded score
+	entry   []byte // the name and the value in their stored encoding
+	place   int    // the position at which the member was added, which keeps a hash or set in insertion order
 	present bool
 }
 
-// edit gives the member at a place a new entry, or removes it.
+// edit is a pending change to a collection. It sets or removes the member at one position.
 type edit struct {
 	entry   []byte
 	place   int32
 	removes bool
 }
 
-// index is a hash table from a name to its last position. A Go map would copy each name, which costs
-// more than a short pipeline gains. All copies of a draft share one index.
+// index is a hash table from a member's name to the position of its latest entry. A Go map would copy each name, which
+// costs more than a short pipeline gains. All copies of a draft share one index.
 type index struct {
-	stored []int32 // the positions in the body that it covers
-	// partial says that these are only enough for the first command, which is often the last.
+	stored []int32 // the offsets of the stored entries that the index covers
+	// partial is set while stored covers only the members that the first command names. Often no second one follows.
 	partial bool
-	cells   []int32 // a position plus 1, or 0; under half are in use
-	edits   int     // how many are in the cells
+	cells   []int32 // open-addressed slots: a position plus 1, or 0 if empty; under half are in use
+	edits   int     // how many of the draft's edits have been entered into cells
 }
 
 var indexSeed = maphash.MakeSeed()
 
-// openDraft returns the record's collection for a command with these arguments.
+// openDraft returns a working copy of the record's collection, in which the members named in args can be looked up.
+// It returns an error reply if the value has another type or is damaged.
 func (r *Record) openDraft(k kind, args [][]byte) (*draft, resp.Reply) {
 	var wanted sketches
 	if r.draft != nil && r.draft.kind == k {
@@ -78,7 +79,7 @@ func (r *Record) openDraft(k kind, args [][]byte) (*draft, resp.Reply) {
 			all, _, _ := locate(k, d.body, &wanted, make([]int32, 0, d.count))
 			*d.index = index{stored: all}
 			r.Passes++
-		} else if d.index.edits > len(d.edits) { // these were taken back
+		} else if d.index.edits > len(d.edits) { // the index has edits that were rolled back, so rebuild it
 			d.index.cells = nil
 			r.Passes++
 		}
@@ -134,7 +135,7 @@ func (d *draft) updateIndex() {
 	}
 }
 
-// cell returns the cell of the index that has a name, or the empty one where it belongs.
+// cell returns the hash table slot that holds a member's name, or the empty slot where the name belongs.
 func (d *draft) cell(name []byte) *int32 {
 	cells := d.index.cells
 	for i := maphash.Bytes(indexSeed, name); ; i++ {
@@ -154,10 +155,10 @@ func (d *draft) nameAt(position int) (name []byte) {
 	return name
 }
 
-// put adds the member that find has just returned, or replaces its value.
+// put adds a member with this value, or replaces its value. m must be the latest result of find for that member.
 func (d *draft) put(m member, value []byte) {
 	if limit := d.record.MaxValue; limit > 0 && d.size-d.record.Size() > limit {
-		d.overflows = true // the command fails, so its other members need no memory
+		d.overflows = true // the command will fail, so spend no memory on its remaining members
 		return
 	}
 	if !m.present {
@@ -169,7 +170,7 @@ func (d *draft) put(m member, value []byte) {
 	d.replace(m, edit{entry: entry, place: int32(m.place)})
 }
 
-// remove takes a member that is present.
+// remove deletes a member, which must be present.
 func (d *draft) remove(m member) {
 	d.count--
 	d.replace(m, edit{entry: m.entry, place: int32(m.place), removes: true})
@@ -180,13 +181,14 @@ func (d *draft) replace(old member, e edit) {
 		d.size -= len(old.entry)
 		d.waste += len(old.entry) + editCost
 	}
-	if len(d.edits) == cap(d.edits) { // append grows a long slice in small steps, with much garbage
+	if len(d.edits) == cap(d.edits) { // double the capacity, because append grows a long slice in small steps
 		d.edits = slices.Grow(d.edits, len(d.edits))
 	}
 	d.edits = append(d.edits, e)
 }
 
-// save makes the draft that of its record, and returns reply. An empty one deletes the key.
+// save commits the draft's edits to its record, and returns reply. It deletes the key if the collection is now empty,
+// and returns an error instead if the collection is too large.
 func (d *draft) save(reply resp.Reply) resp.Reply {
 	r := d.record
 	switch {
@@ -205,13 +207,14 @@ func (d *draft) save(reply resp.Reply) resp.Reply {
 	return reply
 }
 
-// splice replaces a part of the body with an entry, or with nothing.
+// splice replaces the bytes from:to of an encoded collection with an entry, or removes them if entry is nil.
 type splice struct {
 	from, to int
 	entry    []byte
 }
 
-// splices returns the edits in the order of their places. New members go to the end, but in a sorted set.
+// splices converts the pending edits to byte-range replacements, sorted by offset. New members of a hash or set go to
+// the end, and those of a sorted set go where their score belongs.
 func (d *draft) splices() []splice {
 	edits := slices.Clone(d.edits)
 	slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Compare(a.place, b.place) })
@@ -247,5 +250,5 @@ func (d *draft) encode() []byte {
 		parts = append(parts, d.body[at:s.from], s.entry)
 		at = s.to
 	}
-	return bytes.Join(append(parts, d.body[at:]), nil) // unlike make, it does not clear the memory first
+	return bytes.Join(append(parts, d.body[at:]), nil) // unlike make, bytes.Join does not zero the memory first
 }

@@ -11,17 +11,19 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// INCRBYFLOAT counts with the long double of amd64. With a float64, 0.1 and 0.2 would not make 0.3.
+// Redis computes INCRBYFLOAT with C's long double, whose amd64 format these constants describe. With a float64,
+// 0.1 plus 0.2 would not give 0.3.
 const (
 	longBits               = 64
-	minLongExp, maxLongExp = -16444, 16384 // as big.Float.MantExp returns them
+	minLongExp, maxLongExp = -16444, 16384 // the range of exponents, as big.Float.MantExp returns them
 	maxLongText            = 5*1024 - 1
 	longDecimals           = 17
 )
 
 var errNotFloat = resp.Error("ERR value is not a valid float")
 
-// strtod reads a whole text as C does, but no NaN. outOfRange says that it was rounded to an infinity or to 0.
+// strtod parses all of b like C's strtod, but rejects NaN. outOfRange reports that the number was rounded to an
+// infinity or to 0.
 func strtod(b []byte) (f float64, outOfRange, ok bool) {
 	s, exponent := string(b), "eE"
 	if strings.ContainsAny(s, "xX") {
@@ -44,7 +46,7 @@ func parseScore(b []byte) (float64, bool) {
 	return f, ok && !outOfRange
 }
 
-// formatScore is C's %.17g, as in Redis 7.0.
+// formatScore formats a sorted set's score like C's %.17g, as Redis 7.0 does.
 func formatScore(score float64) []byte {
 	switch {
 	case math.IsInf(score, 1):
@@ -59,7 +61,7 @@ func double(score float64) resp.Reply {
 	return resp.Reply{Type: resp.TypeDouble, Bytes: formatScore(score)}
 }
 
-// parseLong reads a long double, or returns nil.
+// parseLong parses a number with the precision and range of C's long double. It returns nil if b is no such number.
 func parseLong(b []byte) *big.Float {
 	if len(b) > maxLongText {
 		return nil
@@ -88,7 +90,7 @@ func addLongs(a, b *big.Float) resp.Reply {
 	switch exp := total.MantExp(nil); {
 	case exp > maxLongExp:
 		return errInfinite
-	case exp < -4*longDecimals: // printing all its digits would take long
+	case exp < -4*longDecimals: // the sum rounds to 0, and formatting all its digits would be slow
 		total.SetInt64(0)
 	}
 	text := bytes.TrimSuffix(bytes.TrimRight(total.Append(nil, 'f', longDecimals), "0"), []byte("."))

@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// pairs refuses a field without its value.
+// pairs wraps the parser of HSET or HMSET, so that it refuses a command in which a field lacks its value.
 func pairs(name string, parse parser) parser {
 	return func(args [][]byte) (Op, resp.Reply) {
 		if len(args)%2 != 0 {
@@ -59,7 +59,7 @@ func parseHIncrBy(args [][]byte) (Op, resp.Reply) {
 	})(args)
 }
 
-// hColumn lists the fields (0) or the values (1).
+// hColumn returns the implementation of HKEYS for column 0, or of HVALS for column 1.
 func hColumn(column int) func(items, _ [][]byte) resp.Reply {
 	return func(items, _ [][]byte) resp.Reply {
 		list := make([]resp.Reply, len(items)/2)

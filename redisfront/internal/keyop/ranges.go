@@ -8,11 +8,11 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// ranking is a sorted set during one run of a command on a range of its members.
+// ranking gives access to a sorted set's members by rank, for one run of a range command.
 type ranking struct {
 	record *Record
 	body   []byte
-	starts []int32 // where the member of each rank begins in body, and then the end of body
+	starts []int32 // the offset in body of the member at each rank, followed by len(body)
 }
 
 func withRanking(run func(z ranking) resp.Reply) runner {
@@ -33,12 +33,13 @@ func (z ranking) at(rank int) (name []byte, score float64) {
 	return name, decodeScore(stored)
 }
 
-// span is the ranks from one to before another.
+// span is the half-open range of ranks [from, to) in a sorted set.
 type span struct{ from, to int }
 
 func (s span) len() int { return s.to - s.from }
 
-// limit skips some members in a direction, and keeps count of the rest. A negative count keeps all.
+// limit applies LIMIT to the span: it skips skip members in direction d, and keeps the next count. A negative count
+// keeps all remaining members.
 func (s span) limit(d direction, skip, count int64) span {
 	if skip < 0 || skip >= int64(s.len()) {
 		return span{}
@@ -82,7 +83,7 @@ func countRange(_ ranking, s span) resp.Reply { return resp.Int(int64(s.len())) 
 
 func removeRange(z ranking, s span) resp.Reply { return z.remove(s, countRange(z, s)) }
 
-// measure says what the ends of a range are. The zero measure leaves the choice to an option.
+// measure says whether a range is given by rank, by score or by name. Zero lets ZRANGE's options decide.
 type measure uint8
 
 const (
@@ -94,7 +95,7 @@ const (
 // selector finds a range in a sorted set.
 type selector = func(z ranking) span
 
-// parse reads the two ends of a range, as a command with that direction has them.
+// parse reads the two bounds of a range. For a backward range by score or name, first is the upper bound.
 func (by measure) parse(first, last []byte, d direction) (selector, resp.Reply) {
 	if by == byRank {
 		return parseRanks(first, last, d)
@@ -137,13 +138,13 @@ func parseRanks(first, last []byte, d direction) (selector, resp.Reply) {
 	}, resp.Reply{}
 }
 
-// bound is an end of a range of scores or of names. The zero bound stands for a text that is none.
+// bound is one end of a range of scores or of names. The zero bound means that the argument was invalid.
 type bound struct {
 	compare func(name []byte, score float64) int // negative if the member is below the bound
 	open    bool                                 // the bound itself is not in the range
 }
 
-// search returns the first rank that is not below the bound, or the first that is above it.
+// search returns the first rank whose member is not below the bound. With above, the member must be strictly above it.
 func (b bound) search(z ranking, above bool) int {
 	return sort.Search(z.len(), func(rank int) bool {
 		order := b.compare(z.at(rank))
@@ -151,7 +152,7 @@ func (b bound) search(z ranking, above bool) int {
 	})
 }
 
-// scoreBound is less strict than parseScore, as in Redis. An empty text is 0.
+// scoreBound parses one end of a score range. As in Redis, it is less strict than parseScore: an empty text means 0.
 func scoreBound(text []byte) bound {
 	text, _, _ = bytes.Cut(text, []byte{0})
 	text, open := bytes.CutPrefix(text, []byte("("))
@@ -174,7 +175,7 @@ func lexBound(text []byte) bound {
 	return bound{}
 }
 
-// onRange is the parser of a command that has only the two ends of a range after its key.
+// onRange returns the parser for a command such as ZCOUNT, whose only arguments are a key and the bounds of a range.
 func onRange(by measure, run func(z ranking, s span) resp.Reply) parser {
 	return func(args [][]byte) (Op, resp.Reply) {
 		find, problem := by.parse(args[2], args[3], forward)
@@ -227,7 +228,7 @@ func (o *rangeOptions) read(args [][]byte) resp.Reply {
 	return resp.Reply{}
 }
 
-// parseZRange is the parser of ZRANGE, and of the older commands that have its options in their name.
+// parseZRange returns the parser for ZRANGE, or for an older command such as ZREVRANGEBYSCORE whose name implies by and d.
 func parseZRange(by measure, d direction) parser {
 	return func(args [][]byte) (Op, resp.Reply) {
 		o := rangeOptions{by: by, direction: d, count: -1}

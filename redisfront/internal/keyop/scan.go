@@ -10,7 +10,8 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// maxScanPattern bounds the time of HSCAN, SSCAN and ZSCAN, which match the pattern against a whole value.
+// maxScanPattern limits the length of the MATCH pattern of HSCAN, SSCAN and ZSCAN. That bounds their time, because they
+// match it against a whole collection in one call.
 const maxScanPattern = 256
 
 // ParseCursor reads a cursor as Redis does, with C's strtoul: it may be empty or have a sign.

@@ -8,7 +8,8 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// SRANDMEMBER with a negative count repeats members, so the set does not bound its reply. These do.
+// These constants limit the reply of SRANDMEMBER with a negative count. It repeats members, so the set's size does not
+// bound the reply.
 const (
 	maxDraws     = 100_000
 	maxDrawBytes = 16 << 20

@@ -9,7 +9,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// direction is that of a command on a sorted set. The zero direction leaves the choice to an option.
+// direction says whether a command walks a sorted set in ascending or descending order. Zero lets ZRANGE's REV decide.
 type direction uint8
 
 const (
@@ -44,7 +44,7 @@ func (o *addOptions) read(args [][]byte) [][]byte {
 	return nil
 }
 
-// parseZAdd is the parser of ZADD and ZINCRBY.
+// parseZAdd returns the parser for ZADD or ZINCRBY. given has the options that the command's name implies.
 func parseZAdd(given addOptions) parser {
 	return func(args [][]byte) (Op, resp.Reply) {
 		o := given
@@ -71,7 +71,7 @@ func parseZAdd(given addOptions) parser {
 	}
 }
 
-// add gives names[2*i] the score scores[i].
+// add runs ZADD with these options, giving the member names[2*i] the score scores[i].
 func (o addOptions) add(d *draft, names [][]byte, scores []float64) (reply resp.Reply) {
 	var added, updated int64
 	for i, score := range scores {
@@ -114,7 +114,7 @@ func (o addOptions) add(d *draft, names [][]byte, scores []float64) (reply resp.
 	return d.save(reply)
 }
 
-// compareEntries orders two entries of a sorted set.
+// compareEntries orders two encoded entries of a sorted set by score, and then by name.
 func compareEntries(a, b []byte) int {
 	if order := cmp.Compare(decodeScore(a[len(a)-scoreLen:]), decodeScore(b[len(b)-scoreLen:])); order != 0 {
 		return order
@@ -124,7 +124,7 @@ func compareEntries(a, b []byte) int {
 	return bytes.Compare(nameA, nameB)
 }
 
-// insertions returns where entries belong in the body of a sorted set.
+// insertions sorts new entries, and returns the offset at which each must be inserted into the encoded sorted set body.
 func insertions(body []byte, entries [][]byte) []splice {
 	slices.SortFunc(entries, compareEntries)
 	list, at := make([]splice, len(entries)), 0
@@ -143,7 +143,8 @@ func insertions(body []byte, entries [][]byte) []splice {
 
 func showScore(stored []byte) resp.Reply { return double(decodeScore(stored)) }
 
-// inOrder is withMembers for a command that needs the order of a sorted set. Its draft has no edits.
+// inOrder wraps a command that depends on the order of a sorted set. It first encodes any pending edits, so that
+// run finds all members in order in the stored bytes.
 func inOrder(args [][]byte, run memberCommand) runner {
 	unordered := withMembers(kindSortedSet, args, run)
 	return func(r *Record, now int64) resp.Reply {

@@ -39,7 +39,7 @@ const (
 	kindSortedSet  kind = 'z'
 )
 
-// width is how many items a member has.
+// width returns how many items make up one member: 1 for a set, and 2 for a hash or a sorted set.
 func (k kind) width() int {
 	if k == kindSet {
 		return 1
@@ -129,7 +129,8 @@ func (r *Record) body(want kind) ([]byte, resp.Reply) {
 	return nil, errWrongType
 }
 
-// itemAt reads the item at a place of a body. It shares its bytes. end is negative if the body is damaged.
+// itemAt reads the length-prefixed item at an offset in body, without copying it. end is the offset after the item, or
+// negative if body is damaged.
 func itemAt(body []byte, at int) (item []byte, end int) {
 	size, n := binary.Uvarint(body[at:])
 	if n <= 0 || size > uint64(len(body)-at-n) {
@@ -139,7 +140,8 @@ func itemAt(body []byte, at int) (item []byte, end int) {
 	return body[at+n : end : end], end
 }
 
-// entryAt is itemAt for a member, with its value or its score.
+// entryAt reads the collection member at an offset in body, with its value or encoded score. end is the offset after
+// the member, or negative if body is damaged.
 func entryAt(k kind, body []byte, at int) (name, value []byte, end int) {
 	switch name, end = itemAt(body, at); {
 	case end < 0 || k == kindSet:
@@ -164,7 +166,7 @@ func encodeEntry(k kind, name, value []byte) []byte {
 
 func encodeScore(score float64) []byte {
 	if score == 0 {
-		score = 0 // not -0, as in a small set of Redis
+		score = 0 // turn -0 into 0, as Redis does in a small sorted set
 	}
 	return binary.BigEndian.AppendUint64(nil, math.Float64bits(score))
 }

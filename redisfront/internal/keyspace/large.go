@@ -15,19 +15,20 @@ import (
 )
 
 const (
-	// A key's owner lets writes wait for its backups up to an eighth of its memory. The large writes
-	// of one server may take this part of the memory, so that several servers fit.
+	// largeShare limits a server's large writes in flight to 1/largeShare of the node's memory. A key's owner lets
+	// writes that wait for its backups hold an eighth of its memory, so the writes of several servers fit.
 	largeShare = 32
-	// smallWrite is the size up to which Width is limit enough.
+	// smallWrite is the size up to which a write needs no reservation, because Width bounds the total of such writes.
 	smallWrite = 4 << 10
-	// dropTTL ends a value at once. During any longer time, an EXPIRE could keep it.
+	// dropTTL is the TTL that makes a value expire at once. With a longer one, a concurrent EXPIRE could keep the value.
 	dropTTL = time.Nanosecond
 )
 
-// errNoRoom ends a try that would write a large value, while too many others are in flight.
+// errNoRoom aborts an attempt to write a large value while too many other large writes are in flight.
 var errNoRoom = errors.New("no room for a large write")
 
-// runInBudget is run, but a large write waits until there is room for it. Only a first try shows the size.
+// runInBudget runs the unit's commands within the limit on large writes in flight. The size is known only after a first
+// attempt, so if that attempt finds no room, runInBudget waits for room and runs the commands again.
 func (u unit) runInBudget(ctx context.Context) error {
 	if u.has(dropsValue) {
 		return u.drop(ctx)
@@ -50,8 +51,8 @@ func (u unit) roomNeeded() int64 {
 	return min(int64(len(u.first.record.Stored)), u.batch.Runner.largeLimit)
 }
 
-// takeRoom reserves room for the record that the steps have left. It must not wait, because Edit runs the
-// functions of several callers before it writes.
+// takeRoom reserves room among the large writes in flight for the value that the commands have built, or returns
+// errNoRoom. It must not wait, because Cache.Edit runs the functions of several callers before it writes.
 func (u unit) takeRoom() error {
 	if r := &u.first.record; !r.Changed || len(r.Stored) <= smallWrite || u.first.room > 0 {
 		return nil
@@ -70,7 +71,7 @@ func (u unit) releaseRoom() {
 	}
 }
 
-// replaces reports whether a step would have overwritten the key.
+// replaces reports whether any of the unit's commands overwrites the key's whole value, as SET does.
 func (u unit) replaces() bool {
 	for s := u.first; s != u.end; s = s.next {
 		if s.op.Replaces {
@@ -80,21 +81,21 @@ func (u unit) replaces() bool {
 	return false
 }
 
-// drop lets the value expire, because a deletion would make KeepDeleted refuse the next write.
+// drop removes the key's old value by making it expire. A deletion would make KeepDeleted refuse the next write.
 func (u unit) drop(ctx context.Context) error {
 	if len(u.first.key) > cluster.MaxKey {
 		return nil
 	}
 	switch err := u.first.space.Cache.Touch(ctx, u.first.key, dropTTL); {
 	case err == nil:
-		time.Sleep(time.Millisecond) // for nodes with a coarse clock
+		time.Sleep(time.Millisecond) // let the expiry pass, even on nodes with a coarse clock
 	case !miss.Is(err):
 		return fmt.Errorf("the key may still have its old value: %w", err)
 	}
 	return nil
 }
 
-// grown reports a collection that the steps have made larger, if its new size is near the limit.
+// grown reports a hash, set or sorted set that has grown to size, if size exceeds growth.WarnAbove of the value limit.
 func (u unit) grown(r *keyop.Record, size int) {
 	if float64(size) <= growth.WarnAbove*float64(r.MaxValue) {
 		return

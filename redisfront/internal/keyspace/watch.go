@@ -9,7 +9,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// Watch is what WATCH has learnt of a key.
+// Watch is the state of a key at the time of WATCH, with which EXEC later detects a change.
 type Watch struct {
 	version        cluster.Version
 	found, deleted bool
@@ -25,11 +25,11 @@ func (r *Runner) Watch(d Database, key []byte) (*Watch, error) {
 	return &Watch{item.Version, err == nil, item.Deleted}, nil
 }
 
-// RunWatched runs the steps that were added since the last Run, which must all be on one key, as one read or
-// one write. It returns their error. That is cluster.ErrChanged if the key has changed since w, and only
-// if nothing was written.
+// RunWatched runs the steps added since the last Run, which must all be on one key, as one atomic read or write. It
+// returns cluster.ErrChanged if the key has changed since w was taken, and nothing is written in that case.
 func (b *Batch) RunWatched(d Database, key []byte, w *Watch) error {
-	// One more step lets an empty block check its key. It also makes it an error if KeepDeleted refuses the write.
+	// An extra no-op step makes even an empty transaction check the key. Its flag Decides turns a write that KeepDeleted
+	// refuses into an error.
 	b.Add(d, keyop.Op{Key: key, Run: func(*keyop.Record, int64) resp.Reply { return resp.Reply{} }}, Decides)
 	steps := b.Steps[b.ran:]
 	b.ran, b.atomic, b.watch = len(b.Steps), true, w
@@ -45,7 +45,7 @@ func (b *Batch) RunWatched(d Database, key []byte, w *Watch) error {
 	return steps[0].Err
 }
 
-// runIf is run, if the key has not changed since w.
+// runIf runs the unit's commands only if the key has not changed since the WATCH w.
 func (u unit) runIf(ctx context.Context, w *Watch) error {
 	ctx, cancel := context.WithTimeout(ctx, u.writeTimeout())
 	defer cancel()
@@ -63,7 +63,7 @@ func (u unit) runIf(ctx context.Context, w *Watch) error {
 	})
 }
 
-// createIf is runIf for a key that had no value.
+// createIf runs the unit's commands only if the key, which had no value at the WATCH w, has not changed since.
 func (u unit) createIf(ctx context.Context, w *Watch) error {
 	space, key, version := u.first.space, u.first.key, w.version
 	item, err := space.Cache.Read(ctx, key)
@@ -78,14 +78,14 @@ func (u unit) createIf(ctx context.Context, w *Watch) error {
 	switch {
 	case err != nil:
 		return err
-	case r.Exists && space.KeepDeleted: // as in edit
+	case r.Exists && space.KeepDeleted: // EditIf would bring back a deleted key, whereas create is refused
 		return u.create(ctx, r, now, false)
 	case r.Exists && r.HasFixedEnd():
 		return space.Cache.EditIf(ctx, key, version, func(e *cluster.Entry[[]byte]) (bool, error) { return u.store(e, r, now), nil })
 	case r.Exists:
 		return space.Cache.SetIf(ctx, key, r.Stored, version, expiry(r, now))
 	case space.KeepDeleted && !r.Changed && !u.has(Removes):
-		return nil // a deletion would keep the key out
+		return nil // skip the DeleteIf below, which would make KeepDeleted refuse later writes
 	}
 	// Only a write can learn from the owner whether the key has had a value meanwhile.
 	return space.Cache.DeleteIf(ctx, key, version)
