@@ -10,46 +10,47 @@ import (
 )
 
 const (
-	// maxSteps counts instructions, and the work of library functions.
+	// maxSteps limits a script's CPU work. A step is one Lua instruction, or equivalent work in a library function.
 	maxSteps = 2_000_000
-	// bytesPerStep is how many bytes a function may read for one step.
+	// bytesPerStep is how many bytes a library function may process for the price of one step of the budget.
 	bytesPerStep = 64
 
-	// maxMemory counts what a script allocates, also what it no longer uses.
+	// maxMemory limits the total bytes that a script allocates, including memory that it no longer uses.
 	maxMemory = 64 << 20
 	// gopher-lua allocates about this many bytes for each table or closure, element and field.
 	objectSize, elementSize, fieldSize = 2048, 32, 160
 
-	// maxTime is for scripts whose single steps are slow, such as comparisons of huge strings.
+	// maxTime limits a script's run time. It stops scripts with few but slow steps, such as comparisons of huge strings.
 	maxTime = 2 * time.Second
-	// The clock is read every stepsPerTick steps, and a tick counts as maxTick at most. So a pause
-	// of the process cannot stop a script, and no load can stop a short one.
+	// The clock is read every stepsPerTick steps, and each interval counts for at most maxTick. So a pause
+	// of the process cannot stop a script, and a short script is never stopped because the machine is busy.
 	stepsPerTick = 64
 	maxTick      = 100 * time.Millisecond
-	// Only steps on large values are slow. After this much memory, the clock is read at every step.
+	// Once a script has allocated largeMemory bytes, the clock is read at every step, because steps on large values
+	// can be slow.
 	largeMemory = 4 << 20
 
 	internalError = "the Lua interpreter failed"
 )
 
-// Block is what the scripts of one MULTI block have used. Those without a key share one budget of steps and
-// time, and must run one after the other. Once any script has exceeded its budget, no other starts.
+// Block tracks the resources that the scripts of one MULTI block have used. Scripts without a key share one budget of
+// steps and time, and must run one after the other. Once any script has exceeded its budget, no further script starts.
 type Block struct {
 	steps    int
 	elapsed  time.Duration
 	exceeded atomic.Bool
 }
 
-// budget is what one run has used.
+// budget tracks the steps, memory and time that one run of a script has used.
 type budget struct {
 	ctx           context.Context
 	exceeded      bool
 	steps, memory int
-	stepsBefore   int // of the earlier scripts that share the budget
-	nextTick      int // in steps
+	stepsBefore   int // steps used by earlier scripts of the same MULTI block that share this budget
+	nextTick      int // the step count at which the clock is read next
 	lastTick      time.Time
 	elapsed       time.Duration
-	// stopped says why the script must end. pcall does not catch that.
+	// stopped is the reason why the script must end, or "". Lua's pcall cannot catch such a stop.
 	stopped string
 }
 
@@ -57,14 +58,14 @@ func newBudget(ctx context.Context) budget {
 	return budget{ctx: ctx, nextTick: stepsPerTick, lastTick: time.Now()}
 }
 
-// halt notes why the script must end. The first reason stays.
+// halt records why the script must end, unless an earlier reason is already recorded.
 func (b *budget) halt(reason string) {
 	if b.stopped == "" {
 		b.stopped = reason
 	}
 }
 
-// stop ends the script at once. Like gopher-lua's own errors it is a panic, which execute recovers.
+// stop ends the script at once. It panics, as gopher-lua does for its own errors, and machine.execute recovers.
 func (b *budget) stop(reason string) {
 	b.halt(reason)
 	panic(&lua.ApiError{Type: lua.ApiErrorRun, Object: lua.LString(b.stopped)})
@@ -75,7 +76,7 @@ func (b *budget) exceed(limit string) {
 	b.stop("the script exceeded its budget of " + limit)
 }
 
-// spend pays for steps, or stops the script.
+// spend charges steps to the script's budget, and stops the script if the budget is exceeded.
 func (b *budget) spend(steps int) {
 	if b.steps += steps; b.steps >= b.nextTick {
 		b.tick(time.Now())
@@ -98,10 +99,10 @@ func (b *budget) tick(now time.Time) {
 	}
 }
 
-// read pays for work on size bytes.
+// read charges the script's budget with the steps for processing size bytes.
 func (b *budget) read(size int) { b.spend(1 + size/bytesPerStep) }
 
-// allocate pays for count pieces of size bytes, or stops the script.
+// allocate charges count times size bytes to the script's memory budget, and stops the script if they do not fit.
 func (b *budget) allocate(count, size int) {
 	if size > 0 && count > (maxMemory-b.memory)/size {
 		b.exceed(fmt.Sprintf("%d bytes of memory", maxMemory))
@@ -109,7 +110,8 @@ func (b *budget) allocate(count, size int) {
 	b.memory += count * size
 }
 
-// meter counts instructions. gopher-lua has no hook for that, but calls its context's Done before each.
+// meter is a context that charges each Lua instruction to a budget. gopher-lua has no hook for that, but it calls its
+// context's Done before every instruction.
 type meter struct {
 	context.Context
 	budget *budget
@@ -120,7 +122,7 @@ func (m meter) Done() <-chan struct{} {
 	return nil
 }
 
-// builder makes a string, and pays for it as it grows.
+// builder builds a string, and charges it to the script's memory budget as it grows.
 type builder struct {
 	budget *budget
 	bytes  []byte

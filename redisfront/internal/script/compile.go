@@ -12,7 +12,7 @@ import (
 
 const (
 	chunkName = "user_script"
-	// maxSource also bounds the compiler's time, which is quadratic in the constants.
+	// maxSource limits a script's length. That also bounds compile time, which is quadratic in the number of constants.
 	maxSource  = 32 << 10
 	maxNesting = 200
 	// functionSize is roughly the memory of a small compiled function.
@@ -48,10 +48,11 @@ func compile(source []byte) (s *Script, err error) {
 	return s, nil
 }
 
-// finish adds up the size, and removes Lua 5.0's table "arg", which no budget would pay for.
+// finish post-processes a compiled function and those nested in it. It adds their memory to s.size, and disables Lua 5.0's
+// implicit table "arg", whose allocation would bypass the script's budget.
 func (s *Script) finish(p *lua.FunctionProto) {
 	s.size += functionSize
-	// The compiler reserves room for 1024 instructions.
+	// Cloning frees unused capacity, because the compiler reserves room for 1024 instructions.
 	p.Code, p.DbgSourcePositions = slices.Clone(p.Code), slices.Clone(p.DbgSourcePositions)
 	p.IsVarArg &^= lua.VarArgNeedsArg
 	for _, inner := range p.FunctionPrototypes {

@@ -38,7 +38,7 @@ func (m *machine) assert(L *lua.LState) int {
 	return L.GetTop()
 }
 
-// line returns the line that runs at a level of the call stack, or 0.
+// line returns the script's current line number at a level of the Lua call stack, or 0 if it is unknown.
 func line(L *lua.LState, level int) int {
 	if frame, ok := L.GetStack(level); ok {
 		if _, err := L.GetInfo("l", frame, lua.LNil); err == nil {
@@ -48,7 +48,7 @@ func line(L *lua.LState, level int) int {
 	return 0
 }
 
-// placed puts the line of a level before a message.
+// placed prefixes an error message with the script's name and the line number at a level of the Lua call stack.
 func placed(L *lua.LState, level int, message string) lua.LString {
 	if n := line(L, level); n > 0 {
 		message = fmt.Sprintf("%s:%d: %s", chunkName, n, message)
@@ -56,7 +56,7 @@ func placed(L *lua.LState, level int, message string) lua.LString {
 	return lua.LString(message)
 }
 
-// raise is Lua's error.
+// raise implements Lua's function error.
 func (m *machine) raise(L *lua.LState) int {
 	value := L.Get(1)
 	if level := m.optionalInteger(L, 2, 1); level > 0 && lua.LVCanConvToString(value) {
@@ -71,11 +71,11 @@ func (m *machine) throw(L *lua.LState, value lua.LValue) {
 	L.Error(value, 0)
 }
 
-// try calls a function with L's arguments from first on. It pushes true and the results, or returns
-// what the function raised.
+// try makes the protected call for pcall and xpcall, passing L's arguments from index first on. On success it pushes true
+// and the results, and returns nil. Otherwise it returns the error value.
 //
-// The function runs on a stack of its own. At an error gopher-lua closes all upvalues of the stack,
-// and so would detach the caller's closures from its variables.
+// The function runs on a Lua stack of its own. After an error, gopher-lua closes all upvalues of the stack,
+// which would detach the caller's closures from the caller's variables.
 func (m *machine) try(L *lua.LState, function lua.LValue, first int) lua.LValue {
 	if m.pcallDepth == maxPcallDepth {
 		m.stop(fmt.Sprintf("the script exceeded its budget of %d nested pcalls", maxPcallDepth))
@@ -96,7 +96,7 @@ func (m *machine) try(L *lua.LState, function lua.LValue, first int) lua.LValue 
 	}
 	m.spend(thread.GetTop())
 	if raised := m.protect(thread, thread.GetTop()-1, lua.MultRet); raised != nil {
-		// A panic is slow, and its message may be long.
+		// Charge the budget extra for a caught error, because a Go panic is slow and the message may be long.
 		m.spend(100)
 		m.allocate(1, len(raised.String()))
 		return raised
@@ -115,7 +115,7 @@ func (m *machine) pcall(L *lua.LState) int {
 	if raised == nil {
 		return L.GetTop()
 	}
-	// Redis's pcall gives the text of a command's error.
+	// As in Redis, pcall returns the text of a failed command's error instead of its {err = ...} table.
 	if t, ok := raised.(*lua.LTable); ok && lua.LVCanConvToString(t.RawGetString("err")) {
 		raised = t.RawGetString("err")
 	}

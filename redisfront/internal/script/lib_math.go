@@ -54,7 +54,7 @@ func (m *machine) fold(f func(x, y float64) float64) lua.LGFunction {
 	}
 }
 
-// drawRandom uses the run's own generator if the script has seeded one.
+// drawRandom implements math.random. It uses a generator private to this run if the script has called math.randomseed.
 func (m *machine) drawRandom(L *lua.LState) int {
 	n := rand.Float64()
 	if m.random != nil {

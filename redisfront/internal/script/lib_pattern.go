@@ -24,7 +24,7 @@ func (x *matcher) search(start int, pattern string, anchored bool) (_, end int) 
 	return start, noMatch
 }
 
-// values returns the captures of the last match, or else the match itself.
+// values returns the captures of the last match. If the pattern has no captures, it returns the whole match.
 func (x *matcher) values(start, end int) []lua.LValue {
 	if len(x.captures) == 0 {
 		return []lua.LValue{lua.LString(x.subject[start:end])}
@@ -43,7 +43,7 @@ func (x *matcher) values(start, end int) []lua.LValue {
 	return values
 }
 
-// firstPlace returns the offset where find or match begins.
+// firstPlace returns the offset in subject at which string.find or string.match starts, from their optional third argument.
 func (m *machine) firstPlace(L *lua.LState, subject string) int {
 	return len(subject) - len(substring(subject, m.optionalInteger(L, 3, 1), -1))
 }
@@ -116,7 +116,7 @@ func (m *machine) gsub(L *lua.LState) int {
 	return results(L, out.value(), lua.LNumber(count))
 }
 
-// replace adds the replacement of one match.
+// replace appends string.gsub's replacement for one match to out. with is a string, a number, a table or a function.
 func (x *matcher) replace(out *builder, with lua.LValue, start, end int) {
 	whole, values := x.subject[start:end], x.values(start, end)
 	switch with.Type() {
@@ -138,7 +138,7 @@ func (x *matcher) replace(out *builder, with lua.LValue, start, end int) {
 	}
 }
 
-// expand adds a template in which %0 is the match and %1 its first capture.
+// expand appends a string.gsub template to out, with %0 replaced by the match, and %1 to %9 by its captures.
 func (x *matcher) expand(out *builder, template, whole string, values []lua.LValue) {
 	for {
 		x.pay(1)

@@ -22,7 +22,7 @@ func (m *machine) stringLibrary() library {
 	}
 }
 
-// substring counts from 1 and includes both ends. A negative place counts from the end.
+// substring implements string.sub. Indexes start at 1, both ends are inclusive, and a negative index counts from the end.
 func substring(s string, first, last int) string {
 	if first < 0 {
 		first += len(s) + 1
@@ -77,7 +77,7 @@ func (m *machine) transform(change func([]byte)) lua.LGFunction {
 	}
 }
 
-// shiftLetters changes the case of ASCII letters only.
+// shiftLetters returns a function that changes the case of ASCII letters in place. from and to are 'a' or 'A'.
 func shiftLetters(from, to byte) func([]byte) {
 	return func(s []byte) {
 		for i, c := range s {
@@ -91,11 +91,12 @@ func shiftLetters(from, to byte) func([]byte) {
 // directive is one conversion of string.format, such as %-5.2f.
 type directive struct {
 	flags, width string
-	precision    string // with its dot
+	precision    string // includes the leading dot; empty if there is no precision
 	verb         byte
 }
 
-// cutDirective reads what follows a percent sign. As in Lua, a number has two digits at most.
+// cutDirective parses the string.format directive that follows a percent sign. As in Lua, width and precision have at
+// most two digits.
 func cutDirective(L *lua.LState, s string) (d directive, rest string) {
 	take := func(set string) string {
 		taken := s[:len(s)-len(strings.TrimLeft(s, set))]
@@ -163,7 +164,7 @@ func (m *machine) convert(L *lua.LState, d directive, arg int) string {
 	case 's':
 		s := text(L, arg)
 		if d.precision != "" {
-			most, _ := strconv.Atoi(d.precision[1:]) // 0 without digits
+			most, _ := strconv.Atoi(d.precision[1:]) // a precision without digits means 0
 			s = s[:min(len(s), most)]
 		}
 		return d.pad(s)
@@ -179,9 +180,9 @@ func (d directive) print(verb byte, value any) string {
 	return fmt.Sprintf("%"+d.flags+d.width+d.precision+string(rune(verb)), value)
 }
 
-// pad counts bytes, where fmt would count runes.
+// pad pads s with spaces to the directive's width. It counts bytes as Lua does, whereas fmt would count runes.
 func (d directive) pad(s string) string {
-	width, _ := strconv.Atoi(d.width) // 0 without digits
+	width, _ := strconv.Atoi(d.width) // a missing width means 0
 	padding := strings.Repeat(" ", max(0, width-len(s)))
 	if strings.Contains(d.flags, "-") {
 		return s + padding

@@ -7,16 +7,17 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// The names of the globals that rewritten scripts call. No variable can have such a name.
+// Scripts are rewritten to call these globals in place of some Lua syntax. The names are not valid identifiers, so no
+// variable can collide with them.
 const (
-	opConcat   = "(concat)"   // a .. b
-	opTarget   = "(target)"   // the t of t[k] = v
-	opMade     = "(made)"     // a new table or closure, after its size
-	opKey      = "(key)"      // the k of {[k] = v}
-	opKeyed    = "(keyed)"    // a new table with such a k
-	opIndex    = "(index)"    // t[k], unless k is a string
-	opElements = "(elements)" // of {a, f()}: the table {a}, its length, and the values of f()
-	opBound    = "(bound)"    // a number of a for loop
+	opConcat   = "(concat)"   // replaces a .. b
+	opTarget   = "(target)"   // wraps the table t in the assignment t[k] = v
+	opMade     = "(made)"     // charges the memory of a new table or closure; takes the size, then the object
+	opKey      = "(key)"      // wraps the key k in the constructor {[k] = v}
+	opKeyed    = "(keyed)"    // wraps a constructor with computed keys, to move consecutive indexes into the array
+	opIndex    = "(index)"    // replaces t[k], unless k is a string literal
+	opElements = "(elements)" // completes {a, f()}; takes the table {a}, its length, and the values of f()
+	opBound    = "(bound)"    // converts the start, limit or step of a numeric for loop to a number
 )
 
 func (m *machine) operators() library {
@@ -40,7 +41,8 @@ func (m *machine) operators() library {
 			return results(L, t)
 		},
 		opIndex: func(L *lua.LState) int {
-			m.steps -= 3 // the call takes four instructions at least, in place of one
+			// Refund three steps, because this call takes at least four instructions where plain indexing takes one.
+			m.steps -= 3
 			return results(L, index(L, L.Get(1), L.Get(2)))
 		},
 		opElements: func(L *lua.LState) int {
@@ -61,7 +63,7 @@ func (m *machine) operators() library {
 	}
 }
 
-// concat joins its arguments from the right, as the operator does.
+// concat implements Lua's .. operator on all its arguments, from right to left, and charges the memory of the result.
 func (m *machine) concat(L *lua.LState) int {
 	right := L.Get(-1)
 	for i := L.GetTop() - 1; i > 0; {
@@ -108,12 +110,12 @@ func callOne(L *lua.LState, function lua.LValue, args ...lua.LValue) lua.LValue 
 	return L.Get(-1)
 }
 
-// target wraps a table, so that the assignment to it calls m.assign.
+// target wraps a table in a userdata, so that an assignment to one of its fields calls machine.assign.
 func (m *machine) target(L *lua.LState) int {
 	return results(L, &lua.LUserData{Value: L.Get(1), Metatable: m.targetMeta})
 }
 
-// assign is t[key] = value.
+// assign implements t[key] = value, including __newindex, and charges the memory of a new entry to the script's budget.
 func (m *machine) assign(L *lua.LState) int {
 	object, key, value := L.CheckUserData(1).Value.(lua.LValue), L.Get(2), L.Get(3)
 	for range lua.MaxTableGetLoop {

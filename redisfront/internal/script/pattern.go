@@ -12,24 +12,25 @@ const (
 	maxPatternDepth = 200
 
 	noMatch = -1
-	// Values of capture.end.
+	// capture.end is stillOpen before the capture's closing parenthesis, and position for a position capture, "()".
 	stillOpen, position = -1, -2
 )
 
-// matcher matches Lua's patterns by backtracking, and pays for each step. gopher-lua's own matcher
-// cannot be stopped.
+// matcher matches Lua's patterns by backtracking, and charges its work to the script's budget. gopher-lua's own matcher
+// cannot be interrupted.
 type matcher struct {
 	L        *lua.LState
 	budget   *budget
 	subject  string
 	captures []capture
 	depth    int
-	work     int // comparisons that are not paid for yet
+	work     int // comparisons that have not been charged to the budget yet
 }
 
 type capture struct{ start, end int }
 
-// comparisonsPerStep makes a step of the matcher about as long as an instruction.
+// comparisonsPerStep is how many pattern comparisons count as one step of a script's budget. That many take about as long
+// as a Lua instruction.
 const comparisonsPerStep = 4
 
 func (x *matcher) pay(comparisons int) {
@@ -56,8 +57,8 @@ func (x *matcher) match(at int, pattern string) int {
 	return at
 }
 
-// step matches the first item of a pattern, and returns what remains. An item that has choices
-// matches the whole rest.
+// step matches the first item of a pattern at an offset, and returns the new offset and the rest of the pattern. An item
+// that may need backtracking, such as a repetition or a capture, matches the whole rest of the pattern itself.
 func (x *matcher) step(at int, pattern string) (int, string) {
 	x.pay(1)
 	switch {
@@ -188,7 +189,7 @@ func (x *matcher) accepts(class string, at int) bool {
 	return at < len(x.subject) && inClass(class, x.subject[at])
 }
 
-// cutClass splits off what matches one byte: a, ., %a or [a-z].
+// cutClass splits off the pattern's first single-byte class, such as a, ., %a or [a-z].
 func (x *matcher) cutClass(pattern string) (class, rest string) {
 	end := 1
 	switch pattern[0] {
@@ -244,7 +245,8 @@ func inSet(set string, c byte) (found bool) {
 func isDigit(c byte) bool  { return c-'0' < 10 }
 func isLetter(c byte) bool { return (c|0x20)-'a' < 26 }
 
-// inNamedClass is true for c in %a, %d and so on. A capital name negates. Any other name is literal.
+// inNamedClass reports whether c is in the class that a percent sign and name denote, such as %a or %d. An upper-case
+// name negates the class, and a name that is no class matches itself.
 func inNamedClass(name, c byte) bool {
 	var in bool
 	switch name | 0x20 {

@@ -6,14 +6,16 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// rewriter changes a syntax tree so that it calls the functions of operators.go.
+// rewriter changes a script's syntax tree so that operations which allocate memory call the functions of operators.go,
+// which charge the script's budget.
 type rewriter struct {
 	depth     int
 	tooDeep   bool
-	functions int // seen so far
+	functions int // the number of function definitions seen so far
 }
 
-// enter reports whether the tree may be one level deeper. The caller must then decrement depth.
+// enter descends one level in the syntax tree, and returns false at the nesting limit. After true, the caller must
+// decrement depth when it is done.
 func (r *rewriter) enter() bool {
 	if r.depth == maxNesting {
 		r.tooDeep = true
@@ -30,7 +32,7 @@ func (r *rewriter) block(statements []ast.Stmt) []ast.Stmt {
 	defer func() { r.depth-- }()
 	var out []ast.Stmt
 	for _, s := range statements {
-		// The compiler needs the function of a definition as it is, so a statement before it pays.
+		// The compiler cannot handle a wrapped function in a definition, so a separate statement before it charges its memory.
 		if f := definedFunction(s); f != nil {
 			r.functions++
 			f.Stmts = r.block(f.Stmts)
@@ -48,7 +50,7 @@ func definedFunction(s ast.Stmt) (f *ast.FunctionExpr) {
 	case *ast.FuncDefStmt:
 		f = s.Func
 	case *ast.LocalAssignStmt:
-		// Only "local function f" has a last line. In "local f = function", f must not see itself.
+		// Only "local function f" has a LastLine. That tells it from "local f = function", in which f must not see itself.
 		if s.LastLine() != 0 && len(s.Exprs) == 1 {
 			f, _ = s.Exprs[0].(*ast.FunctionExpr)
 		}
@@ -141,7 +143,7 @@ func (r *rewriter) expr(e ast.Expr) ast.Expr {
 	return e
 }
 
-// concat makes one call of a .. b .. c.
+// concat rewrites a chain such as a .. b .. c into a single call of opConcat.
 func (r *rewriter) concat(e *ast.StringConcatOpExpr) ast.Expr {
 	var parts []ast.Expr
 	for link := e; ; {
@@ -157,7 +159,8 @@ func (r *rewriter) concat(e *ast.StringConcatOpExpr) ast.Expr {
 	return operator(opConcat, e, parts...)
 }
 
-// constructor pays for a table. The values of a call at its end are added by opElements.
+// constructor rewrites a table constructor so that it charges the table's memory. If the constructor ends with a call,
+// opElements appends that call's values.
 func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
 	size, elements, keyed := objectSize, 0, false
 	var spread ast.Expr
@@ -192,14 +195,14 @@ func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
 	return table
 }
 
-// single cuts e to one value.
+// single makes a call or "..." expression yield exactly one value, as parentheses do in Lua.
 func single(e ast.Expr) {
 	if adjusted := adjustment(e); adjusted != nil {
 		*adjusted = true
 	}
 }
 
-// adjustment returns the flag that cuts e to one value, or nil if e always has one value.
+// adjustment returns the flag that limits a call or "..." expression to one value, or nil for any other expression.
 func adjustment(e ast.Expr) *bool {
 	switch e := e.(type) {
 	case *ast.FuncCallExpr:
@@ -210,7 +213,8 @@ func adjustment(e ast.Expr) *bool {
 	return nil
 }
 
-// operator returns a call with one result, and one value for each argument.
+// operator builds a call of the global function name, such as opConcat. The call yields one result, and each of
+// args yields one value.
 func operator(name string, place ast.PositionHolder, args ...ast.Expr) *ast.FuncCallExpr {
 	single(args[len(args)-1])
 	return at(place, &ast.FuncCallExpr{Func: at(place, &ast.IdentExpr{Value: name}), Args: args, AdjustRet: true})
@@ -220,7 +224,7 @@ func constant(place ast.PositionHolder, n int) ast.Expr {
 	return at(place, &ast.NumberExpr{Value: strconv.Itoa(n)})
 }
 
-// at gives a new node the lines of an old one.
+// at copies the line numbers of place to a new syntax node, and returns that node.
 func at[Node ast.PositionHolder](place ast.PositionHolder, node Node) Node {
 	node.SetLine(place.Line())
 	node.SetLastLine(place.LastLine())

@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// shebangError is a mistake in a script's first line, in the words of Redis.
+// shebangError reports an invalid "#!" line at the start of a script. Its text is the same as in Redis.
 type shebangError string
 
 func (e shebangError) Error() string { return string(e) }
@@ -50,7 +50,8 @@ func (s *Script) readFlags(flags string) error {
 		switch flag {
 		case "no-writes":
 			s.readOnly = true
-		case "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys": // they concern states that a node is never in
+		// These flags are accepted and ignored, because they concern states of Redis that a node is never in.
+		case "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys":
 		default:
 			return shebangError("Unexpected flag in script shebang: " + flag)
 		}

@@ -4,17 +4,19 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// gopher-lua keeps each index below 67 million in a table's array, and fills the array up to it. So an
-// index that does not follow the table's length gets a key of the type sparse, which is hashed. It moves
-// into the array when the length reaches it. All that takes an index from a script must use this file.
+// gopher-lua stores every integer key below 67 million in a table's array, and pads the array up to that key, so one
+// assignment could allocate a huge array. A key that would leave a gap is therefore stored in the table's hash part, with
+// the type sparse. It moves into the array once the gap is filled. All code that indexes a table with a script's key
+// must use the functions in this file.
 
-// sparse stands for an index. No script sees such a value.
+// sparse is an integer key that is stored in a table's hash part instead of its array. Scripts never see this type.
 type sparse int
 
 func (sparse) String() string       { return "sparse" }
 func (sparse) Type() lua.LValueType { return lua.LTUserData }
 
-// erased is the value of a sparse key that was set to nil. A loop that has just done so goes on from that key.
+// erased is stored under a sparse key that a script has set to nil. The key stays in the table, so that a pairs loop
+// that has just cleared it can continue from it.
 const erased = sparse(0)
 
 // arrayIndex returns key if gopher-lua would keep it in a table's array, or else 0.
@@ -25,7 +27,7 @@ func arrayIndex(key lua.LValue) int {
 	return 0
 }
 
-// rawGet is t[key] without metamethods.
+// rawGet returns t[key] without calling metamethods. It also finds integer keys that are stored as sparse.
 func rawGet(t *lua.LTable, key lua.LValue) lua.LValue {
 	value := t.RawGet(key)
 	if index := arrayIndex(key); value == lua.LNil && index > 0 {
@@ -36,7 +38,7 @@ func rawGet(t *lua.LTable, key lua.LValue) lua.LValue {
 	return value
 }
 
-// rawSet is t[key] = value without metamethods. It pays for a new entry.
+// rawSet sets t[key] = value without calling metamethods, and charges a new entry to the script's memory budget.
 func (m *machine) rawSet(L *lua.LState, t *lua.LTable, key, value lua.LValue) {
 	index := arrayIndex(key)
 	switch {
@@ -61,8 +63,8 @@ func (m *machine) rawSet(L *lua.LState, t *lua.LTable, key, value lua.LValue) {
 	}
 }
 
-// extend moves sparse keys into the array: those between from and to, and all that follow without a gap.
-// The array must have the index to, unless that is 0.
+// extend moves integer keys from the table's hash part into its array: those between from and to, and all that follow
+// without a gap. The array must already reach the index to, unless to is 0.
 func (m *machine) extend(t *lua.LTable, from, to int) {
 	for i := from; ; i++ {
 		if value := t.RawGetH(sparse(i)); value != lua.LNil {
@@ -80,7 +82,7 @@ func (m *machine) extend(t *lua.LTable, from, to int) {
 	}
 }
 
-// rawNext is Lua's next.
+// rawNext implements Lua's next, and converts sparse keys back to numbers.
 func rawNext(t *lua.LTable, key lua.LValue) (_, value lua.LValue) {
 	if index := arrayIndex(key); index > 0 && t.RawGetH(sparse(index)) != lua.LNil {
 		key = sparse(index)
@@ -94,7 +96,7 @@ func rawNext(t *lua.LTable, key lua.LValue) (_, value lua.LValue) {
 	return key, value
 }
 
-// index is object[key].
+// index returns object[key] as Lua does, including __index. It also finds integer keys that are stored as sparse.
 func index(L *lua.LState, object, key lua.LValue) lua.LValue {
 	if arrayIndex(key) == 0 {
 		return L.GetTable(object, key)
@@ -107,7 +109,7 @@ func index(L *lua.LState, object, key lua.LValue) lua.LValue {
 		}
 		switch handler := L.GetMetaField(object, "__index"); {
 		case handler == lua.LNil:
-			return L.GetTable(object, key) // nil, or the error
+			return L.GetTable(object, key) // yields nil, or raises the error for a value that cannot be indexed
 		case handler.Type() == lua.LTFunction:
 			return callOne(L, handler, object, key)
 		default:

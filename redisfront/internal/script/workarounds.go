@@ -48,8 +48,8 @@ func throughLocals(s *ast.AssignStmt) ast.Stmt {
 	return at(s, &ast.DoBlockStmt{Stmts: steps})
 }
 
-// withThreeValues gives a loop all its three values. Otherwise "for k in next, t" begins with
-// whatever the third register holds.
+// withThreeValues rewrites a generic for loop so that its iterator, state and control value are all set. Otherwise
+// "for k in next, t" would start with whatever the third register happens to hold.
 func withThreeValues(s *ast.GenericForStmt) ast.Stmt {
 	values := at(s, &ast.LocalAssignStmt{Names: []string{"(iterator)", "(state)", "(control)"}, Exprs: s.Exprs})
 	s.Exprs = nil
@@ -59,9 +59,9 @@ func withThreeValues(s *ast.GenericForStmt) ast.Stmt {
 	return at(s, &ast.DoBlockStmt{Stmts: []ast.Stmt{values, s}})
 }
 
-// loopBody rewrites the body of a loop, and begins it with a local. A jump back to another jump
-// would go to a wrong place. If the body has closures, that local is a closure of itself: only
-// then does break close the upvalues of inner blocks.
+// loopBody rewrites a loop's body, and prepends a dummy local, because gopher-lua miscompiles a backward jump that lands
+// on another jump. If the body has closures, the local is a closure that captures itself, because only then does break
+// close the upvalues of inner blocks.
 func (r *rewriter) loopBody(loop ast.Stmt, body []ast.Stmt) []ast.Stmt {
 	const name = "(loop)"
 	first, before := at(loop, &ast.LocalAssignStmt{Names: []string{name}}), r.functions
@@ -72,13 +72,14 @@ func (r *rewriter) loopBody(loop ast.Stmt, body []ast.Stmt) []ast.Stmt {
 	return slices.Insert(body, 0, ast.Stmt(first))
 }
 
-// loopCondition begins a condition with a global that is true, so that it does not begin with a jump.
+// loopCondition rewrites a while condition e to "G and e", where G is a global that is always true. gopher-lua miscompiles
+// a loop whose condition begins with a jump.
 func loopCondition(e ast.Expr) ast.Expr {
 	return at(e, &ast.LogicalOpExpr{Operator: "and", Lhs: at(e, &ast.IdentExpr{Value: opMade}), Rhs: e})
 }
 
-// settleFields cuts a call in a keyed field to one value. In a long constructor it moves the keyed
-// fields to the front, since one after the 50th element would overwrite elements.
+// settleFields limits a call in a keyed field of a table constructor to one value. In a long constructor it also moves the
+// keyed fields to the front, because gopher-lua overwrites elements if a keyed field follows the 50th element.
 func settleFields(e *ast.TableExpr, elements int) {
 	var keyed, others []*ast.Field
 	for _, f := range e.Fields {
