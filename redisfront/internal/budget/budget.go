@@ -6,26 +6,26 @@ import (
 	"sync/atomic"
 )
 
-// Free is what each account may hold without the pool. So small commands work whatever other
-// connections do.
+// Free is how many bytes each connection may hold without drawing on the shared pool. So small commands always work,
+// whatever other connections do.
 const Free = 32 << 10
 
-// Pool is the memory of all connections.
+// Pool is the memory budget that all connections of a server share.
 type Pool struct {
 	Limit int64
 	used  atomic.Int64
 }
 
-// Used returns the bytes that accounts hold beyond Free.
+// Used returns the bytes that all connections hold together, not counting the first Free bytes of each.
 func (p *Pool) Used() int64 { return p.used.Load() }
 
-// allows reports whether an account may hold that much, if the pool then has used in all.
+// allows reports whether one account may hold held bytes, if that brings the pool's total to used.
 func (p *Pool) allows(used, held int64) bool {
 	small := held <= p.Limit/256
 	return held <= p.Limit/2 && used <= p.Limit && (small || used <= p.Limit-p.Limit/4)
 }
 
-// Account is the memory of one connection. It gets at most half of the pool. The last quarter of the
+// Account tracks the memory of one connection, which gets at most half of the pool. The last quarter of the
 // pool is only for small accounts, so a few clients that do not read cannot make the others fail.
 type Account struct {
 	Pool *Pool
@@ -47,7 +47,7 @@ func (a *Account) Held() int64 {
 	return a.held
 }
 
-// Give returns n bytes.
+// Give releases n bytes that Take or Force has reserved.
 func (a *Account) Give(n int) {
 	if n != 0 {
 		a.add(-int64(n), true)

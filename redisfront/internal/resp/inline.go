@@ -46,7 +46,8 @@ func Words(line []byte) (args [][]byte, err error) {
 	return args, nil
 }
 
-// quoted appends the text before the closing quote to word. The word must end there.
+// quoted appends the unescaped text before the closing quote to word, and returns the rest of the line. The closing quote
+// must be followed by white space or the end of the line.
 func quoted(word, line []byte, quote byte) (_, rest []byte, err error) {
 	for len(line) > 0 {
 		c, size := line[0], 1

@@ -10,21 +10,21 @@ import (
 
 // The limits of the protocol. A client that exceeds one gets a ProtocolError.
 const (
-	MaxBulk = 512 << 20 // the announced length of an argument, as in Redis
-	MaxLine = 64 << 10  // an inline command, as in Redis
+	MaxBulk = 512 << 20 // the maximum declared length of an argument, as in Redis
+	MaxLine = 64 << 10  // the maximum length of an inline command, as in Redis
 
 	guestArgs    = 10
 	guestCommand = 16 << 10
 )
 
-// MaxArgs is the most arguments of a command. One with more is skipped.
+// MaxArgs is the maximum number of arguments of a command. A command with more is skipped with ErrTooLarge.
 const MaxArgs = 1 << 20
 
 const (
-	firstBuffer = 512      // all that an idle connection needs
-	keptBuffer  = 16 << 10 // a longer buffer serves only one command
+	firstBuffer = 512      // the initial size of the read buffer, which is enough for an idle connection
+	keptBuffer  = 16 << 10 // a larger read buffer is shrunk to this size after the command that needed it
 	keptArgs    = 256
-	argSize     = 24 // of a slice
+	argSize     = 24 // the size of a slice header, which each argument needs
 	maxHeader   = 32
 )
 
@@ -34,7 +34,7 @@ var (
 	ErrNoMemory = errors.New("resp: no memory for the command")
 )
 
-// ProtocolError says that the input cannot be read any further. It has the words of Redis.
+// ProtocolError means that the input is malformed and cannot be read any further. Its text is the same as in Redis.
 type ProtocolError string
 
 func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
@@ -42,30 +42,30 @@ func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
 // Reader cuts a stream into commands. It takes memory only for bytes that have arrived, and
 // copies no argument.
 type Reader struct {
-	Limit  int  // the bytes of one command
+	Limit  int  // the maximum size of one command in bytes
 	Guest  bool // the client has not authenticated, and may send only short commands
 	Memory *budget.Account
 
 	buf        []byte
-	start, end int      // of the bytes that Next has not returned
-	args       [][]byte // of all commands since Fill
-	argsHeld   int      // what Memory has reserved for args
+	start, end int      // buf[start:end] is the input that Next has not returned yet
+	args       [][]byte // backs the arguments of all commands returned since the last Fill
+	argsHeld   int      // bytes reserved in Memory for args
 
-	// These describe a command that has arrived in part.
-	left    int   // arguments whose header is not checked yet, or whose bytes are not all here
-	scanned int   // bytes from start that are checked
-	need    int   // bytes from start that it has at least
-	skipped error // why it is skipped, or nil
-	discard int   // bytes to drop before its next header
+	// The fields below describe a command that has only partly arrived.
+	left    int   // the number of arguments that have not been fully received and checked
+	scanned int   // how many bytes of the command have been checked
+	need    int   // the command's minimum length, as far as its headers show
+	skipped error // why the command is being skipped, or nil
+	discard int   // bytes to discard before the next argument header of a skipped command
 
-	kept     [][]byte // see Skipped
-	keptHeld int      // what Memory has reserved for kept
+	kept     [][]byte // the first arguments of a skipped command, for Skipped to return
+	keptHeld int      // bytes reserved in Memory for kept
 }
 
 // Partial reports whether a part of a command has arrived. Call it after Next has returned nothing.
 func (r *Reader) Partial() bool { return r.start < r.end || r.skipped != nil }
 
-// Full reports whether the last Fill has filled the buffer. Then more has probably arrived.
+// Full reports whether the last Fill has filled the buffer, in which case more input is probably waiting.
 func (r *Reader) Full() bool { return r.end > 0 && r.end == len(r.buf) }
 
 // Next returns the next command, or nil and no error if it needs Fill first. The arguments are
@@ -96,8 +96,8 @@ func (r *Reader) Next() (args [][]byte, err error) {
 	}
 }
 
-// array reads an array of bulk strings. If that arrives in parts, it checks each part once, and
-// collects the arguments at the end.
+// array reads a command that is sent as an array of bulk strings. If the command arrives in parts, array checks each
+// part only once, and collects the arguments when the command is complete.
 func (r *Reader) array() ([][]byte, error) {
 	b, resumed := r.buf[r.start:r.end], r.left > 0
 	if !resumed {
@@ -135,7 +135,8 @@ func (r *Reader) array() ([][]byte, error) {
 	return r.args[first:len(r.args):len(r.args)], nil
 }
 
-// begin reads the header of an array, and reports whether its arguments are to be collected.
+// begin parses the header of a command's array, and reports whether to read its arguments. It returns false if the
+// header is incomplete or invalid, the array is empty, or the command is skipped.
 func (r *Reader) begin(b []byte) (bool, error) {
 	count, header, ok := number(b)
 	switch {
@@ -155,7 +156,7 @@ func (r *Reader) begin(b []byte) (bool, error) {
 	return r.skipped == nil, nil
 }
 
-// reserveArgs makes room for the arguments of the whole array b.
+// reserveArgs allocates the argument list for the complete command in b. It returns false if the memory budget has no room.
 func (r *Reader) reserveArgs(b []byte) bool {
 	count, _, _ := number(b)
 	if count > keptArgs {
@@ -168,7 +169,7 @@ func (r *Reader) reserveArgs(b []byte) bool {
 	return true
 }
 
-// bulkHeader reads the line before an argument. header is 0 if that is not whole.
+// bulkHeader parses the "$N" line before an argument. header is the line's size, or 0 if the line is incomplete.
 func bulkHeader(b []byte) (length, header int, err error) {
 	if len(b) == 0 {
 		return 0, 0, nil
@@ -183,7 +184,7 @@ func bulkHeader(b []byte) (length, header int, err error) {
 	return int(n), header, nil
 }
 
-// number reads a line such as "$12\r\n". size is 0 if the line is not whole.
+// number parses a line such as "$12\r\n". size is the line's length, or 0 if the line is incomplete.
 func number(b []byte) (n int64, size int, ok bool) {
 	sign, first := int64(1), 1
 	if len(b) > 1 && b[1] == '-' {
@@ -204,7 +205,7 @@ func number(b []byte) (n int64, size int, ok bool) {
 	return 0, 0, true
 }
 
-// Fill reads once. Call it after Next has returned nothing.
+// Fill reads more input into the buffer with a single Read. Call it after Next has returned no command and no error.
 func (r *Reader) Fill(from io.Reader) error {
 	r.releaseArgs()
 	rest, size := r.end-r.start, len(r.buf)
@@ -232,7 +233,8 @@ func (r *Reader) Fill(from io.Reader) error {
 	return err
 }
 
-// resize moves the unread bytes to the front of a buffer of that size.
+// resize moves the unread bytes to the front of a buffer of the given size. It returns false if the memory budget has
+// no room for a larger buffer.
 func (r *Reader) resize(size int) bool {
 	to := r.buf
 	switch more := size - len(r.buf); {
@@ -256,7 +258,7 @@ func (r *Reader) releaseArgs() {
 	if r.argsHeld = 0; cap(r.args) > keptArgs {
 		r.args = nil
 	}
-	if len(r.buf) > keptBuffer { // they would keep that buffer alive
+	if len(r.buf) > keptBuffer { // old arguments would keep the large buffer alive after it is replaced
 		clear(r.args[:cap(r.args)])
 	}
 	r.args = r.args[:0]

@@ -12,20 +12,20 @@ const (
 	TypeInt
 	TypeBulk
 	TypeArray
-	TypeMap // Items has keys and values in turn
+	TypeMap // Items has alternating keys and values
 	TypeSet
 	TypeText // a verbatim string in RESP3, and a Bulk in RESP2
 
 	TypeDouble    // Bytes has its digits; a Bulk in RESP2
-	TypePairs     // an Array of Arrays of two in RESP3, and a flat one in RESP2; Items is flat
-	TypeNullArray // RESP2 tells it from a null string
+	TypePairs     // an array of two-element arrays in RESP3, and a flat array in RESP2; Items is always flat
+	TypeNullArray // a null array, which RESP2 distinguishes from a null string
 )
 
 // Reply is the answer to a command, in either version of the protocol. The zero Reply is null.
 type Reply struct {
 	Type  Type
 	Int   int64
-	Bytes []byte // of a status, an error, a bulk string or a text; must not change
+	Bytes []byte // the content of a status, an error, a bulk string or a text; must not be modified
 	Items []Reply
 }
 
@@ -44,7 +44,7 @@ func Bulk(b []byte) Reply { return Reply{Type: TypeBulk, Bytes: b} }
 // Array returns a list of replies.
 func Array(items ...Reply) Reply { return Reply{Type: TypeArray, Items: items} }
 
-// Nested returns a reply of TypePairs as RESP3 has it.
+// Nested converts a TypePairs reply to its RESP3 shape, an array of two-element arrays.
 func (r *Reply) Nested() Reply {
 	pairs := make([]Reply, len(r.Items)/2)
 	for i := range pairs {

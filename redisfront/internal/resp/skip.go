@@ -2,17 +2,19 @@ package resp
 
 import "bytes"
 
-// Of a command that is too large, the reader keeps this many arguments if each is this short.
+// When the reader skips an oversized command, it keeps the first keptSkipped arguments, except those that are longer
+// than shortArg.
 const (
 	keptSkipped = 2049
 	shortArg    = 8 << 10
 )
 
-// Skipped returns the first arguments of the command for which Next has just returned ErrTooLarge. A long
-// one is nil.
+// Skipped returns the first arguments of the command for which Next has just returned ErrTooLarge. Arguments that were
+// too long to keep are nil.
 func (r *Reader) Skipped() [][]byte { return r.kept }
 
-// beginSkip drops what is checked of the present array, and makes Next drop the rest.
+// beginSkip starts to skip the current command. It discards the part that was already parsed, and makes Next discard
+// the rest as it arrives.
 func (r *Reader) beginSkip(why error) {
 	r.skipped = why
 	checked := r.buf[r.start : r.start+r.scanned]
@@ -25,7 +27,8 @@ func (r *Reader) beginSkip(why error) {
 	r.start, r.scanned, r.need = r.start+r.scanned, 0, 0
 }
 
-// skip drops the bytes of a command as they arrive. At its end it returns the reason.
+// skip discards the buffered bytes of the command that is being skipped. It returns nil while more must arrive, and the
+// reason for skipping once the command has ended.
 func (r *Reader) skip() error {
 	for {
 		n := min(r.discard, r.end-r.start)
@@ -45,7 +48,8 @@ func (r *Reader) skip() error {
 	}
 }
 
-// keep notes the argument at the start of b. It returns false if more of that must arrive first.
+// keep saves the argument at the start of b for Skipped, or nil in its place if it is too long. It returns false if more
+// of the argument must arrive first.
 func (r *Reader) keep(b []byte, length int) bool {
 	switch {
 	case r.skipped != ErrTooLarge || len(r.kept) == keptSkipped:

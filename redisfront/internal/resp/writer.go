@@ -6,10 +6,10 @@ import (
 	"sync"
 )
 
-// flushAt is how many bytes of replies a Writer collects.
+// flushAt is how many bytes of replies a Writer buffers before it writes them out.
 const flushAt = 32 << 10
 
-// buffers has the buffers of all writers, so that an idle connection holds none.
+// buffers is the pool of write buffers that all Writers share, so that an idle connection holds none.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Writer collects replies, and writes them together.
@@ -18,7 +18,7 @@ type Writer struct {
 	RESP3 bool
 
 	buf *[]byte
-	err error // of the first write that failed
+	err error // the error of the first write that failed
 }
 
 // Write adds a reply. Flush reports whether it was written.
@@ -137,8 +137,8 @@ func (r *Reply) Size() int {
 	return size
 }
 
-// BeginPush begins a frame that answers no command. Its items follow, each with Write or WriteString. RESP2
-// has no such type, and gets an array.
+// BeginPush starts a push frame, such as a pub/sub message. The caller then adds its items with Write or WriteString.
+// RESP2 has no push type, so it gets an array.
 func (w *Writer) BeginPush(items int) {
 	if w.buf == nil {
 		w.buf = buffers.Get().(*[]byte)
@@ -157,7 +157,7 @@ func (w *Writer) WriteString(s string) {
 	w.EndString()
 }
 
-// BeginString is WriteString for a string whose bytes follow with WritePart. Flush may come between the parts.
+// BeginString starts a bulk string whose bytes follow with WritePart. The caller may call Flush between the parts.
 func (w *Writer) BeginString(length int) { w.number('$', int64(length)) }
 
 // WritePart adds bytes to the string that BeginString has begun.
@@ -174,5 +174,6 @@ func (w *Writer) WritePart(s string) {
 	w.text(s)
 }
 
-// EndString follows the last WritePart at once.
+// EndString ends the bulk string that BeginString has started. It must directly follow the last WritePart, with no Flush
+// in between.
 func (w *Writer) EndString() { w.text("\r\n") }
