@@ -9,18 +9,18 @@ import (
 )
 
 const (
-	// censusWait is how long INFO waits for the counts of other members. Clients send INFO when they connect.
+	// censusWait is how long INFO waits for other members' key counts. It is short because clients send INFO on connecting.
 	censusWait = 500 * time.Millisecond
-	// censusReuse is how long INFO repeats a count. Some applications send INFO for each page, and a count
-	// costs every member far more than any other command.
+	// censusReuse is how long INFO reuses a count of the keys. Some applications send INFO on every page view, and
+	// counting costs every member far more than any other command.
 	censusReuse = time.Second
 )
 
-// census lets all connections share the counts of keys. One count runs at a time.
+// census caches the cluster-wide key counts for INFO, so that all connections share them. One count runs at a time.
 type census struct {
-	wait time.Duration // censusWait; tests on a busy machine need more
+	wait time.Duration // normally censusWait; tests on a busy machine raise it
 
-	mu     tasks.Mutex // is held during a count, and guards the result of the last one
+	mu     tasks.Mutex // is held while counting, and guards the last result in the fields below
 	ended  time.Time
 	fields []any
 	known  bool

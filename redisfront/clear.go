@@ -9,7 +9,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// maxTags is the most tags of one PEERCACHE.INVALIDATE. Each is a message to all members.
+// maxTags limits the tags of one PEERCACHE.INVALIDATE, because each tag costs a message to all members.
 const maxTags = 1024
 
 func (c *conn) flushDB(args [][]byte) resp.Reply { return c.flush(args[1:], c.database()) }
@@ -26,7 +26,7 @@ func isFlushMode(options [][]byte) bool {
 	return len(options) == 0 || len(options) == 1 && (hasOption(options, "sync") || hasOption(options, "async"))
 }
 
-// flush clears caches at the same time, so that their timeouts do not add up.
+// flush clears the given caches concurrently, so that their timeouts do not add up.
 func (c *conn) flush(options [][]byte, spaces []*keyspace.Space) resp.Reply {
 	if !isFlushMode(options) {
 		return errSyntax
@@ -38,12 +38,12 @@ func (c *conn) flush(options [][]byte, spaces []*keyspace.Space) resp.Reply {
 	}
 	var all errgroup.Group
 	for _, s := range spaces {
-		all.Go(func() error { return s.Core().Clear(c.calls) }) // ends after the time of a failover
+		all.Go(func() error { return s.Core().Clear(c.calls) }) // Clear times out once a failover's time has passed
 	}
 	return c.done(all.Wait())
 }
 
-// patternSpace returns the space of a pattern of the selected database.
+// patternSpace returns the cache of the selected database's pattern whose Match is match, or nil and an error reply.
 func (c *conn) patternSpace(match []byte) (*keyspace.Space, resp.Reply) {
 	i := slices.IndexFunc(c.patterns, func(p Pattern) bool { return p.DB == c.db && p.Match == string(match) })
 	if i < 0 {

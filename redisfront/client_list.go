@@ -8,7 +8,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// clientList is CLIENT LIST. It shows only the connection that asks, if that passes the filter.
+// clientList implements CLIENT LIST. It lists only the calling connection, and only if that matches the filter.
 func (c *conn) clientList(filter [][]byte) resp.Reply {
 	listed := len(filter) == 0
 	switch {
@@ -40,8 +40,8 @@ func (c *conn) clientList(filter [][]byte) resp.Reply {
 	return c.clientInfo("client|list")
 }
 
-// clientInfo has all fields of Redis 7.0 in their order, because clients expect each of them. Those that
-// describe the insides of Redis are constant.
+// clientInfo describes the connection for CLIENT INFO and CLIENT LIST. It has all fields of Redis 7.0 in the same
+// order, because clients expect them. The fields about Redis's internals have constant values.
 func (c *conn) clientInfo(command string) resp.Reply {
 	flags, channels, patterns, sharded := "", 0, 0, 0
 	if c.sub.count() > 0 {

@@ -39,12 +39,12 @@ const (
 	checkSubscriber = "It has missed messages. " + checkClient
 )
 
-// closeTexts has the words for each reason. The dashboard shows only the reasons with a title, because a port
-// scanner or a health check can cause the others.
+// closeTexts has the metric label and the messages for each reason to close a connection. The dashboard shows only
+// the reasons with a title, because a port scanner or a health check can cause the others.
 var closeTexts = [closeReasons]struct {
-	name   string // in Stats.Closed
+	name   string // the key in Stats.Closed
 	cause  cause
-	why    string // in the log, and on the dashboard
+	why    string // the explanation in the log and on the dashboard
 	title  string
 	remedy string
 }{
@@ -91,8 +91,8 @@ var closeTexts = [closeReasons]struct {
 	closedHTTP:          {name: "http", cause: causeProtocol, why: "the client has sent HTTP"},
 }
 
-// blame counts and logs why the server ends a connection. Only the first reason counts, because the others
-// follow from it. Any goroutine may call it.
+// blame counts and logs why the server closes a connection. Only the first call for a connection has an effect,
+// because later failures follow from the first. Any goroutine may call it.
 func (c *conn) blame(reason closeReason, details ...any) {
 	if c.blamed.Swap(true) {
 		return
@@ -104,22 +104,23 @@ func (c *conn) blame(reason closeReason, details ...any) {
 	c.log.Warn("redisfront: a connection was closed, because "+texts.why, append([]any{"client", client}, details...)...)
 }
 
-// blameEnd finds the reason for an error that has ended the connection's reads, unless that is a timeout.
+// blameEnd counts and logs the error that has ended the connection's reads. It leaves timeouts to blameTimeout.
 func (c *conn) blameEnd(why error) {
 	switch {
 	case why == nil, errors.Is(why, io.EOF), errors.Is(why, os.ErrDeadlineExceeded):
 	case errors.Is(why, resp.ErrNoMemory):
 		c.blame(closedMemory, "limit", c.o.MaxBuffers)
 	case c.closing.Load(), c.blamed.Load(): // the server itself has closed the socket
-	case errors.Is(why, net.ErrClosed) && c.in.Guest && c.sendQueue.Err() == nil: // a newer guest has its place
+	// The socket was closed to make room for a newer connection that has not authenticated either.
+	case errors.Is(why, net.ErrClosed) && c.in.Guest && c.sendQueue.Err() == nil:
 		c.blame(closedTooManyGuests)
 	default:
 		c.log.Debug("redisfront: a connection has broken", "client", c.label(), "err", why)
 	}
 }
 
-// blameTimeout finds the reason if a timeout has ended the connection's reads (why) or its writes (unsent).
-// The writes come first, because a client that does not read often stops within a command too.
+// blameTimeout counts and logs a timeout that has ended the connection. why is the read error, and unsent is the write
+// error. A write timeout takes precedence, because a client that stops reading often stops in mid-command too.
 func (c *conn) blameTimeout(why, unsent error) {
 	unread := errors.Is(unsent, os.ErrDeadlineExceeded)
 	switch {
@@ -127,7 +128,7 @@ func (c *conn) blameTimeout(why, unsent error) {
 		c.blame(closedUnreadMessages, "limit", c.o.ClientTimeout)
 	case unread:
 		c.blame(closedUnreadReplies, "limit", c.o.ClientTimeout)
-	case errors.Is(why, os.ErrDeadlineExceeded) && !c.closing.Load(): // a shutdown ends reads in this way too
+	case errors.Is(why, os.ErrDeadlineExceeded) && !c.closing.Load(): // a shutdown also interrupts reads with a deadline
 		c.blame(c.owed, "limit", c.o.ClientTimeout)
 	}
 }
@@ -136,7 +137,7 @@ func (c *conn) blameTimeout(why, unsent error) {
 func (c *conn) label() string {
 	const maxShown = 64
 	label := fmt.Sprint(c.socket.RemoteAddr())
-	switch c.socket.LocalAddr().Network() { // these clients have no address
+	switch c.socket.LocalAddr().Network() { // Unix socket and in-process clients have no remote address
 	case "unix":
 		label = fmt.Sprintf("id %d at the Unix socket", c.id)
 	case "memory":
@@ -148,7 +149,7 @@ func (c *conn) label() string {
 	return label
 }
 
-// closings has the connections that a server has closed, by reason.
+// closings counts the connections that a server has closed, by reason.
 type closings struct {
 	mu      sync.Mutex // guards reasons
 	reasons [closeReasons]closeCount
@@ -156,9 +157,9 @@ type closings struct {
 
 type closeCount struct {
 	total   uint64
-	client  string // the last one
+	client  string // the client that was most recently closed for this reason
 	at      time.Time
-	earlier int // how many came before it, without a pause of symptoms.Kept
+	earlier int // how many were closed before that client, since the last quiet period of symptoms.Kept
 }
 
 func (all *closings) note(reason closeReason, client string, now time.Time) {
@@ -183,7 +184,7 @@ func (all *closings) totals() map[string]uint64 {
 	return totals
 }
 
-// recent returns what the dashboard shows.
+// recent returns the recently closed connections for the dashboard, one entry per reason.
 func (all *closings) recent(now time.Time) (list []symptoms.Closing) {
 	all.mu.Lock()
 	defer all.mu.Unlock()

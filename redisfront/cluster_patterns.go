@@ -48,7 +48,7 @@ func ClusterPatterns(ctx context.Context, node *cluster.Node) ([]Pattern, error)
 	return patterns, nil
 }
 
-// layoutOf returns patterns as the listeners tell them to each other.
+// layoutOf converts patterns to the form in which listeners announce them to each other.
 func layoutOf(patterns []Pattern) layout.Layout {
 	var all []layout.Pattern
 	for _, p := range patterns {

@@ -6,24 +6,24 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// A subscription is confirmed once all members know of it, which takes a round trip. The commands of a pipeline
-// share that wait. Each changes the subscription at once, and only its confirmations are put off, until another
-// sort of command comes or the input is used up.
+// A subscription is confirmed to the client once all members know of it, which takes a round trip. The SUBSCRIBE and
+// UNSUBSCRIBE commands of a pipeline share that wait. Each changes the subscription at once, but its confirmations are
+// deferred until another kind of command arrives or all buffered input is parsed.
 
-// confirmAtATime is how many commands share a wait at most.
+// confirmAtATime is the maximum number of pipelined SUBSCRIBE and UNSUBSCRIBE commands that share one round trip.
 const confirmAtATime = 1024
 
-// change is a command that has changed a subscription, and has no reply yet.
+// change is a SUBSCRIBE or UNSUBSCRIBE command that has taken effect, but has not been confirmed to the client yet.
 type change struct {
 	command string
-	names   []string // none: an UNSUBSCRIBE has found no name
-	counts  []int    // for the confirmation of each name, or for the only one
+	names   []string // channels or patterns; empty if a bare UNSUBSCRIBE found none
+	counts  []int    // the subscription count in each confirmation; one element if names is empty
 	adds    bool
-	total   int    // the names of all kinds after the command
-	after   uint64 // the position in the subscription up to which messages precede the confirmations
+	total   int    // how many channels and patterns the client has after the command
+	after   uint64 // the messages up to this position in the subscription are written before the confirmations
 }
 
-// confirmLater queues the confirmations of a command.
+// confirmLater queues the confirmations of a SUBSCRIBE or UNSUBSCRIBE, for confirmChanges to write.
 func (c *conn) confirmLater(ch change) {
 	s := c.sub
 	if s == nil {
@@ -37,8 +37,8 @@ func (c *conn) confirmLater(ch change) {
 	}
 }
 
-// confirmChanges answers the queued commands, each after the messages that have come before it. So a message
-// stays between the confirmations for its name. It returns false if the connection ends.
+// confirmChanges writes the queued SUBSCRIBE and UNSUBSCRIBE confirmations, each after the messages that arrived before
+// its command. So a channel's messages stay between its two confirmations. It returns false if the connection must close.
 func (c *conn) confirmChanges() bool {
 	s := c.sub
 	if s == nil || len(s.changes) == 0 {
@@ -47,7 +47,7 @@ func (c *conn) confirmChanges() bool {
 	changes := s.changes
 	s.changes = nil
 	if slices.ContainsFunc(changes, func(ch change) bool { return ch.adds }) {
-		if err := s.feed.Confirm(c.calls); err != nil { // the server or its node ends
+		if err := s.feed.Confirm(c.calls); err != nil { // the server or its node is shutting down
 			c.reply(c.failure(err))
 			s.ended, c.quit = true, true
 			return false
@@ -64,7 +64,7 @@ func (c *conn) confirmChanges() bool {
 	return true
 }
 
-// replyAfterChanges answers a command that has changed nothing.
+// replyAfterChanges writes the reply to a refused SUBSCRIBE, after the pending confirmations of earlier commands.
 func (c *conn) replyAfterChanges(r resp.Reply) {
 	if c.confirmChanges() {
 		c.reply(r)

@@ -30,12 +30,12 @@ func (c *conn) config(args [][]byte) resp.Reply {
 	return reply
 }
 
-// served returns the names of the commands that work.
+// served returns the sorted names of the supported commands.
 func (s *Server) served() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.commands)), func(name string) bool { return !s.commands[name].isServed() })
 }
 
-// describe is COMMAND.
+// describe implements the Redis command COMMAND and its subcommands.
 func (c *conn) describe(args [][]byte) resp.Reply {
 	sub, names := "info", c.served()
 	if len(args) > 1 {
@@ -67,7 +67,7 @@ func (c *conn) describe(args [][]byte) resp.Reply {
 	return resp.Array(items...)
 }
 
-// description returns the name, the arity and the places of the keys. The other fields are empty.
+// description returns a command's entry for COMMAND INFO: its name, arity and key positions. The other fields are empty.
 func (c *command) description() resp.Reply {
 	if !c.isServed() {
 		return resp.Reply{}

@@ -16,17 +16,17 @@
 //
 // # The way of a command
 //
-// server.go accepts a connection, and conn.go reads its commands. dispatch.go finds a command in the
-// table of commands.go. A command on keys becomes steps of a batch (keys.go), which
-// internal/keyspace runs when the input is used up. errors.go turns failures into replies.
-// publish.go and subscribe.go have the commands for messages, which subscriber.go writes to a connection.
-// With confirm.go, the subscriptions of a pipeline wait for the other nodes together.
+// server.go accepts a connection, and conn.go reads its commands. dispatch.go looks each command up in the
+// table of commands.go. A command on keys becomes one step per key in a batch (keys.go), which
+// internal/keyspace runs once all buffered input is parsed. errors.go turns failures into replies.
+// publish.go and subscribe.go implement the pub/sub commands, and subscriber.go writes messages to a connection.
+// confirm.go lets the subscriptions of a pipeline share one wait for the other nodes.
 // agreement.go keeps the servers of a cluster from using different patterns for one key.
 //
 // # Trouble without an error
 //
-// closing.go names the reason for each connection that the server ends. monitor.go finds clients that do not read,
-// matches.go patterns without a key, and rewrites.go and renewals.go deleted keys that are written again.
+// closing.go records why the server has closed a connection. monitor.go detects clients that do not read, matches.go
+// detects patterns that match no key, and rewrites.go and renewals.go detect deleted keys that are written again.
 //
 // [The manual]: https://github.com/peercache/peercache/blob/main/docs/redis.md
 package redisfront

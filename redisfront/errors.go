@@ -13,7 +13,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// These replies never change.
+// These replies are shared by all connections, and must not be modified.
 var (
 	replyOK     = resp.Status("OK")
 	replyQueued = resp.Status("QUEUED")
@@ -31,16 +31,16 @@ func text(s string) resp.Reply { return resp.Bulk([]byte(s)) }
 // maxQuoted is how many bytes of a command an error repeats to its client, as in Redis.
 const maxQuoted = 128
 
-// quote returns an argument as an error of Redis has it: up to its first zero byte.
+// quote shortens an argument for an error message as Redis does: to maxQuoted bytes, and up to its first zero byte.
 func quote(arg []byte) []byte {
 	arg, _, _ = bytes.Cut(arg[:min(len(arg), maxQuoted)], []byte{0})
 	return arg
 }
 
-// failure counts an error of the cluster, and returns its reply.
+// failure counts an error of the cluster, and converts it to an error reply.
 //
-// Its first word is a code that Redis does not have. Clients act on those of Redis: phpredis turns ERR
-// into false, which looks like a miss, and go-redis sends a whole pipeline again after TRYAGAIN.
+// The reply begins with a code that Redis does not use, because clients act on Redis's codes: phpredis turns ERR
+// into false, which looks like a miss, and go-redis resends a whole pipeline after TRYAGAIN.
 func (s *Server) failure(err error) resp.Reply {
 	why, code := causeOther, "FAILED"
 	switch {
@@ -90,7 +90,8 @@ func (s *Server) noMemory() resp.Reply {
 	return errorf("OOM the buffers are full: all connections may hold %d bytes, and each one half of that", s.o.MaxBuffers)
 }
 
-// notServed refuses a command that Redis has. Some clients look for the words "unknown command".
+// notServed returns the error for a Redis command that peercache does not support. The text includes
+// "unknown command", because some clients look for these words.
 func (s *Server) notServed(name, why string) resp.Reply {
 	s.count(causeUnsupported)
 	s.log.Info("redisfront: a client has sent a command that is not served", "command", name)
@@ -101,7 +102,7 @@ func (s *Server) notServed(name, why string) resp.Reply {
 	return errorf("%s unknown command '%s': peercache does not serve %s", code, name, why)
 }
 
-// unknown has the words of Redis. A mistyped command may be a secret, so it is not logged.
+// unknown returns Redis's error for an unknown command. A mistyped command may be a secret, so it is not logged.
 func (s *Server) unknown(args [][]byte) resp.Reply {
 	s.count(causeUnsupported)
 	var first strings.Builder

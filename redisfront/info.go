@@ -13,20 +13,20 @@ import (
 )
 
 const (
-	// redisVersion is the Redis whose replies these are. Clients choose their commands by it.
+	// redisVersion is the Redis version that the server reports and imitates. Clients choose their commands by it.
 	redisVersion = "7.0.15"
 	// evictionPolicy tells clients that a full node may evict any key.
 	evictionPolicy = "allkeys-lru"
 )
 
-// info describes this node, but its section Keyspace counts the keys of the whole cluster. A figure
-// that the node does not know is left out.
+// info implements INFO. It describes this node, except that the section Keyspace counts the keys of the whole cluster.
+// A figure that the node does not know is left out.
 func (c *conn) info(args [][]byte) resp.Reply {
 	all := len(args) == 1 || hasOption(args[1:], "all") || hasOption(args[1:], "default") || hasOption(args[1:], "everything")
 	wanted := func(name string) bool { return all || hasOption(args[1:], name) }
 	var keyspace []any
 	var counted bool
-	if wanted("Keyspace") { // first, because the count frees expired keys
+	if wanted("Keyspace") { // count first, because counting frees expired keys and so changes other figures
 		keyspace, counted = c.keyspaceFields()
 	}
 	var b []byte
@@ -57,11 +57,11 @@ func (c *conn) info(args [][]byte) resp.Reply {
 	section("Persistence", "loading", 0, "aof_enabled", 0)
 	sum := c.sumOfCaches(&node)
 	var expired, evicted any
-	if !node.Client { // it holds no keys
+	if !node.Client { // a client-only node stores no keys
 		expired, evicted = sum.Expired, sum.Evictions
 	}
 	var channels, patterns, sharded, backlog, maxBacklog any
-	if c.hasBus.Load() { // INFO must not open the bus of a client
+	if c.hasBus.Load() { // INFO alone must not make a client-only node open its pub/sub bus
 		bus := c.bus().Stats()
 		channels, patterns, sharded = bus.Channels, bus.Patterns, bus.ShardedChannels
 		backlog, maxBacklog = bus.Buffered, bus.MaxBuffered
@@ -87,7 +87,7 @@ func (c *conn) info(args [][]byte) resp.Reply {
 	return resp.Reply{Type: resp.TypeText, Bytes: b}
 }
 
-// humanBytes has the units of Redis.
+// humanBytes formats a size as Redis's INFO does, such as "1.50M".
 func humanBytes(n int64) string {
 	size, unit := float64(n), 0
 	for ; size >= 1024 && unit < 4; unit++ {
@@ -112,8 +112,8 @@ func (s *Server) caches() (names []string, dbs []int) {
 	return names, dbs
 }
 
-// sumOfCaches adds up what this node has counted for the server's caches. The reads include those of
-// Go code, and those of commands such as INCR.
+// sumOfCaches adds up this node's statistics for the server's caches. Hits and misses include the reads of
+// Go code, and the reads within commands such as INCR.
 func (s *Server) sumOfCaches(node *cluster.Stats) (sum cluster.CacheStats) {
 	names, _ := s.caches()
 	for _, name := range names {

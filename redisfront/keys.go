@@ -10,19 +10,19 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// keysAtATime is how many keys of one command are steps at once. A step takes far more memory
-// than its key.
+// keysAtATime is how many keys of a multi-key command are put into the batch at once, because a batch step takes far
+// more memory than its key.
 const keysAtATime = 1024
 
-// spread is a command that does the same to each of its keys.
+// spread describes a multi-key command, such as DEL or MSET, that applies the same operation to each of its keys.
 type spread struct {
-	stride int // arguments for each key
+	stride int // the number of arguments per key, including the key
 	op     func(name []byte, args [][]byte) keyop.Op
 	kind   keyspace.Kind
 	join   joiner
 }
 
-// joiner adds the replies of steps to the reply so far, which is null at first.
+// joiner merges the replies for some keys of a multi-key command into its total reply, which starts as the zero Reply.
 type joiner func(total resp.Reply, steps []keyspace.Step) resp.Reply
 
 func (s spread) add(c *conn, args [][]byte) {
@@ -39,7 +39,7 @@ func (s spread) add(c *conn, args [][]byte) {
 	}
 }
 
-// addSteps returns the index of the first step.
+// addSteps queues one batch step for each key in args, and returns the index of the first new step.
 func (s spread) addSteps(c *conn, name []byte, args [][]byte) int {
 	from, d := len(c.p.batch.Steps), c.database()
 	for one := range slices.Chunk(args, s.stride) {
@@ -48,7 +48,8 @@ func (s spread) addSteps(c *conn, name []byte, args [][]byte) int {
 	return from
 }
 
-// run runs the command now, after a barrier. It stops at the first part that has failed.
+// run executes a multi-key command at once, in chunks of keysAtATime keys, and stops at the first chunk that fails.
+// The caller must have run all earlier commands.
 func (s spread) run(c *conn, name []byte, args [][]byte) (total resp.Reply) {
 	b, size := &c.p.batch, 0
 	for part := range slices.Chunk(args, keysAtATime*s.stride) {
@@ -74,7 +75,7 @@ func (s *Server) replyTooLarge() resp.Reply {
 	return s.tooLarge(fmt.Sprintf("a reply may have %d bytes", s.o.MaxCommand))
 }
 
-// opOf returns the Op of a command that cannot be wrong.
+// opOf parses a command that is known to be valid, and returns its Op.
 func opOf(args ...[]byte) keyop.Op {
 	op, _ := keyop.Parse(args)
 	return op
@@ -103,13 +104,14 @@ func list(total resp.Reply, steps []keyspace.Step) resp.Reply {
 
 func allOK(resp.Reply, []keyspace.Step) resp.Reply { return replyOK }
 
-// addMemory is MEMORY. Its USAGE is what one copy of a key is charged to a node's memory, without its tags.
+// addMemory implements MEMORY. MEMORY USAGE returns the bytes that one copy of a key is charged to a node's memory,
+// not counting its tags.
 func (c *conn) addMemory(args [][]byte) {
 	if word(args[1]) == "help" {
 		c.reply(help("MEMORY", "USAGE <key> [SAMPLES <count>]"))
 		return
 	}
-	for option := range slices.Chunk(args[3:], 2) { // the size is exact, so the count has no use
+	for option := range slices.Chunk(args[3:], 2) { // SAMPLES is validated but ignored, because the size is exact
 		if word(option[0]) != "samples" || len(option) < 2 {
 			c.reply(errSyntax)
 			return

@@ -48,7 +48,7 @@ func parseAddress(addr string) (network, at string, err error) {
 		return "tcp", "127.0.0.1:" + addr, nil
 	}
 	const want = `expected "host:port" or "unix:PATH"`
-	if strings.Contains(addr, "://") { // it may have a password, so the error does not repeat it
+	if strings.Contains(addr, "://") { // a URL may contain a password, so the error does not repeat it
 		return "", "", errors.New("redisfront: the address is a URL: " + want)
 	}
 	if strings.ContainsAny(addr, `/\`) || strings.HasSuffix(addr, ".sock") {
@@ -84,7 +84,7 @@ func listenUnix(ctx context.Context, path string) (net.Listener, error) {
 func removeStale(ctx context.Context, path string) error {
 	info, err := os.Lstat(path)
 	if err != nil {
-		return nil // there is none, or the listener gets the same error
+		return nil // the file does not exist, or Listen will report the same error
 	}
 	if info.Mode().Type() != fs.ModeSocket {
 		return fmt.Errorf("%s exists, and is no socket", path)

@@ -4,5 +4,5 @@ package redisfront
 
 import "syscall"
 
-// restrictSocket does nothing: on this system the umask decides until Chmod.
+// restrictSocket does nothing on this system, so a new Unix socket's permissions follow the umask until the later Chmod.
 func restrictSocket(_, _ string, _ syscall.RawConn) error { return nil }

@@ -16,33 +16,33 @@ const (
 	// matchesService is the service of cluster.Node.Ask that lists the patterns which are known to have
 	// matched a key. The answer is a JSON list of layout.Place.
 	matchesService = "peercache/redis/matches"
-	// matchWait is how long a pattern may stay without a key after the first write of another key.
-	// It is also the time between two checks.
+	// matchWait is how long after the first write of a key outside the patterns the server warns of a pattern that has
+	// matched no key. From then on it is also the interval between checks.
 	matchWait = 10 * time.Second
-	// matchPollIdle is the time between two checks while no other key is written. By them a restarted
-	// node learns what the others know, before these restart too.
+	// matchPollIdle is the interval between checks for unmatched patterns while no key outside the patterns was written.
+	// These checks let a restarted node learn of past matches from the other nodes, before those restart too.
 	matchPollIdle = time.Minute
 )
 
-// matches finds the patterns that no key has ever matched, on any node. Their prefix or database may be wrong,
-// and then the sessions are in the cache of a database, without protection.
+// matches detects patterns that have never matched a key on any node. Such a pattern may have the wrong prefix or
+// database, which leaves the sessions in a database's default cache, without a reserve or KeepDeleted.
 type matches struct {
 	patterns     []*patternUse
 	otherWritten atomic.Bool // a client of this server has written a key outside the patterns
 
-	// Only the monitor uses these.
+	// Only the monitor's goroutine uses the fields below.
 	sawOther  bool
 	nextCheck time.Time
 }
 
-// patternUse is what is known about the keys of one pattern.
+// patternUse records whether a pattern has ever matched a key, and hints at why it has not.
 type patternUse struct {
 	place   layout.Place
-	matched atomic.Bool  // on some node
-	otherDB atomic.Int32 // 1 more than another database in which a key with the prefix was written; 0: none
+	matched atomic.Bool  // a key has matched the pattern on some node
+	otherDB atomic.Int32 // 1 + another database in which a key with the prefix was written; 0 if there is none
 	warned  atomic.Bool
 
-	protected bool // it has a reserve or KeepDeleted
+	protected bool // the pattern has a memory reserve or KeepDeleted
 }
 
 func (m *matches) add(p *Pattern) *patternUse {
@@ -52,8 +52,8 @@ func (m *matches) add(p *Pattern) *patternUse {
 	return use
 }
 
-// onKey returns the keyspace.Space.OnKey of a pattern's cache, or with nil that of a database's own cache.
-// It runs for each command, so it stores only what has changed.
+// onKey returns the keyspace.Space.OnKey callback that records matches for a pattern, or for a database's default cache
+// if use is nil. The callback runs for every command, so it writes a shared flag only when the flag changes.
 func (m *matches) onKey(db int, use *patternUse) func(key []byte, writes bool) {
 	takesAll := use == nil || use.place.Prefix == ""
 	return func(key []byte, writes bool) {
@@ -66,7 +66,8 @@ func (m *matches) onKey(db int, use *patternUse) func(key []byte, writes bool) {
 	}
 }
 
-// noteOther notes the write of a key that has none of its database's prefixes.
+// noteOther records the write of a key that matches no prefix in its database. If the key has the prefix of an unmatched
+// pattern, noteOther also remembers the database, as a hint for the warning.
 func (m *matches) noteOther(db int, key []byte) {
 	if !m.otherWritten.Load() {
 		m.otherWritten.Store(true)
@@ -82,7 +83,7 @@ func (m *matches) noteOther(db int, key []byte) {
 	}
 }
 
-// answer is the handler of matchesService.
+// answer handles another node's matchesService request. It returns the patterns that are known to have matched a key.
 func (m *matches) answer(context.Context, string) ([]byte, error) {
 	var matched []layout.Place
 	for _, use := range m.patterns {
@@ -93,12 +94,13 @@ func (m *matches) answer(context.Context, string) ([]byte, error) {
 	return json.Marshal(matched)
 }
 
-// unproven returns the patterns that are not known to have matched.
+// unproven returns the patterns that are not yet known to have matched a key.
 func (m *matches) unproven() []*patternUse {
 	return slices.DeleteFunc(slices.Clone(m.patterns), func(use *patternUse) bool { return use.matched.Load() })
 }
 
-// checkMatches asks the cluster about the unproven patterns when that is due, and warns of those that remain.
+// checkMatches asks the cluster, if a check is due, whether the patterns without a match here have matched elsewhere.
+// It logs a warning for each pattern that has matched nowhere although clients write other keys.
 func (s *Server) checkMatches(ctx context.Context) {
 	m := &s.matches
 	if !m.sawOther && m.otherWritten.Load() {
@@ -140,7 +142,8 @@ func (s *Server) learnMatches(ctx context.Context) (certain bool) {
 	return s.countMatches(ctx) == nil && err == nil
 }
 
-// countMatches finds the matches that no listener can tell of: those before a restart, or of an import.
+// countMatches marks a pattern as matched if its cache has keys. This finds matches that no running listener has seen,
+// such as those from before a restart or from an import.
 func (s *Server) countMatches(ctx context.Context) error {
 	unproven := s.matches.unproven()
 	var caches []string
@@ -156,7 +159,7 @@ func (s *Server) countMatches(ctx context.Context) error {
 	return err
 }
 
-// isUnmatched reports whether the warning holds now.
+// isUnmatched reports whether the server has warned that the pattern matches no key, and it still has matched none.
 func (use *patternUse) isUnmatched() bool { return use.warned.Load() && !use.matched.Load() }
 
 func (use *patternUse) remedy() string {
@@ -176,7 +179,7 @@ func (m *matches) unmatched() (list []symptoms.Unmatched) {
 	return list
 }
 
-// byCache returns Stats.Unmatched.
+// byCache reports for each pattern's cache whether the pattern has matched no key. The result is Stats.Unmatched.
 func (m *matches) byCache() map[string]bool {
 	unmatched := make(map[string]bool, len(m.patterns))
 	for _, use := range m.patterns {

@@ -21,8 +21,8 @@ type Options struct {
 	OtherPasswords []string
 	// TLS, if not nil, encrypts all connections but those of Unix sockets and of Dial.
 	TLS *tls.Config
-	// Patterns put keys into named caches. They must be the same on all nodes. While two servers
-	// have different caches for a key, its commands fail. A key whose cache has changed has no value.
+	// Patterns route keys to named caches. They must be the same on all nodes. While two servers route a key to
+	// different caches, commands on that key fail. A key that moves to another cache loses its value.
 	Patterns []Pattern
 	// Logger gets the server's log, which has no key and no value. Default: nothing is logged.
 	Logger *slog.Logger
@@ -36,15 +36,15 @@ type Options struct {
 	// the limit drops the old values of only its first 1,024 keys.
 	MaxCommand int
 	// MaxBuffers limits the bytes of commands and replies that all connections hold together. One
-	// connection gets half of it at most. Its first 32 KiB do not count. Default: 8 times
-	// MaxCommand, and at least 4 times.
+	// connection gets at most half of it, and a connection's first 32 KiB do not count. The default is 8 times
+	// MaxCommand, and the minimum is 4 times MaxCommand.
 	MaxBuffers int64
 	// ClientTimeout is how long a client may take to authenticate, to send the rest of a command, or
 	// to read more of its replies. An idle client may stay for ever. Default 30 s, at least 1 ms.
 	ClientTimeout time.Duration
 }
 
-// maxPassword fits into a command that a client may send before AUTH.
+// maxPassword limits a password's length, so that AUTH fits into the size allowed for unauthenticated commands.
 const maxPassword = 8 << 10
 
 // Validate returns the error that New would return for these options. It needs no node.

@@ -9,10 +9,10 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// renameTries is how often RENAME copies a value that others keep changing.
+// renameTries is how many times RENAME tries to copy a value that other clients keep changing, before it fails.
 const renameTries = 8
 
-// runStep runs one step now, after a barrier.
+// runStep runs one operation on a key at once, and returns its reply. The caller must have run all earlier commands.
 func (c *conn) runStep(op keyop.Op, kind keyspace.Kind) resp.Reply {
 	b := &c.p.batch
 	from := len(b.Steps)
@@ -22,8 +22,8 @@ func (c *conn) runStep(op keyop.Op, kind keyspace.Kind) resp.Reply {
 	return c.resolve(&slot{from: from, to: from + 1})
 }
 
-// rename writes the new key, and then deletes the old one if that still has the same value.
-// Otherwise it copies again. So the value always has a key, and for a moment it has both.
+// rename implements RENAME. It writes the new key, and then deletes the old key if its value is unchanged. Otherwise it
+// copies the value again. So the value is never missing, but it briefly exists under both keys.
 func (c *conn) rename(args [][]byte) resp.Reply {
 	var value keyop.Record
 	read := keyop.Op{Key: args[1], Access: keyop.ReadsExpiry, Run: func(r *keyop.Record, _ int64) resp.Reply {
@@ -57,7 +57,8 @@ func (c *conn) rename(args [][]byte) resp.Reply {
 	return resp.Error("FAILED the old key has kept changing during RENAME: both keys have a value")
 }
 
-// deleteIfSame deletes a key if it has that value. *left gets what remains of the key.
+// deleteIfSame returns an operation that deletes the key if its value equals stored. It sets *left to the key's
+// resulting state.
 func deleteIfSame(key, stored []byte, left *keyop.Record) keyop.Op {
 	return keyop.Op{Key: key, Access: keyop.Edits, Run: func(r *keyop.Record, _ int64) resp.Reply {
 		if r.Exists && bytes.Equal(r.Stored, stored) {
@@ -80,15 +81,15 @@ func (c *conn) addMSetNX(args [][]byte) {
 	}
 }
 
-// mSetNX stores nothing if a key exists. Then it creates the keys one by one, in the order of
-// their bytes. So of two such commands on the same keys, one wins. If another client is first
-// with a key, it deletes those that it has created.
+// mSetNX implements MSETNX for several keys. If none of the keys exists, it creates them one by one in sorted order, so
+// that one of two concurrent commands on the same keys wins. If another client creates one of the keys first, mSetNX
+// deletes the keys that it has created.
 func (c *conn) mSetNX(args [][]byte) resp.Reply {
 	if len(args) > 2*keysAtATime {
 		return c.tooLarge("MSETNX may have 1024 keys")
 	}
 	pairs := slices.Collect(slices.Chunk(args, 2))
-	slices.Reverse(pairs) // the last value of a key counts
+	slices.Reverse(pairs) // so that the last value of a repeated key is kept
 	slices.SortStableFunc(pairs, func(a, b [][]byte) int { return bytes.Compare(a[0], b[0]) })
 	pairs = slices.CompactFunc(pairs, func(a, b [][]byte) bool { return bytes.Equal(a[0], b[0]) })
 	switch found := (spread{2, sameCommand, 0, sum}).run(c, []byte("exists"), args); {

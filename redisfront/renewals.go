@@ -9,17 +9,19 @@ import (
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
-// An application that renews a session by DEL and SET loses each login to KeepDeleted, and writes no key twice. But
-// most of its deletions are followed by a dropped write, whereas late saves follow only some.
+// An application that renews a session by DEL and SET loses each login to KeepDeleted, without ever writing a key twice.
+// It can be recognized because most of its deletions are followed by a dropped write. In an application whose dropped
+// writes are only late saves after a logout, few deletions are.
 
 const (
-	// renewalsService is the service of cluster.Node.Ask whose request is a cache, and whose answer is its renewals as JSON.
+	// renewalsService is the cluster.Node.Ask service that takes a cache's name, and returns as JSON how many of its
+	// keys were deleted, and how many of those deletions were followed by a dropped write.
 	renewalsService = "peercache/redis/renewals"
-	// minRenewals is how many it takes to rule out chance.
+	// minRenewals is how many deletions and dropped writes a warning about lost logins needs, to rule out chance.
 	minRenewals = 10
 )
 
-// renewals counts a cache's deletions, and the first dropped write after each.
+// renewals counts a cache's deletions, and how many of them were followed by a write that KeepDeleted dropped.
 type renewals struct {
 	Deletions int `json:"deletions"`
 	Dropped   int `json:"dropped"`
@@ -27,7 +29,8 @@ type renewals struct {
 
 func (r renewals) areMost() bool { return 2*r.Dropped > r.Deletions }
 
-// recentRenewals returns the counts, which start over on all nodes at once. The caller holds rewrites.mu.
+// recentRenewals returns the cache's counts of deletions and dropped writes in the current time window. Windows are
+// aligned to the clock, so they restart on all nodes at once. The caller holds rewrites.mu.
 func (c *rewrittenCache) recentRenewals(now time.Time) *renewals {
 	if start := now.Truncate(symptoms.Kept); !start.Equal(c.countedSince) {
 		c.renewals, c.countedSince = renewals{}, start
@@ -44,13 +47,13 @@ func (r *rewrites) renewalsOf(cache string) (counts renewals) {
 	return counts
 }
 
-// answer is the handler of renewalsService.
+// answer handles another node's renewalsService request. It returns a cache's counts of deletions and dropped writes.
 func (r *rewrites) answer(_ context.Context, cache string) ([]byte, error) {
 	return json.Marshal(r.renewalsOf(cache))
 }
 
-// checkRenewals judges the caches that have become suspect here. It adds up all listeners, because a DEL and
-// its SET may reach different ones.
+// checkRenewals warns of lost logins if most deletions in a cache are followed by a dropped write. For each cache where
+// this server's own counts suggest so, it adds those of all listeners, because a DEL and its SET may reach different ones.
 func (s *Server) checkRenewals(ctx context.Context) {
 	for cache, c := range s.rewrites.caches {
 		if !c.isSuspect.Swap(false) {
@@ -58,7 +61,7 @@ func (s *Server) checkRenewals(ctx context.Context) {
 		}
 		all := s.rewrites.renewalsOf(cache)
 		answers, err := askListeners[renewals](ctx, s.node, renewalsService, cache)
-		if err != nil { // the silent member may have seen most of the deletions
+		if err != nil { // retry later, because the member that did not answer may have seen most of the deletions
 			c.isSuspect.Store(true)
 			continue
 		}

@@ -12,44 +12,44 @@ import (
 )
 
 const (
-	// A late write comes from a request that read its session before the logout, and a page may have several
-	// such requests. A client that has found the key missing, and then writes it, reuses the session's id.
-	// So fewer of these writes are enough for a warning.
+	// maxLateWrites dropped writes of one deleted key cause a warning. A few are normal, because a page may have several
+	// requests that read the session before the logout. maxReuses is the lower threshold for writes by a client that
+	// has just found the key missing, because such a client is reusing the session's ID.
 	maxLateWrites, maxReuses = 10, 3
-	// maxRewrittenKeys is of how many deleted keys the dropped writes are counted.
+	// maxRewrittenKeys limits the number of deleted keys whose dropped writes are tracked.
 	maxRewrittenKeys = 4096
 )
 
 // rewrites finds the deleted keys that clients write again and again. KeepDeleted drops these writes without
 // an error, so a login that reuses the id of a destroyed session is lost.
 type rewrites struct {
-	caches map[string]*rewrittenCache // of the patterns with KeepDeleted; the map never changes
+	caches map[string]*rewrittenCache // the caches with KeepDeleted, by name; the map never changes
 
 	mu   sync.Mutex // guards keys, and the fields of the caches
 	keys *simplelru.LRU[keyspace.KeyHash, droppedWrites]
 }
 
-// droppedWrites are those of one key after one deletion.
+// droppedWrites counts the writes of one key that KeepDeleted has dropped after one deletion.
 type droppedWrites struct {
 	first       time.Time
 	all, reuses int
-	isCounted   bool // in renewals, since the last deletion through this server
+	isCounted   bool // renewals.Dropped has counted the key since this server last deleted it
 }
 
 type rewrittenCache struct {
 	keepDeleted  time.Duration
 	writes       uint64
 	last, logged time.Time
-	detail       string // of the warning, if renewals are its cause
+	detail       string // extra text for the warning, if its cause is that most deletions are followed by a write
 
 	renewals     renewals
 	countedSince time.Time
-	isSuspect    atomic.Bool // the monitor has yet to judge the renewals
+	isSuspect    atomic.Bool // the local counts suggest lost logins, so checkRenewals must ask the other nodes
 }
 
 func newRewrites(patterns []Pattern) *rewrites {
 	r := &rewrites{caches: make(map[string]*rewrittenCache)}
-	r.keys, _ = simplelru.NewLRU[keyspace.KeyHash, droppedWrites](maxRewrittenKeys, nil) // it fails only for a size below 1
+	r.keys, _ = simplelru.NewLRU[keyspace.KeyHash, droppedWrites](maxRewrittenKeys, nil) // NewLRU fails only for a size below 1
 	for _, p := range patterns {
 		if p.KeepDeleted > 0 {
 			r.caches[p.Cache] = &rewrittenCache{keepDeleted: p.KeepDeleted}
@@ -72,7 +72,8 @@ func (c *conn) noteDropped(s *keyspace.Step) {
 	}
 }
 
-// note reports whether the log should warn.
+// note records a write that KeepDeleted has dropped, and reports whether the caller should log a warning. reuses says
+// that the client had just found the key missing.
 func (r *rewrites) note(cache string, key keyspace.KeyHash, reuses bool, now time.Time) (log bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -81,7 +82,7 @@ func (r *rewrites) note(cache string, key keyspace.KeyHash, reuses bool, now tim
 		return false
 	}
 	dropped, _ := r.keys.Get(key)
-	if now.Sub(dropped.first) > c.keepDeleted { // those writes followed an earlier deletion
+	if now.Sub(dropped.first) > c.keepDeleted { // the counted writes belong to an earlier deletion, so start over
 		dropped = droppedWrites{first: now}
 	}
 	dropped.all++
@@ -112,7 +113,8 @@ func (r *rewrites) noteDeletion(cache string, key keyspace.KeyHash, now time.Tim
 	}
 }
 
-// warn shows the cache in the status. It reports whether the log should warn too, which is once in symptoms.Kept.
+// warn makes the node's status warn of lost logins in this cache. It reports whether the caller should also log the
+// warning, which is due once per symptoms.Kept.
 func (c *rewrittenCache) warn(now time.Time, detail string) (log bool) {
 	c.last, c.detail = now, detail
 	if now.Sub(c.logged) < symptoms.Kept {
@@ -133,7 +135,7 @@ func (r *rewrites) recent(now time.Time) (list []symptoms.Rewritten) {
 	return list
 }
 
-// totals returns Stats.Rewritten.
+// totals returns Stats.Rewritten: for each cache, the number of dropped writes that may be lost logins.
 func (r *rewrites) totals() map[string]uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	// leaveWait is how long a node that leaves waits for the commands in flight. Then they fail.
+	// leaveWait is how long a leaving node waits for Redis commands in flight. Commands that take longer fail.
 	leaveWait = 2 * time.Second
-	// A connection that ends reads the rest of a pipeline for restWait at most, while no pause is over restPause.
+	// During a shutdown, a connection keeps reading a partly received pipeline for at most restWait. It stops earlier
+	// if the client sends nothing for restPause.
 	restWait, restPause = time.Second, 100 * time.Millisecond
 )
 
@@ -53,25 +54,25 @@ func (s *Server) stop(end func(net.Conn) error) {
 	s.mu.Lock()
 	s.closing.Store(true)
 	for l := range s.listeners {
-		_ = (*l).Close() // Serve gets the error
+		_ = (*l).Close() // this makes Serve's Accept fail, so that Serve returns
 	}
 	s.mu.Unlock()
 	for _, c := range s.allConns() {
-		_ = end(c.socket) // it may be closed already
+		_ = end(c.socket) // the socket may be closed already
 	}
 }
 
-// stopReading makes each connection end after the commands that it has begun.
+// stopReading closes the listeners, and makes each connection close after answering the commands that it has begun.
 func (s *Server) stopReading() {
 	s.stop(func(c net.Conn) error { return c.SetReadDeadline(time.Unix(1, 0)) })
 }
 
-// leave runs when the node has handed its entries over, and is about to refuse calls. It closes no
-// connection by force, so a command that takes longer still gets its error.
+// leave is the server's OnLeave hook, which runs just before the node begins to refuse calls. It waits up to leaveWait
+// for commands in flight. It closes no connection by force, so a slower command still gets its error reply.
 func (s *Server) leave(ctx context.Context) {
 	s.stopReading()
 	done := make(chan struct{})
-	go func() { // ends with the connections
+	go func() { // this goroutine ends once all connections have closed
 		s.running.Wait()
 		s.agreement.close()
 		close(done)
@@ -79,13 +80,15 @@ func (s *Server) leave(ctx context.Context) {
 	tasks.Doze(ctx, leaveWait, done)
 }
 
-// answerRest answers a pipeline that is read in part. Otherwise its client would send all of it again.
+// answerRest reads and answers the rest of a partly received pipeline during a shutdown. Otherwise the client would
+// resend the whole pipeline, including the commands that have already run.
 func (c *conn) answerRest() error {
 	end := time.Now().Add(restWait)
 	for !c.quit && !c.in.Guest && (c.in.Partial() || c.in.Full()) && time.Now().Before(end) {
 		limit := time.Now().Add(restPause)
 		err := os.ErrDeadlineExceeded
-		for errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(limit) { // stopReading may move the deadline
+		// Retry after an early timeout, because a concurrent stopReading may overwrite the deadline.
+		for errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(limit) {
 			if err = c.socket.SetReadDeadline(limit); err == nil {
 				err = c.in.Fill(c.stream)
 			}

@@ -9,13 +9,13 @@ import (
 
 // Stats are what a Server has counted since New, and what it holds now.
 type Stats struct {
-	Connections int   `json:"connections"` // now
+	Connections int   `json:"connections"` // connections that are open now
 	Buffered    int64 `json:"buffered"`    // bytes that count towards Options.MaxBuffers now
 
-	Accepted     uint64 `json:"accepted"` // connections
+	Accepted     uint64 `json:"accepted"` // connections accepted
 	Commands     uint64 `json:"commands"`
-	ErrorReplies uint64 `json:"error_replies"` // of any cause, also a client's mistakes
-	RefusedAuths uint64 `json:"refused_auths"` // with a wrong user or password
+	ErrorReplies uint64 `json:"error_replies"` // all error replies, including those for a client's mistakes
+	RefusedAuths uint64 `json:"refused_auths"` // attempts to authenticate with a wrong user or password
 	// RefusedDeleted counts the late writes that Pattern.KeepDeleted has dropped without an error.
 	RefusedDeleted uint64 `json:"refused_deleted"`
 	// Errors counts failures by their cause. It always has these keys:
@@ -24,7 +24,7 @@ type Stats struct {
 	//	unconfirmed    some members have not confirmed a deletion yet
 	//	overloaded     too many calls wait in the cluster
 	//	deleted        KeepDeleted refused a write, and the client got an error
-	//	maybe_deleted  KeepDeleted refused a write in doubt
+	//	maybe_deleted  KeepDeleted refused a write, because a deletion could not be ruled out
 	//	too_large      a key, value, command, block or reply is over its limit
 	//	memory         the connections hold Options.MaxBuffers
 	//	unsupported    the command is unknown or not served
@@ -36,8 +36,8 @@ type Stats struct {
 	//	gap            a connection was closed, because its subscriber may have missed a message
 	//	other          any other error of the cluster
 	Errors map[string]uint64 `json:"errors"`
-	// Growing has, for each cache and type, the largest collection that has grown in the last 15 minutes,
-	// if that takes over a quarter of the limit.
+	// Growing lists, for each cache and type, the largest collection that has grown in the last 15 minutes,
+	// if its size is over a quarter of the limit of a value.
 	Growing []Collection `json:"growing,omitempty"`
 	// Stalled counts the clients that have not read their messages or replies for some seconds now.
 	Stalled int `json:"stalled"`
@@ -45,11 +45,11 @@ type Stats struct {
 	// the manual lists. Each is in Errors too.
 	// See https://github.com/peercache/peercache/blob/main/docs/metrics.md#metrics-of-the-redis-listener
 	Closed map[string]uint64 `json:"closed"`
-	// Unmatched has the cache of each pattern. It is true if no key has ever matched the pattern on any node,
-	// although clients of this server write other keys.
+	// Unmatched has an entry for the cache of each pattern. The entry is true if no key has ever matched the pattern
+	// on any node, although clients of this server write other keys.
 	Unmatched map[string]bool `json:"unmatched,omitempty"`
-	// Rewritten has the cache of each pattern with KeepDeleted. It counts those of RefusedDeleted that have
-	// repeated a write of the same key so often that they are no late writes. They may be lost logins.
+	// Rewritten has an entry for the cache of each pattern with KeepDeleted. It counts the dropped writes that repeat
+	// one key too often to be late writes after a logout. They may be lost logins. RefusedDeleted includes them.
 	Rewritten map[string]uint64 `json:"rewritten,omitempty"`
 }
 

@@ -6,9 +6,9 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 )
 
-// Decode returns what a Redis client sees in the bytes that a cache has for a key. The kind is "string" with
-// one item, "hash" with fields and values in turn, "set" with its members, or "zset" with members and scores
-// in turn. The items share the bytes of stored.
+// Decode parses the bytes that a cache stores for a key into what a Redis client sees. The kind is "string" with
+// one item, "hash" with alternating fields and values, "set" with its members, or "zset" with alternating members
+// and scores. The items share the bytes of stored.
 func Decode(stored []byte) (kind string, items [][]byte, err error) {
 	items, ok := keyop.Items(stored)
 	if !ok {

@@ -11,12 +11,13 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// nameCost is about what a subscriber's name takes here and in package pubsub, beside twice its bytes.
+// nameCost estimates the memory overhead of one subscribed channel or pattern, here and in package pubsub. Twice the
+// length of its name is charged in addition.
 const nameCost = 256
 
 func costOfName(name string) int { return nameCost + 2*len(name) }
 
-// nameKind indexes subscriber.names.
+// nameKind tells channels, patterns and sharded channels apart. It indexes subscriber.names.
 type nameKind feed.Kind
 
 const (
@@ -33,7 +34,7 @@ func asStrings(args [][]byte) []string {
 	return list
 }
 
-// subscribe is SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE. It adds all names or none.
+// subscribe implements SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE. It subscribes to all of the given names or to none.
 func (k nameKind) subscribe(c *conn, args [][]byte) {
 	command := word(args[0])
 	if !c.outsideBlock(command) {
@@ -73,7 +74,8 @@ func (k nameKind) subscribe(c *conn, args [][]byte) {
 	c.confirmLater(ch)
 }
 
-// unsubscribe is UNSUBSCRIBE, PUNSUBSCRIBE or SUNSUBSCRIBE. No message for a name follows its confirmation.
+// unsubscribe implements UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE. After the confirmation for a channel or
+// pattern, the client gets no more messages for it.
 func (k nameKind) unsubscribe(c *conn, args [][]byte) {
 	ch := change{command: word(args[0]), names: asStrings(args[1:])}
 	if !c.outsideBlock(ch.command) {
@@ -102,7 +104,8 @@ func (k nameKind) unsubscribe(c *conn, args [][]byte) {
 	c.confirmLater(ch)
 }
 
-// countFor returns the number in a confirmation. Redis counts sharded channels apart from the other names.
+// countFor returns the subscription count for a confirmation of this kind. Redis counts sharded channels separately from
+// channels and patterns.
 func (s *subscriber) countFor(k nameKind) int {
 	switch {
 	case s == nil:
@@ -113,7 +116,7 @@ func (s *subscriber) countFor(k nameKind) int {
 	return len(s.names[byChannel]) + len(s.names[byPattern])
 }
 
-// unsubscribeAll is a part of RESET, and confirms nothing.
+// unsubscribeAll removes all of the connection's subscriptions for RESET, without sending confirmations.
 func (c *conn) unsubscribeAll() {
 	for k, names := range c.sub.names {
 		c.sub.feed.Remove(feed.Kind(k), slices.Collect(maps.Keys(names)))
@@ -132,8 +135,8 @@ func (c *conn) forgetNames() {
 	}
 }
 
-// outsideBlock runs all commands on keys so far. It refuses the command within MULTI, because EXEC has one reply for
-// each command, and these have one for each name.
+// outsideBlock prepares for a SUBSCRIBE or UNSUBSCRIBE by running all queued commands. Inside MULTI it refuses the command
+// and returns false, because EXEC has one reply per command, whereas these commands have one per channel.
 func (c *conn) outsideBlock(command string) bool {
 	if c.block != nil {
 		c.refuse(c.notServed(command, "it inside MULTI"))
@@ -143,9 +146,9 @@ func (c *conn) outsideBlock(command string) bool {
 	return true
 }
 
-// isKeyspaceEvent reports whether a name is meant for the channels on which Redis itself reports changes of keys.
+// isKeyspaceEvent reports whether a channel or pattern is meant to receive Redis's keyspace notifications.
 func (k nameKind) isKeyspaceEvent(name []byte) bool {
-	if k == bySharded { // Redis sends none there
+	if k == bySharded { // Redis sends no keyspace notifications on sharded channels
 		return false
 	}
 	begins := string(name[:min(len(name), maxQuoted)])
@@ -158,8 +161,8 @@ func (k nameKind) isKeyspaceEvent(name []byte) bool {
 	})
 }
 
-// answersAsSubscriber reports whether it has answered a command. In RESP2 a client cannot tell replies from
-// messages, so it may send only a few commands while it has a subscription.
+// answersAsSubscriber handles a command of a subscribed RESP2 client, and reports whether it has replied. Such a client
+// cannot tell replies from messages, so it may only subscribe, unsubscribe, PING, QUIT or RESET.
 func (c *conn) answersAsSubscriber(cmd *command, args [][]byte) bool {
 	if c.out.RESP3 || c.sub.count() == 0 || cmd.flags&changesNames != 0 {
 		return false

@@ -2,7 +2,7 @@
 // prefix to a cache. If two listeners routed a key differently, one would serve a value that the other has deleted.
 //
 // The listeners share one Record, which is stored as an entry in the cluster and lists the patterns in force. A
-// listener with other patterns announces them by adding a Announcement, and the other listeners respond with their own.
+// listener with other patterns announces them by adding an Announcement, and the other listeners respond with their own.
 // While the record routes a key to two different caches, the key is disputed, and no listener serves it. An
 // announcement that nobody opposes comes into force once the stale values in its new caches are removed.
 //
