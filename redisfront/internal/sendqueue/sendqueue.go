@@ -1,7 +1,7 @@
-// Package sendqueue queues what a client does not read yet.
+// Package sendqueue queues the replies that a client has not read yet.
 //
-// Some clients write a whole pipeline before they read the first reply. A server that waited in
-// a write would stop reading, and both would wait for ever.
+// Some clients write a whole pipeline before they read the first reply. A server that blocked in
+// a write would stop reading, and both sides would wait for ever.
 package sendqueue
 
 import (
@@ -20,36 +20,36 @@ import (
 
 const (
 	maxChunk  = 64 << 10
-	chunkCost = 64 // beside its bytes
+	chunkCost = 64 // the memory overhead of a queued chunk, in bytes
 )
 
 // Conn is a connection whose Write waits only if the queue is full. One goroutine at a time may
 // call Write.
 type Conn struct {
 	net.Conn
-	// Limit is how many bytes may be queued, beyond one chunk. The caller of Write may change it.
+	// Limit is how many bytes may be queued. An empty queue always accepts one chunk. The caller of Write may change Limit.
 	Limit int
-	// Meter, if not nil, is told of the bytes that Write queues. When they have left the queue, it gets their
-	// negative number. The caller of Write may change it.
+	// Meter, if not nil, is called with the number of bytes that Write queues, and with the negated number once they
+	// have left the queue. The caller of Write may change Meter.
 	Meter func(bytes int)
 
 	from    io.Reader
-	direct  directWriter // nil: all bytes go through the queue
+	direct  directWriter // if nil, all bytes go through the queue
 	memory  *budget.Account
 	timeout time.Duration
 
 	mu      sync.Mutex // guards all below
 	changed sync.Cond
-	queue   []entry // drain runs while this is not empty
-	queued  int     // its cost in bytes
-	grown   bool    // since drain began its write
-	err     error   // that ended drain
-	// While the queue is not empty:
-	sentAt  time.Time // when drain began with its chunk
+	queue   []entry // unsent chunks; a goroutine (drain) sends them while there are any
+	queued  int     // the queue's size in bytes, including overhead
+	grown   bool    // a chunk was added during the current socket write, so a timeout is retried
+	err     error   // the first error of a write to the socket
+	// The two times below are valid only while the queue is not empty.
+	sentAt  time.Time // when sending the first queued chunk began
 	grownAt time.Time // when the last chunk was added
 }
 
-// directWriter writes what a connection takes without a wait.
+// directWriter writes as many bytes as a connection accepts without blocking.
 type directWriter interface {
 	Some(p []byte) (int, error)
 }
@@ -57,11 +57,11 @@ type directWriter interface {
 // entry is a chunk in the queue.
 type entry struct {
 	chunk []byte
-	meter func(bytes int) // may be nil
+	meter func(bytes int) // Conn.Meter at the time when the chunk was queued; may be nil
 }
 
-// New returns a connection that closes c if the client neither reads nor asks for more within the
-// timeout.
+// New wraps c with a send queue. It closes c if, for the length of timeout, the client reads no queued chunk and no
+// further replies are queued.
 func New(c net.Conn, memory *budget.Account, timeout time.Duration) *Conn {
 	o := &Conn{Conn: c, from: c, memory: memory, timeout: timeout}
 	o.changed.L = &o.mu
@@ -82,7 +82,7 @@ func (o *Conn) Write(p []byte) (n int, err error) {
 	idle := len(o.queue) == 0 && o.err == nil
 	o.mu.Unlock()
 	for more := idle && o.direct != nil; more && n < len(p); {
-		taken, _ := o.direct.Some(p[n:]) // an error shows when the rest is written
+		taken, _ := o.direct.Some(p[n:]) // an error recurs when the queued rest is sent
 		n, more = n+taken, taken > 0
 	}
 	for n < len(p) && err == nil {
@@ -137,16 +137,16 @@ func (o *Conn) drain() {
 		o.changed.Broadcast()
 	}
 	if o.queue = nil; o.err != nil {
-		_ = o.Close() // wakes the reader
+		_ = o.Close() // interrupts the connection's blocked Read
 	}
 }
 
-// send writes a chunk. The caller holds mu, and send releases it meanwhile.
+// send writes a chunk to the socket. The caller holds mu, which send releases during the write.
 func (o *Conn) send(chunk []byte) error {
 	for {
 		o.grown = false
 		o.mu.Unlock()
-		_ = o.Conn.SetWriteDeadline(time.Now().Add(o.timeout)) // if the connection is closed, Write says so
+		_ = o.Conn.SetWriteDeadline(time.Now().Add(o.timeout)) // if the connection is closed, the Write below reports it
 		n, err := o.Conn.Write(chunk)
 		_ = o.Conn.SetWriteDeadline(time.Time{})
 		o.mu.Lock()
@@ -156,7 +156,7 @@ func (o *Conn) send(chunk []byte) error {
 	}
 }
 
-// Wait waits until the queue is empty. It returns an error if not all was written.
+// Wait blocks until the queue is empty. It returns an error if any queued bytes could not be written.
 func (o *Conn) Wait() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -185,5 +185,5 @@ func (o *Conn) Err() error {
 	return o.err
 }
 
-// SetWriteDeadline does nothing. The deadline that TLS sets when it closes would cut off the queue.
+// SetWriteDeadline does nothing, because the deadline that TLS sets when it closes would cut off the queued replies.
 func (o *Conn) SetWriteDeadline(time.Time) error { return nil }
