@@ -83,14 +83,18 @@ func raise(count *atomic.Uint64, to uint64) bool {
 // entry that was owned leaves a tombstone, until ClearedEverywhere is called.
 func (s *Store) RaiseGeneration(cacheNumber uint32, generation uint64) {
 	if cacheNumber < MaxCaches && raise(&s.caches.of(cacheNumber).generation, generation) {
-		s.countClear(cacheNumber)
+		s.countClear(cacheNumber, cacheFilter(cacheNumber))
 		s.changed(CacheTopic(cacheNumber))
 	}
 }
 
 // countClear follows a clear of a cache, or the invalidation of a tag. The cache may be AnyCache.
-func (s *Store) countClear(cacheNumber uint32) {
-	s.clears.Add(1)
+// ended matches the entries that have ended.
+func (s *Store) countClear(cacheNumber uint32, ended filter) {
+	clears := s.clears.Add(1)
+	for bit := range ended.bits {
+		raise(&s.lastClear[bit], clears)
+	}
 	if cacheNumber == AnyCache {
 		s.clearsOfAll.Add(1)
 	} else {

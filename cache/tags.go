@@ -89,7 +89,7 @@ func (s *Store) InvalidateTagIn(cacheNumber uint32, tag, version uint64) bool {
 		largest := t.largest()
 		s.forgetTags(largest, t.oldestQuarter(largest))
 	}
-	s.countClear(cacheNumber)
+	s.countClear(cacheNumber, tagFilter(tag))
 	s.changed(tag)
 	s.changed(TagsTopic(cacheNumber))
 	return true
@@ -148,6 +148,7 @@ func (s *Store) forgetTags(cacheNumber uint32, upTo uint64) {
 	} else {
 		raise(&s.caches.of(cacheNumber).tags, upTo)
 	}
+	s.countClear(cacheNumber, cacheFilter(cacheNumber))
 	s.changed(AllTags)
 	t.changes++
 	t.watermarks[cacheNumber] = t.changes
