@@ -2,6 +2,9 @@
 //
 // A stamp is a generation number, which changes on every invalidation of its key. If you copy this code:
 //
+//   - Read the stamp before your query, and serve the result only while the stamp stays the same.
+//   - If you use singleflight, include the stamp in its key. Otherwise a read can join a query from before the commit,
+//     and store the old row under the new stamp.
 //   - Bound your map, because this example never removes an entry.
 //   - Set Size above the number of active keys, because each evicted or expired stamp costs a query.
 //   - Compare stamps only for equality, and within one process, because each replica has its own counter.

@@ -2,6 +2,7 @@
 //
 // Many frameworks use one object for many requests in turn, and that object is a context or a value of one. So after a call has
 // returned, its context may have the values of another user. pooled.go knows such types by their names or methods, and imports none of them.
+// Go cannot enumerate the values of a context, so the package reads its private fields to find them.
 package requestctx
 
 import (

@@ -1,4 +1,6 @@
 // Package resp reads commands and writes replies in the Redis protocol, versions 2 and 3.
+//
+// It is used instead of redcon, which lacks version 3 and a limit on the size of a command. It does not allocate for GET or SET.
 package resp
 
 // Type is the type of a reply.
