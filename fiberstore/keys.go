@@ -18,7 +18,8 @@ import (
 
 const (
 	namespace = "session:"
-	// maxPrefixes lets EndOtherSessions spare all keys that one ID may have.
+	// maxPrefixes is how many key prefixes a storage supports. An ID may have two keys for each prefix, and one for
+	// Fiber v2, and EndOtherSessions must be able to spare all of them.
 	maxPrefixes = (ends.MaxSpared - 1) / 2
 )
 
@@ -26,12 +27,14 @@ var errPrefixes = fmt.Errorf("the sessions have over %d values of StorageKeyPref
 
 func prefixOf(key string) string { return key[:max(strings.LastIndex(key, namespace), 0)] }
 
-// prefixes has those of stored sessions, and one too many at most.
+// prefixes collects the values of StorageKeyPrefix that occur in the keys of stored sessions. It keeps at most
+// maxPrefixes+1, which is enough to detect that there are too many.
 type prefixes struct {
 	known atomic.Pointer[[]string] // never nil; the slice is replaced, and never changed
 }
 
-// note notes the prefix of a key that has a session. Other keys may come from any cookie.
+// note records the prefix of a key. Call it only for a key that has a session, because a client can put any other key
+// into its cookie.
 func (p *prefixes) note(key string) {
 	prefix := prefixOf(key)
 	for {
@@ -80,7 +83,8 @@ func keysWith(id string, prefixes ...string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return !usersessions.Possible(key) })
 }
 
-// keysOf is keysWith for the prefixes of this storage. The ID "" has no keys.
+// keysOf returns the keys that the session with this ID may have, under all prefixes that the storage knows.
+// It returns none for the ID "".
 func (s *Storage) keysOf(ctx context.Context, id string) ([]string, error) {
 	if id == "" {
 		return nil, nil
@@ -100,8 +104,8 @@ func (s *Storage) keysOf(ctx context.Context, id string) ([]string, error) {
 	return keysWith(id, known...), nil
 }
 
-// learnPrefixes is for a storage that has served no session yet. It first looks for the session without a prefix,
-// because a listing fails while a replica hangs. Then it takes a page of keys as a sample.
+// learnPrefixes discovers the key prefixes for a storage that has served no session yet. It first looks up the session
+// without a prefix, because listing keys fails while a replica hangs. After a miss it samples one page of keys.
 func (s *Storage) learnPrefixes(ctx context.Context, id string) error {
 	for _, key := range keysWith(id, "") {
 		_, err := s.sessions.Cache.Find(ctx, key)

@@ -9,15 +9,15 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-// maxDepth counts pointers and interfaces as levels too.
+// maxDepth limits how deeply a session's values may be nested. Pointers and interfaces count as levels too.
 const maxDepth = 30_000
 
 var errTooDeep = fmt.Errorf("gorillastore: a value of the session contains itself, or is nested more than %d levels deep", maxDepth)
 
-// checkValues refuses what gob must not get. It follows a cycle or a long list until the stack overflows, and writes
-// a part once for each pointer to it.
+// checkValues rejects values that are cyclic, too deep or far too large, before gob encodes them. gob would follow a
+// cycle or a long list until the stack overflows, and it encodes shared data once for each pointer to it.
 func checkValues(values map[any]any, maxValue int) error {
-	left := 2 * maxValue // a session that is only a little too long gets an error with its size
+	left := 2 * maxValue // twice the limit, so that a slightly oversized session gets the cache's error with its exact size
 	if measure(reflect.ValueOf(values), 0, &left) {
 		return nil
 	}
@@ -27,7 +27,8 @@ func checkValues(values map[any]any, maxValue int) error {
 	return fmt.Errorf("gorillastore: %w: the session contains itself, or is far over the limit of %d bytes (Config.MaxValue)", cluster.ErrTooLarge, maxValue)
 }
 
-// measure subtracts the fewest bytes that gob writes for v. It returns false as soon as it passes a limit.
+// measure subtracts from *left a lower bound of the bytes that gob writes for v. It stops and returns false once *left
+// is negative or depth exceeds maxDepth.
 func measure(v reflect.Value, depth int, left *int) bool {
 	if *left < 0 || depth > maxDepth {
 		return false

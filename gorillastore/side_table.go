@@ -8,8 +8,8 @@ import (
 	"github.com/gorilla/sessions"
 )
 
-// sideTable knows something about each session, as long as a request holds it. A session has no field
-// for that: handlers read its ID, and replace its Values and Options.
+// sideTable associates a value with a session until that session is garbage collected. The value cannot live in the
+// session itself, because handlers read its ID, and replace its Values and Options.
 type sideTable[T any] struct {
 	all sync.Map // from weak.Pointer[sessions.Session] to T
 }

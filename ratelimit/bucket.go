@@ -10,23 +10,25 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-// A key that finds no room for an entry keeps its log in a bucket, which many keys share. A bucket is a list of records,
-// each with a key's mark and one of its groups. No call is dropped before its end.
+// If the cache has no room for a key's own entry, the key's log goes into a bucket, which many keys share. A bucket is a
+// list of records, each with a key's mark (a prefix of its hash) and one group of calls. No record is dropped early.
 //
-// A key that gets an entry later begins a new log there. To carry the old one over, each new key would need one more read.
+// A key that later gets its own entry starts an empty log. Carrying the old log over would cost each new key one more read.
 
 const (
-	buckets         = 4096 // of each limiter
-	burstsPerWindow = 64   // calls end on a grid of so many steps, so that a burst takes one record
+	buckets         = 4096 // the number of overflow buckets of each limiter
+	burstsPerWindow = 64   // a call's end is rounded up to this fraction of the window, so a burst takes one record
 	markSize        = 4
 	recordSize      = markSize + groupSize
-	// maxBucket bounds the cost of a call. It keeps a limiter to 26 MB, which leaves room for others on a default node.
+	// maxBucket is the largest size of a bucket in bytes, which bounds the cost of a call. All buckets of a limiter then
+	// take at most 26 MB, which leaves room for other limiters on a node with the default memory.
 	maxBucket = 384 * recordSize
 )
 
 var errBucketFull = fmt.Errorf("%w, and the key's bucket is full too", cluster.ErrFull)
 
-// admitInBucket is admit for the key with that mark.
+// admitInBucket is like admit for a key whose log is in the shared bucket e. mark is the hash prefix that identifies the
+// key's records there.
 func (d demand) admitInBucket(e *cluster.Entry[[]byte], mark []byte, now time.Time) (verdict, error) {
 	if e.Found && (e.Expires.IsZero() || len(e.Value)%recordSize != 0) {
 		return verdict{}, errNoLog
@@ -50,7 +52,8 @@ func (d demand) admitInBucket(e *cluster.Entry[[]byte], mark []byte, now time.Ti
 	return v, nil
 }
 
-// splitBucket returns the log of one key, and the other keys' records that have not ended, for a bucket with a new expiry.
+// splitBucket separates a bucket into the log of the key with this mark, and the unexpired records of all other keys.
+// It adjusts the times in those other records to the bucket's new expiry, expires.
 func splitBucket(e *cluster.Entry[[]byte], mark []byte, now, expires time.Time) (log, others []byte) {
 	left, moved := e.Expires.Sub(now), expires.Sub(e.Expires)
 	others = make([]byte, 0, len(e.Value)+recordSize)

@@ -16,7 +16,8 @@ func (s *Store) RenewLocalToken(ctx context.Context, manager *scs.SessionManager
 	if !hasSession(ctx, manager) {
 		return errors.New("scsstore: RenewLocalToken needs the manager, and the context of a request behind its LoadAndSave")
 	}
-	// scs makes a token only in RenewToken, which deletes the one before.
+	// scs generates tokens only in RenewToken, which also deletes the previous token. last lets the store skip that
+	// deletion for the candidates that were never stored.
 	var last drawn
 	var err error
 	ctx = context.WithValue(ctx, drawnKey{}, &last)
@@ -41,7 +42,8 @@ func hasSession(ctx context.Context, manager *scs.SessionManager) (has bool) {
 	return true
 }
 
-// drawn is the last token of a call of RenewLocalToken. It has never been stored, so it needs no deletion.
+// drawn holds the key of the latest candidate token that RenewLocalToken has generated. That token has never been
+// stored, so the store can skip its deletion.
 type drawn struct{ key string }
 
 type drawnKey struct{}

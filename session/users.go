@@ -13,9 +13,9 @@ import (
 type UserSession struct {
 	// ID names the session for EndSession. It is safe to show and to log: nobody can sign in with it.
 	ID      string
-	Current bool // it has the token that the caller has named
+	Current bool // this is the session whose token was passed to Sessions as current
 
-	// These are from the CachedSession. DatabaseID is its ID.
+	// These fields are copied from the CachedSession. DatabaseID is CachedSession.ID.
 	DatabaseID             ID
 	Expires                time.Time
 	AuthenticationStrategy string
@@ -40,9 +40,9 @@ func (c *Cluster) Sessions(ctx context.Context, userID, current string) ([]UserS
 // EndSessions signs a user out everywhere. Delete the sessions in the database first. Once it has returned
 // nil, no replica serves a session that the user had. After an error some may be left: call it again.
 //
-// Unlike after DeleteUser, the Set of a new sign-in is stored at once. A Set that follows a Get of its token
-// may be that of a slow request. So until KeepDeleted is over it only replaces a cached session, and the shop
-// reads its database for the others.
+// Unlike after DeleteUser, the Set of a new sign-in is stored at once. But a Set that follows a Get of the same token may
+// come from a slow request. Until KeepDeleted has passed, such a Set can only replace a session that is still cached,
+// and the shop reads the user's uncached sessions from its database.
 func (c *Cluster) EndSessions(ctx context.Context, userID string) error {
 	return c.EndOtherSessions(ctx, userID, "")
 }

@@ -7,33 +7,34 @@ import (
 	"time"
 )
 
-// maxTokens is how many tokens a generation has at most. That is about 10 MB.
+// maxTokens is how many tokens are recorded before a new generation of the table begins. They take about 10 MB.
 const maxTokens = 400_000
 
 // seen is what the requests of this process have done with a token.
 type seen struct {
-	misses int32 // how many have missed its session, and not stored it since
-	held   bool  // one has found its session, or stored it
+	misses int32 // how many requests have missed the session and not stored it since
+	held   bool  // some request has found the session, or stored it
 }
 
-// tokens remembers the tokens that requests of this process may still hold. It forgets a token after
-// its time, or after maxTokens others. It keeps 64 bits of each, so it takes no new token for a known one.
-// A nil *tokens remembers nothing.
+// tokens remembers the tokens that requests of this process may still hold. It keeps a token for at least the time keep,
+// or until maxTokens others have followed. It stores 64-bit hashes, so a new token is practically never mistaken for a
+// known one. A nil *tokens remembers nothing.
 type tokens struct {
 	keep  time.Duration
 	live  atomic.Pointer[generations]
 	locks [shards]paddedMutex // each guards its shard of all generations
 }
 
-// generations is replaced, and never changed.
+// generations holds the two tables of tokens. Tokens expire when a new table displaces the previous one. For that the
+// whole struct is replaced, so its fields never change.
 type generations struct {
 	current, previous *generation
-	since             time.Time // when current was empty
+	since             time.Time // when current was started
 }
 
 type generation struct {
-	shards [shards]map[uint64]seen // nil while empty
-	count  atomic.Int64            // of its tokens
+	shards [shards]map[uint64]seen // by the token's hash; a shard is nil while it is empty
+	count  atomic.Int64            // the number of tokens in all shards
 }
 
 func newTokens(keep time.Duration) *tokens {
@@ -62,7 +63,8 @@ func (t *tokens) note(token string, now time.Time, more seen) (before seen, know
 	return before, known
 }
 
-// hold notes that a request has the session of a token. Every read calls it, so it usually looks only once, and writes nothing.
+// hold records that a request has the session of a token. Every session read calls it, so the usual case is one map
+// lookup and no write.
 func (t *tokens) hold(token string, now time.Time) {
 	if t == nil {
 		return
@@ -79,7 +81,8 @@ func (t *tokens) hold(token string, now time.Time) {
 func (t *tokens) generationAt(now time.Time) *generation {
 	live := t.live.Load()
 	if now.Sub(live.since) >= t.keep || live.current.count.Load() >= maxTokens {
-		t.live.CompareAndSwap(live, &generations{new(generation), live.current, now}) // another shard may be first
+		// The swap fails if a goroutine that holds another shard's lock has already begun the new generation.
+		t.live.CompareAndSwap(live, &generations{new(generation), live.current, now})
 	}
 	return t.live.Load().current
 }
@@ -117,7 +120,7 @@ func (s seen) with(more seen) seen {
 	return seen{min(s.misses+more.misses, 1<<29), s.held || more.held} // the limit keeps a sum from overflowing
 }
 
-// filled takes back the oldest miss of a token.
+// filled records that a request which missed a session has now stored it, by decrementing the token's count of misses.
 func (t *tokens) filled(token string) {
 	hash, mu := t.lock(token)
 	defer mu.Unlock()
@@ -131,16 +134,16 @@ func (t *tokens) filled(token string) {
 	}
 }
 
-// shards is into how many parts a store divides what it remembers of tokens. Each has a lock, so that reads
-// of different sessions seldom share one.
+// shards is the number of shards in the table of tokens. Each has its own lock, so that reads of different sessions
+// seldom contend.
 const shards = 256
 
-// tokenSeed never changes.
+// tokenSeed seeds the hashes of tokens. It is constant for the life of the process.
 var tokenSeed = maphash.MakeSeed()
 
 func hashOf(token string) uint64 { return maphash.String(tokenSeed, token) }
 
-// paddedMutex shares no cache line with the one before it in an array.
+// paddedMutex is a mutex with padding that prevents false sharing in an array.
 type paddedMutex struct {
 	_ [64]byte
 	sync.Mutex
