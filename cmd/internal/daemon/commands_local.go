@@ -11,14 +11,15 @@ import (
 	"github.com/peercache/peercache/internal/node/operations/listing"
 )
 
-// The removal from a local cache needs every member. So the commands and the HTTP API first ask what kind of cache a name stands for, and
-// spare a shared cache that wait.
+// A removal from a local cache must wait for every member. So the commands and the HTTP API first ask whether a name
+// belongs to a local or a shared cache, and skip that wait for a shared one.
 
 func (t *tool) findKind(ctx context.Context) listing.Kind {
 	return node.Of(t.node).Listings.KindOf(ctx, t.args[0])
 }
 
-// isLocal is for the commands that work only on shared caches. In doubt it is false, so it need not wait long.
+// isLocal reports whether the command's cache exists only as a local cache. It waits only briefly for the members, and
+// returns false if their answers leave that open.
 func (t *tool) isLocal(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout/20)
 	defer cancel()
@@ -29,7 +30,8 @@ func (t *tool) isLocal(ctx context.Context) bool {
 	return kind.IsOnlyLocal
 }
 
-// remove removes some keys or tags from either kind of cache, or all values if it gets neither. fromShared does that for a shared cache.
+// remove removes keys or tags from a shared or a local cache, or all values if it gets neither. fromShared performs the
+// removal from a shared cache.
 func remove(ctx context.Context, n *node.Node, kind listing.Kind, keys, tags []string, fromShared func() error) error {
 	var sharedErr error
 	if !kind.IsOnlyLocal {
@@ -57,7 +59,7 @@ func removeLocal(ctx context.Context, n *node.Node, kind listing.Kind, keys, tag
 	defer cancel()
 	counts := n.Caches.GetOrUnlisted(kind.Cache).Counts
 	removal := n.Journal.Removal(kind.Cache, counts, keys, tags, len(keys)+len(tags) == 0)
-	if len(keys) > 0 && kind.Shape != "" { // during a deploy, other replicas may give the row another text
+	if len(keys) > 0 && kind.Shape != "" { // pass the keys' format, because during a deploy replicas may format keys differently
 		removal = removal.WithShape(kind.Shape)
 	}
 	err := journal.Remove(ctx, removal)

@@ -16,11 +16,11 @@ import (
 type config struct {
 	cluster.Config
 	http               string // host:port; empty for none
-	tokenFile, token   string // the file wins
-	secretFile, secret string // at most one is set; old secrets follow the new one
+	tokenFile, token   string // the token that HTTP clients must send; the file takes precedence
+	secretFile, secret string // at most one is set; each lists the current secret, then old ones
 	leaveTimeout       time.Duration
-	sampler            bool   // of the web page
-	showKeys           string // the caches whose hot keys it shows in full, separated by commas
+	sampler            bool   // whether the dashboard samples for stale reads
+	showKeys           string // the caches whose hot keys the dashboard shows in full, separated by commas
 	logLevel           slog.Level
 	logJSON            bool
 	program            Program
@@ -29,7 +29,8 @@ type config struct {
 	loneQuotes         []string // the flags and variables that have a quote at only one end
 }
 
-// memoryPerValue is the least -memory for each byte of a raised -max-value. Writes that wait for their backups may take an eighth of it.
+// memoryPerValue is the least ratio of -memory to a raised -max-value. Writes that wait for their backups may use only
+// an eighth of -memory, and the largest value must fit into that.
 const memoryPerValue = 8
 
 // errVersion means that the flag -version was given, as flag.ErrHelp does for -h.
@@ -45,7 +46,7 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	given := make(map[string][]string)
 	for _, o := range options {
 		fs.Func(o.Flag, o.Help, func(v string) error {
-			if o.Flag != settings.PatternFlag { // of the others, the last value counts
+			if o.Flag != settings.PatternFlag { // only this flag accumulates; for any other, the last value wins
 				delete(given, o.Flag)
 			}
 			given[o.Flag] = append(given[o.Flag], v)
@@ -58,7 +59,7 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		return config{}, err
 	case err != nil:
 		return config{}, fmt.Errorf("%s: -h lists the flags", settings.FirstLine(err.Error()))
-	case fs.NArg() > 0: // it may be a password, so the error does not repeat it
+	case fs.NArg() > 0: // the stray argument may be a password, so the error does not quote it
 		return config{}, fmt.Errorf("argument %d is not a flag: -h lists the flags, and the commands that may come before them", len(args)-fs.NArg()+1)
 	case *version:
 		return config{}, errVersion

@@ -15,17 +15,17 @@ import (
 
 const httpVariable = "PEERCACHE_HTTP"
 
-// installation says where status and health look for a node if nothing names one.
+// installation tells the commands status and health where to look for a node if the user gives no address.
 type installation struct {
 	usual    string // the default of -http
-	settings string // the package's file of variables, which only root can read
-	shipped  string // the address in that file, as the package ships it
+	settings string // the path of the Debian package's environment file, which only root can read
+	shipped  string // the default HTTP address in that file, used if the file cannot be read
 }
 
 var debian = installation{usual: defaultHTTP, settings: "/etc/default/peercache", shipped: "127.0.0.1:7948"}
 
-// variables returns the environment for status or health. It leads to the package's node if the package is
-// installed, the user has named no address, and no node is at the usual one.
+// variables returns the environment for the commands status and health. It adds the address and token of the Debian
+// package's node if that package is installed, the user has given no address, and no node is at the default one.
 func (in installation) variables(ctx context.Context, args []string, env func(string) string) func(string) string {
 	if typed.Trim(env(httpVariable)) != "" || slices.ContainsFunc(withHTTPFlag(args), isHTTPFlag) {
 		return env
@@ -66,7 +66,7 @@ func assignments(text string) map[string]string {
 	return all
 }
 
-// isNode reports whether a node listens at an address. An application is often at the usual one.
+// isNode reports whether a peercache node answers at an HTTP address. Another application often uses the default port.
 func isNode(ctx context.Context, at string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -7,26 +7,26 @@ import (
 )
 
 const (
-	maxRedisClients = 16384 // the default of redisfront
+	maxRedisClients = 16384 // the default of redisfront.Options.MaxConnections
 	// A node dials a member up to five times: the main connection, the lanes for pings and for large values, and a lane
 	// for large answers beside each of the two that carry requests. The member does the same.
 	dialedPerMember = 5
 	filesPerMember  = 2 * dialedPerMember
-	// ownFiles are for the listeners, the log, gossip's streams and the files of settings.
+	// ownFiles is how many file descriptors are reserved for the listeners, the log, gossip's streams and settings files.
 	ownFiles = 64
-	// maxClusterFiles are enough for the largest cluster, and for the 4,096 connections that a node accepts.
+	// maxClusterFiles is enough file descriptors for the largest cluster, and the 4,096 connections that a node accepts.
 	maxClusterFiles = ownFiles + dialedPerMember*gossip.MaxMembers + 4096
-	// usualClientFiles let the Redis and HTTP listeners have their usual limits.
+	// usualClientFiles is how many file descriptors the Redis and HTTP listeners need for their default limits.
 	usualClientFiles = maxRedisClients + 2*maxIdle
-	// plentyOfFiles stands for a higher limit of open files, or none.
+	// plentyOfFiles is used in place of the process's limit of open files if that is higher, or if there is none.
 	plentyOfFiles = 1 << 20
 )
 
-// fileShares divide the files that the process may have open. Each connection is one. Without limits of
-// their own, clients would take all, and then neither a probe nor another node could connect.
+// fileShares divides the process's limit of open files among the cluster, Redis clients and HTTP clients. Without their
+// own limits, clients could use up all file descriptors, and then neither a probe nor another node could connect.
 type fileShares struct {
 	all     int
-	cluster int // with ownFiles
+	cluster int // for connections to other nodes; includes ownFiles
 	redis   int
 	http    httpLimits
 }
@@ -52,7 +52,7 @@ func shareFiles(all int, redis, http bool) fileShares {
 	return s
 }
 
-// warn logs that there are too few files for the usual limits.
+// warn logs a warning if the limit of open files has reduced the number of clients that can connect.
 func (s fileShares) warn(prog Program, log *slog.Logger) {
 	if s.redis > 0 && s.redis < maxRedisClients || s.redis == 0 && s.http.idle > 0 && s.http.idle < maxIdle {
 		log.Warn(prog.says("the limit of open files is low, so fewer clients can connect; raise it to 32768 with ulimit -n or LimitNOFILE"),

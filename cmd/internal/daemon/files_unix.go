@@ -4,7 +4,7 @@ package daemon
 
 import "syscall"
 
-// openFiles returns how many files the process may have open. Go has already raised that as far as it can.
+// openFiles returns how many files the process may have open. Go raises the soft limit to the hard limit at startup.
 func openFiles() int {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {

@@ -33,7 +33,7 @@ func checkHealth(ctx context.Context, at string) error {
 		return err
 	}
 	var said struct{ Status, Code, Error string }
-	switch _ = json.Unmarshal(body, &said); { // what is no JSON leaves it empty
+	switch _ = json.Unmarshal(body, &said); { // a body that is not JSON leaves said empty
 	case code == http.StatusOK && said.Status == "ready":
 		return nil
 	case code == http.StatusServiceUnavailable && said.Code == "not_ready":

@@ -23,7 +23,7 @@ import (
 const (
 	defaultHTTP   = "127.0.0.1:8080"
 	statusTimeout = 5 * time.Second
-	maxStatus     = 1 << 20 // bytes
+	maxStatus     = 1 << 20 // the largest answer that is read from a node, in bytes
 )
 
 // nodeFlagSet has the flags of a command that asks one node over HTTP.
@@ -31,7 +31,7 @@ type nodeFlagSet struct {
 	*flag.FlagSet
 	about string
 	help  io.Writer
-	at    string // an address or a URL
+	at    string // the node's host:port or URL
 }
 
 func (prog Program) nodeFlags(command, about string, help io.Writer) *nodeFlagSet {
@@ -73,8 +73,8 @@ func (fs *nodeFlagSet) parse(args []string, env func(string) string, stderr io.W
 	return exitOK, true
 }
 
-// withHTTPFlag turns an argument that is a URL, an address or a port into -http, unless that flag is given.
-// A plain word is more likely a flag without its dash.
+// withHTTPFlag inserts -http before a bare argument that is a URL, an address or a port, unless that flag is given. It
+// leaves a plain word alone, which is more likely a flag without its dash.
 func withHTTPFlag(args []string) []string {
 	for i, arg := range args {
 		belongsToFlag := strings.HasPrefix(arg, "-") || i > 0 && strings.TrimLeft(args[i-1], "-") == tokenFlag
@@ -87,7 +87,8 @@ func withHTTPFlag(args []string) []string {
 	return args
 }
 
-// checkValues returns an error if a value has run on into other lines, which later errors would show.
+// checkValues returns an error if a value has swallowed further lines of an environment file. Those may contain secrets,
+// which later error messages would show.
 func (fs *nodeFlagSet) checkValues() (all error) {
 	fs.VisitAll(func(f *flag.Flag) {
 		if err := settings.CheckLines(f.Name, f.Value.String()); err != nil {
@@ -102,7 +103,7 @@ func (fs *nodeFlagSet) fail(stderr io.Writer, err error) int {
 	return exitFailed
 }
 
-// reachable returns where this host reaches a listener at host:port.
+// reachable returns the address at which this host can dial a listener. It replaces a wildcard host with loopback.
 func reachable(addr string) string {
 	if host, port, _ := net.SplitHostPort(addr); host == "" || net.ParseIP(host).IsUnspecified() {
 		return net.JoinHostPort(settings.Loopback, port) // a listener at [::] takes IPv4 too
@@ -119,7 +120,7 @@ func isWebURL(u *url.URL) bool {
 	return badPort == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
-// fetch gets a path below an address or a URL.
+// fetch sends a GET request for path to the node at an address or a URL. Its errors never show the URL's password.
 func fetch(ctx context.Context, client *http.Client, at, path, token string) (code int, body []byte, err error) {
 	shown := settings.WithoutPassword(at)
 	if at = typed.Trim(at); !strings.Contains(at, "://") {
@@ -131,7 +132,7 @@ func fetch(ctx context.Context, client *http.Client, at, path, token string) (co
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(at, "/")+path, nil)
-	if err != nil || !isWebURL(req.URL) { // err quotes the URL
+	if err != nil || !isWebURL(req.URL) { // err is dropped, because it quotes the URL with its password
 		return 0, nil, fmt.Errorf("-http %q: want host:port, or a URL with http or https whose password is percent-encoded", shown)
 	}
 	req.Close = true
@@ -140,7 +141,7 @@ func fetch(ctx context.Context, client *http.Client, at, path, token string) (co
 	}
 	res, err := client.Do(req)
 	if err != nil {
-		return 0, nil, fmt.Errorf("%s %w: %w", shown, errNoAnswer, errors.Unwrap(err)) // the *url.Error quotes the URL
+		return 0, nil, fmt.Errorf("%s %w: %w", shown, errNoAnswer, errors.Unwrap(err)) // unwrapped, because the *url.Error quotes the URL
 	}
 	defer res.Body.Close()
 	if body, err = io.ReadAll(io.LimitReader(res.Body, maxStatus+1)); len(body) > maxStatus {
@@ -151,8 +152,8 @@ func fetch(ctx context.Context, client *http.Client, at, path, token string) (co
 	return res.StatusCode, body, nil
 }
 
-// tame replaces all that a terminal would act on, but for line ends. Other nodes choose their own names,
-// and those are in many texts.
+// tame replaces all unprintable characters but newlines, so that a text cannot control the terminal. Many messages include
+// names that other nodes have chosen.
 func tame(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '\n' || unicode.IsPrint(r) {

@@ -82,7 +82,7 @@ func level(to *slog.Level) func(string) error {
 	}
 }
 
-// httpAddr takes an address, also as a browser shows it.
+// httpAddr returns a parser for host:port or a bare port. It also accepts the form http://host:port/.
 func httpAddr(to *string) func(string) error {
 	return func(v string) error {
 		return settings.Addr(to, settings.Loopback)(strings.TrimSuffix(strings.TrimPrefix(typed.Trim(v), "http://"), "/"))

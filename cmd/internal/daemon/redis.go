@@ -25,14 +25,14 @@ type redisListener struct {
 	listener net.Listener
 	madeDir  string             // the socket's directory, if this process has made it
 	cert     *certificate       // nil without TLS
-	refuser  *refuser           // answers while the node takes long to start
+	refuser  *refuser           // answers with errors while the node is slow to start
 	server   *redisfront.Server // nil until the node has joined
 	done     chan struct{}      // closed when the server has stopped accepting
-	err      error              // why it has; read it after done
+	err      error              // the result of Serve; read it only after done is closed
 }
 
-// listenRedis checks the settings and opens the address. It runs before the node joins, so that a
-// mistake moves no entries. Clients wait in the system's queue until serve is called, or the start takes too long.
+// listenRedis checks the settings and opens the listener. It runs before the node joins, so that a wrong setting causes no
+// handoff of entries. Clients wait in the listen backlog until serve is called, or the start takes too long.
 func listenRedis(ctx context.Context, cfg redisConfig, clients int, log *slog.Logger) (*redisListener, error) {
 	if cfg.addr == "" {
 		return nil, nil
@@ -53,7 +53,7 @@ func listenRedis(ctx context.Context, cfg redisConfig, clients int, log *slog.Lo
 		r.options.TLS = r.cert.config()
 	}
 	if path, socket := strings.CutPrefix(cfg.addr, unixScheme); socket && os.Mkdir(filepath.Dir(path), 0o700) == nil {
-		r.madeDir = filepath.Dir(path) // if that failed and there is none, Listen says so
+		r.madeDir = filepath.Dir(path) // if Mkdir failed and the directory is missing, Listen reports that
 	}
 	if r.listener, err = redisfront.Listen(ctx, cfg.addr); err != nil {
 		r.removeDir()
@@ -68,7 +68,7 @@ func listenRedis(ctx context.Context, cfg redisConfig, clients int, log *slog.Lo
 	return r, nil
 }
 
-// refuseAfter makes commands fail after a time, until serve is called.
+// refuseAfter makes the listener answer commands with an error once d has passed, until serve is called.
 func (r *redisListener) refuseAfter(d time.Duration) {
 	if r != nil {
 		r.refuser.after(d)
@@ -123,8 +123,8 @@ func (r *redisListener) renewCertificate() {
 	r.cert.warnOfDates(r.options.Logger, time.Now())
 }
 
-// stop closes the listener, and reports whether it had run until then. Commands in flight may take
-// until ctx ends, or the drain timeout.
+// stop closes the listener, and returns false if the server had failed. It waits for commands in flight until ctx ends or
+// drainTimeout has passed.
 func (r *redisListener) stop(ctx context.Context) bool {
 	if r == nil {
 		return true
@@ -144,7 +144,7 @@ func (r *redisListener) stop(ctx context.Context) bool {
 	return r.err == nil
 }
 
-// removeDir leaves nothing behind for a parent that was killed, and cannot clean up.
+// removeDir removes the socket's directory if this process created it, because a parent that was killed cannot clean up.
 func (r *redisListener) removeDir() {
 	if r.madeDir != "" {
 		_ = os.Remove(r.madeDir) // fails if others have put files there

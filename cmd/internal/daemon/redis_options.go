@@ -25,7 +25,7 @@ const (
 type redisConfig struct {
 	addr                   string // host:port or unix:PATH; empty for no listener
 	wantsTLS               bool   // the address was a rediss:// URL
-	passwordFile, password string // the file wins
+	passwordFile, password string // the password that Redis clients must send; the file takes precedence
 	certFile, keyFile      string
 	patterns               []redisfront.Pattern
 }
@@ -80,8 +80,9 @@ func (r *redisConfig) complete(env func(string) string, fileIsFlag bool) error {
 	return nil
 }
 
-// readPassword returns the password in the file that a flag names, or "" if it names none. Unlike a secret it may have
-// any character, because the clients have it already. No error has the file's name, which may be the password itself.
+// readPassword returns the password in the file that a flag names, or "" if it names none. Unlike the cluster's secret, a
+// password may have any character, because existing clients already use it. No error quotes the file's name, which may be
+// the password itself by mistake.
 func readPassword(flag, file string) (string, error) {
 	if file == "" {
 		return "", nil
@@ -106,8 +107,8 @@ func readPassword(flag, file string) (string, error) {
 	}
 }
 
-// passwordForms returns a password without blanks and quotes around it, and as it was given if that differs. Nobody
-// can tell which of the two a client has: it may read the same variable, or have the password in a file of its own.
+// passwordForms returns a password without blanks and quotes around it, and also untrimmed if that differs. The listener
+// accepts both, because a client may read the same variable, or have the clean password in a file of its own.
 func passwordForms(given string) (plain string, others []string) {
 	if plain = typed.Trim(given); plain != given {
 		others = []string{given}

@@ -14,27 +14,27 @@ import (
 	"github.com/peercache/peercache/internal/base/tasks"
 )
 
-// Redis clients wait in the system's queue while the node starts, which usually takes a moment. If it
-// takes longer, their commands get an error, so that an application's requests do not hang.
+// Redis clients wait in the listen backlog while the node starts, which usually takes a moment. After one of these timeouts
+// their commands get an error, so that an application's requests do not hang.
 
 const (
-	redisStartTimeout = 10 * time.Second // from the opening of the listener
-	redisDataTimeout  = 3 * time.Second  // from the start of a wait for other nodes, which may be long
+	redisStartTimeout = 10 * time.Second // counted from the opening of the listener
+	redisDataTimeout  = 3 * time.Second  // counted from when the node begins to wait for other nodes, which may take long
 
-	maxRefused  = 256 // connections at a time
+	maxRefused  = 256 // how many connections get error replies at a time; further ones are closed
 	refusedIdle = 5 * time.Second
 
 	// startingReply goes to clients that have not authenticated, so it names no node.
 	startingReply = "-UNAVAILABLE the node is starting, and does not serve yet: \"peercache status\" says what it waits for\r\n"
 )
 
-// refuser answers every command with startingReply, from a time on until it is stopped.
+// refuser answers every Redis command with the error startingReply, while the node is slow to start.
 type refuser struct {
 	listener deadlineListener
 	tls      *tls.Config // nil for none
 	ctx      context.Context
 	cancel   context.CancelFunc
-	once     sync.Once // lets only the first of the waits accept
+	once     sync.Once // starts the accept loop once, however often after is called
 	running  sync.WaitGroup
 }
 
@@ -53,7 +53,7 @@ func newRefuser(l net.Listener, config *tls.Config) *refuser {
 	return r
 }
 
-// after begins to refuse after a time, unless an earlier call does so before. Do not call it after stop.
+// after starts refusing commands once d has passed. Of several calls, the earliest deadline wins. Do not call it after stop.
 func (r *refuser) after(d time.Duration) {
 	r.running.Go(func() { // ends with stop
 		tasks.Sleep(r.ctx, d)
@@ -61,7 +61,8 @@ func (r *refuser) after(d time.Duration) {
 	})
 }
 
-// stop closes the refused connections, because their AUTH or SELECT has failed. The listener stays open.
+// stop ends the refusals, and leaves the listener open. It closes the refused connections, so that their clients reconnect
+// and repeat the AUTH or SELECT that has failed.
 func (r *refuser) stop() {
 	if r.ctx.Err() != nil {
 		return
@@ -76,7 +77,7 @@ func (r *refuser) accept() {
 	places := make(chan struct{}, maxRefused)
 	for r.ctx.Err() == nil {
 		c, err := r.listener.Accept()
-		if err != nil { // such as too many open files
+		if err != nil { // a temporary error such as too many open files, or the deadline that stop sets
 			tasks.Sleep(r.ctx, 100*time.Millisecond)
 			continue
 		}
@@ -142,7 +143,7 @@ func skipCommand(in *bufio.Reader) error {
 	return nil
 }
 
-// readLine fails for a line that is longer than the reader's buffer.
+// readLine returns the next line without surrounding white space. It fails if the line exceeds the reader's buffer.
 func readLine(in *bufio.Reader) (string, error) {
 	line, err := in.ReadSlice('\n')
 	return strings.TrimSpace(string(line)), err

@@ -18,7 +18,7 @@ import (
 
 const (
 	unixScheme = "unix:"
-	redisPort  = "6379" // of an address without one
+	redisPort  = "6379" // the default for an address without a port
 )
 
 const (
@@ -37,7 +37,7 @@ var (
 	credentials = regexp.MustCompile(`^[^/]*@|://[^/].*@|[?,]\w+=`)
 )
 
-// orOff makes an address optional. "0" is a port, so it does not mean off.
+// orOff wraps the parser of an address so that "off" leaves the address empty. "0" is a port, so it does not mean off.
 func orOff(set func(string) error) func(string) error {
 	return func(v string) error {
 		if settings.IsOff(v) && settings.Word(v) != "0" {
@@ -47,7 +47,7 @@ func orOff(set func(string) error) func(string) error {
 	}
 }
 
-// setAddr takes the address of the listener, also as a client's URL.
+// setAddr parses the value of -redis: an address, a socket's path, or a URL as Redis clients take it.
 func (r *redisConfig) setAddr(v string) (err error) {
 	v = typed.Trim(v)
 	socket, tcp := socketURL.FindStringSubmatch(v), tcpURL.FindStringSubmatch(v)
@@ -77,8 +77,8 @@ func isPath(v string) bool {
 	return filepath.IsAbs(v) || !strings.Contains(v, ":") && (strings.ContainsAny(v, `/\`) || strings.HasSuffix(v, ".sock"))
 }
 
-// hostPort completes an address that lacks its host or its port. Outside of a URL a name
-// alone is no host, because it is more likely a mistake such as "on".
+// hostPort completes an address that lacks its host or its port. Outside a URL it refuses a bare name other than localhost,
+// because that is more likely a mistake such as "on" than a host.
 func hostPort(v string, inURL bool) (string, error) {
 	isIP := func(host string) bool {
 		_, err := netip.ParseAddr(host)
@@ -99,7 +99,7 @@ func hostPort(v string, inURL bool) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-// pemFile takes the name of a file with a certificate or a key.
+// pemFile returns a parser for the path of a certificate or key file. It refuses PEM text, without quoting it.
 func pemFile(to *string) func(string) error {
 	return func(v string) error {
 		if strings.Contains(v, "-----BEGIN") {
@@ -109,11 +109,12 @@ func pemFile(to *string) func(string) error {
 	}
 }
 
-// errQuotedPrefix refuses a pattern that would match no session, and so protect none.
+// errQuotedPrefix refuses a prefix with a stray opening quote. Its pattern would match no key, so its options, such as
+// keep-deleted, would silently not apply.
 var errQuotedPrefix = errors.New(`the prefix begins with a quote: a closing quote is probably missing; ` +
 	`if the keys do begin with one, want a JSON list like ["\"sess:*=logins"]`)
 
-// patterns takes patterns in their text form.
+// patterns returns the parser for -redis-cache, which appends the parsed patterns to *to and validates them.
 func patterns(to *[]redisfront.Pattern) func(string) error {
 	return func(v string) error {
 		texts := splitPatterns(v)
@@ -140,7 +141,7 @@ func splitPatterns(v string) (texts []string) {
 	if json.Unmarshal([]byte(typed.Trim(v)), &texts) == nil {
 		return texts
 	}
-	if inner := typed.Trim(v); !strings.ContainsAny(inner, `"'`) { // one pair of quotes around all
+	if inner := typed.Trim(v); !strings.ContainsAny(inner, `"'`) { // a single pair of quotes may enclose the whole list
 		v = inner
 	}
 	for line := range strings.FieldsFuncSeq(v, func(r rune) bool { return r == '\n' || r == '\r' }) {
@@ -155,8 +156,8 @@ func splitPatterns(v string) (texts []string) {
 	return texts
 }
 
-// cutPattern returns the first pattern of a line. A prefix may have any separator, so the pattern
-// ends after its "*=": at the first semicolon, or else at the last comma or blank before the next "*=".
+// cutPattern returns the first pattern of a line. A key prefix may itself contain separators, so the end is searched after
+// the pattern's "*=": it is the first semicolon, or else the last comma or blank before the next "*=".
 func cutPattern(line string) (first, rest string) {
 	prefix, after, _ := strings.Cut(line, "*=")
 	between, _, more := strings.Cut(after, "*=")

@@ -69,7 +69,7 @@ func (prog Program) run(args []string, env func(string) string, stdout, stderr i
 	return prog.runNode(stop, halt, cfg, env, stdout, stderr)
 }
 
-// runNode runs a node until stop ends, and lets it leave until halt ends.
+// runNode runs a node until stop is canceled, and then leaves the cluster gracefully. Canceling halt aborts the leave.
 func (prog Program) runNode(stop, halt context.Context, cfg config, env func(string) string, stdout, stderr io.Writer) int {
 	hangUps, starting := outlastHangUps(), stop
 	if cfg.leaveWithStdin {
@@ -96,7 +96,7 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	if err := p.announce(stdout); err != nil {
 		log.Warn(prog.says("cannot print the addresses"), "err", err)
 	}
-	systemd.tell("READY=1") // also below the fence, or the first node of a cluster could never start
+	systemd.tell("READY=1") // even without a quorum, or the first node of a cluster could never start
 	p.wait(stop, cfg, hangUps)
 	systemd.tell("STOPPING=1")
 	if cfg.hasDataDir() {
@@ -113,8 +113,8 @@ type process struct {
 	program  Program
 	redis    *redisListener // nil without -redis
 	node     *cluster.Node
-	secrets  []string     // as they were last read
-	unread   string       // why they could not be read the last time; empty if they could
+	secrets  []string     // the cluster's secrets as they were last read
+	unread   string       // the error of the last attempt to read the secrets, or ""
 	server   *http.Server // nil with -http off
 	listener net.Listener
 	served   chan error // gets the error with which the server ended
@@ -149,13 +149,14 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 	}
 	files.warn(cfg.program, log)
 	if p.node, err = startNode(ctx, cfg, secrets, log); err == nil {
-		ratelimit.Serve(p.node) // for clients in Go
+		ratelimit.Serve(p.node) // so that this node can count the rate limits of Go applications that are its clients
 		if err = p.serve(cfg, token, h); err == nil {
 			return p, nil
 		}
 		leaving, cancel := node.Behind(&cfg.Config).LeaveContext()
 		defer cancel()
-		err = errors.Join(err, node.Of(p.node).Leave(leaving), p.node.Close()) // it has taken entries over
+		// Leave gracefully, because the node has joined and may already own entries.
+		err = errors.Join(err, node.Of(p.node).Leave(leaving), p.node.Close())
 	}
 	p.stopServers(ctx)
 	if 0 < cfg.Memory && cfg.Memory < 1<<20 {
@@ -182,15 +183,15 @@ func (p *process) serveHTTP(ctx context.Context, addr, token string, limits http
 	return nil
 }
 
-// serve lets the clients use the node, which has joined.
+// serve starts to answer Redis and HTTP clients, once the node has joined the cluster.
 func (p *process) serve(cfg config, token string, h *startingHandler) error {
-	health.Watch(p.node) // before the first write, so that it sees whether the node has started empty
-	pubsub.Open(p.node)  // also without a Redis listener: clients of the cluster publish through a member
+	health.Watch(p.node) // must precede the first write, to see whether the node has started empty
+	pubsub.Open(p.node)  // needed even without a Redis listener, because client nodes publish through a member
 	collectors, err := p.redis.serve(p.node)
 	if err != nil {
 		return err
 	}
-	if p.server == nil { // the pages of the other nodes ask this one for its figures
+	if p.server == nil { // even without HTTP, the dashboards of other nodes ask this one for its statistics
 		dashboard.New(p.node, dashboard.Options{Sampler: cfg.sampler, Logger: p.log})
 		return nil
 	}
@@ -214,7 +215,7 @@ func (p *process) announce(w io.Writer) error {
 	}{p.node.Name(), p.node.GossipAddr(), p.node.PeerAddr(), httpAddr, p.redis.addr()})
 }
 
-// wait returns when the process must end.
+// wait blocks until stop is canceled or a server fails. Meanwhile it reloads changed secrets and certificates.
 func (p *process) wait(stop context.Context, cfg config, hangUps <-chan os.Signal) {
 	tick := node.Of(p.node).Tasks.Beat.NewTicker(secretInterval)
 	defer tick.Stop()
@@ -233,7 +234,7 @@ func (p *process) wait(stop context.Context, cfg config, hangUps <-chan os.Signa
 		case <-p.redis.ended():
 			return
 		case err := <-p.served:
-			p.served <- err // for stopHTTP
+			p.served <- err // put the error back, because stopHTTP receives it too
 			p.log.Error(p.program.says("the HTTP server failed"), "err", err)
 			return
 		}
@@ -249,7 +250,7 @@ func (p *process) checkContainer(cfg config, before memlimit.Container) memlimit
 	return now
 }
 
-// stopServers stops both servers within one drain timeout, and reports whether they had run until then.
+// stopServers stops the Redis and HTTP servers in parallel. It returns false if either had failed.
 func (p *process) stopServers(ctx context.Context) bool {
 	redis := make(chan bool)
 	go func() { redis <- p.redis.stop(ctx) }()
@@ -257,15 +258,15 @@ func (p *process) stopServers(ctx context.Context) bool {
 	return <-redis && ok
 }
 
-// stopHTTP stops the HTTP server, and reports whether it had run until then. Requests may take until
-// ctx ends, or the drain timeout.
+// stopHTTP stops the HTTP server, and returns false if it had failed. It waits for requests in flight until ctx ends or
+// drainTimeout has passed.
 func (p *process) stopHTTP(ctx context.Context) bool {
 	if p.server == nil {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
-	if err := p.server.Shutdown(ctx); err != nil { // the listener is closed
+	if err := p.server.Shutdown(ctx); err != nil { // even after an error, the listener is closed
 		p.log.Warn(p.program.says("some requests were cut off"), "err", err)
 		_ = p.server.Close()
 	}
@@ -289,7 +290,7 @@ func startNode(ctx context.Context, cfg config, secrets []string, log *slog.Logg
 	for p := gossip + 1; p <= min(gossip+peerTries, 65535); p++ {
 		c.Peer = net.JoinHostPort(host, strconv.Itoa(p))
 		node, err := cluster.Start(ctx, c)
-		if !address.IsErrno(err, syscall.EADDRINUSE) || !inUse(ctx, c.Peer) { // it may be the gossip port that is in use
+		if !address.IsErrno(err, syscall.EADDRINUSE) || !inUse(ctx, c.Peer) { // the next peer port would not help if the gossip port is in use
 			return node, err
 		}
 	}

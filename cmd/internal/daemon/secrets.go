@@ -7,8 +7,7 @@ import (
 	"github.com/peercache/peercache/internal/config/settings"
 )
 
-// secretInterval is how often the file is read. Kubernetes changes a mounted secret
-// without a signal.
+// secretInterval is how often the secret and certificate files are reread. Kubernetes changes a mounted secret without a signal.
 const secretInterval = time.Second
 
 // readSecrets returns the cluster's secret, followed by old ones.
@@ -31,7 +30,7 @@ func (p *process) renewSecrets(cfg config) {
 		return
 	}
 	if err == nil {
-		p.secrets = secrets // also if the node refuses them, so that this is logged once
+		p.secrets = secrets // remember even invalid secrets, so that the warning is logged only once
 		err = cfg.checkSecrets(secrets)
 	}
 	if err == nil {
@@ -44,7 +43,8 @@ func (p *process) renewSecrets(cfg config) {
 	p.log.Info(p.program.says("using new secrets"), "old secrets accepted", len(secrets)-1)
 }
 
-// secretVariables returns the variables that have no flag, because other users can see a command line.
+// secretVariables returns the environment variables that hold secrets. They have no flags, because other users can see a
+// command line.
 func (prog Program) secretVariables() []string {
 	if prog == Peercache {
 		return []string{settings.SecretVariable, tokenVariable, passwordVariable}

@@ -24,7 +24,7 @@ func (a *api) putSession(w http.ResponseWriter, r *request) error {
 	if err := s.UnmarshalJSON(body); err != nil {
 		return err
 	}
-	return done(w, a.sessions.Store(r.Context(), s)) // not Set, which hides a refusal
+	return done(w, a.sessions.Store(r.Context(), s)) // Store reports a refused write, which Set would hide
 }
 
 // The memory that decoding a session takes, in bytes: for each byte of its JSON, for each member or
@@ -36,8 +36,8 @@ const (
 	mostPerByte = byteCost + (valueCost+objectCost)/len("{},")
 )
 
-// sessionCost estimates the memory that decoding a session takes. It returns an error if that is more
-// than all answers may have. No shop writes such a session: it has tens of thousands of empty objects.
+// sessionCost estimates the bytes of memory that decoding a session takes. It returns an error if that exceeds the budget
+// for all HTTP answers together. No real session does, because that takes tens of thousands of objects.
 func sessionCost(doc []byte) (int, error) {
 	commas, objects := shape(doc)
 	cost := byteCost*len(doc) + valueCost*commas + objectCost*objects
@@ -48,14 +48,14 @@ func sessionCost(doc []byte) (int, error) {
 }
 
 func (a *api) getSession(w http.ResponseWriter, r *request) error {
-	// Lookup decodes the session before its size is known, unless this node has a copy.
+	// Reserve memory before Lookup decodes the session. Its size is known in advance only if this node has a copy.
 	room := a.node.MaxValue()
 	if held := a.node.Where(session.DefaultName, r.args[0]).Held; held != nil {
 		room = max(room, min(held.Bytes*mostPerByte, maxInFlight/2))
 	}
 	return answerItem(w, r, "application/json", room, func() ([]byte, string, error) {
 		s, from, err := a.sessions.Lookup(r.Context(), r.args[0])
-		if errors.Is(err, session.ErrInvalid) { // the entry is wrong, not the request
+		if errors.Is(err, session.ErrInvalid) { // the stored entry is malformed, which is not the request's fault
 			err = session.ErrNotFound
 		}
 		if err != nil {

@@ -15,10 +15,10 @@ import (
 	"github.com/peercache/peercache/metrics"
 )
 
-// startingHandler answers while the node starts, and then passes requests to the api. While the node waits
-// because of its data folder, the page, the status and the metrics tell of that.
+// startingHandler answers HTTP requests while the node starts, and afterwards passes them to the api. If the node waits for
+// other nodes because of its data directory, the web page, the status and the metrics report that wait.
 type startingHandler struct {
-	name  string // of the node; may be empty
+	name  string // the node's name; may be empty
 	token string
 	redis *redisListener
 
@@ -46,7 +46,7 @@ func (h *startingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch path := r.URL.Path; {
 	case path == "/healthz":
 		answer(w, http.StatusOK, map[string]string{"status": "ok"})
-	case path == "/": // the page has no data, and goes on asking until the node serves
+	case path == "/": // the page itself is static, and polls until the node serves
 		h.page(cluster.DataWaiting{}).ServeHTTP(w, r)
 	case wait != nil && (path == "/state" || path == "/status" || path == "/verdict" || path == "/metrics"):
 		h.serveWait(w, r, wait)
@@ -60,7 +60,8 @@ func (h *startingHandler) page(wait cluster.DataWaiting) http.Handler {
 	return dashboard.Options{Allow: guard.mayView}.Waiting(h.name, wait)
 }
 
-// serveWait answers with the guards that the api has.
+// serveWait answers a request for the status or the metrics of a node that waits at startup. It applies the same access
+// checks as the api.
 func (h *startingHandler) serveWait(w http.ResponseWriter, r *http.Request, wait *cluster.DataWaiting) {
 	guard := api{token: h.token}
 	err := guard.admit(r)
@@ -80,7 +81,7 @@ func (h *startingHandler) serveWait(w http.ResponseWriter, r *http.Request, wait
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 }
 
-// startingMessage is for probes, which have no token. So it does not name the file.
+// startingMessage describes what a starting node waits for. Probes without a token see it, so it omits the snapshot's path.
 func startingMessage(wait *cluster.DataWaiting) string {
 	if wait == nil {
 		return "the node is starting"

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// outlastHangUps keeps the node running when its terminal is closed or the reader of its log has gone,
-// as redis-server does. It holds for the rest of the process. Commands do not call it.
+// outlastHangUps keeps SIGHUP and SIGPIPE from killing the process, as redis-server does. So a node survives a closed terminal
+// or log pipe. The returned channel receives each SIGHUP. Subcommands such as get do not call it.
 func outlastHangUps() (hangUps <-chan os.Signal) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a write to a broken pipe then returns an error
 	c := make(chan os.Signal, 1)
@@ -24,19 +24,19 @@ func outlastHangUps() (hangUps <-chan os.Signal) {
 
 // notifier tells systemd the state of a service with Type=notify: see sd_notify(3).
 type notifier struct {
-	socket string // empty if nobody listens
+	socket string // the value of NOTIFY_SOCKET; empty disables notifications
 	log    *slog.Logger
 }
 
 func newNotifier(cfg config, env func(string) string, log *slog.Logger) notifier {
-	if cfg.leaveWithStdin { // the socket is that of the parent's service
+	if cfg.leaveWithStdin { // NOTIFY_SOCKET was inherited, and belongs to the parent's service
 		return notifier{}
 	}
 	return notifier{env("NOTIFY_SOCKET"), log}
 }
 
-// extendTimeout asks systemd to wait this long for the start or the stop, also if the unit allows less.
-// It is asked only once, so that a disk that hangs cannot hold a shutdown up for ever.
+// extendTimeout asks systemd to wait for d during the start or the stop, even if the unit allows less. The request is not
+// repeated, so that a hanging disk cannot hold up a shutdown forever.
 func (n notifier) extendTimeout(d time.Duration) {
 	n.tell(fmt.Sprint("EXTEND_TIMEOUT_USEC=", d.Microseconds()))
 }
@@ -45,7 +45,7 @@ func (n notifier) tell(state string) {
 	if n.socket == "" {
 		return
 	}
-	c, err := net.DialTimeout("unixgram", n.socket, time.Second) // it takes systemd's "@" for an abstract socket
+	c, err := net.DialTimeout("unixgram", n.socket, time.Second) // package net reads a leading "@" as an abstract socket, as systemd does
 	if err == nil {
 		defer c.Close()
 		_ = c.SetWriteDeadline(time.Now().Add(time.Second)) // it fails only for a closed connection
@@ -58,21 +58,20 @@ func (n notifier) tell(state string) {
 
 var errStdinEnded = errors.New("standard input ended")
 
-// followParent ties the process to the parent that holds its standard input. stop ends with
-// signalled or with the input. The end of the input does not count as a signal, so a parent may
-// also send SIGTERM without cutting the handover short.
+// followParent makes the node leave when its parent closes its standard input. stop is canceled by signalled, or at the end
+// of the input. That end does not count as a signal, so a parent may also send SIGTERM without cutting the handoff short.
 //
-// starting is for the node's start. It lasts for grace after the input has ended, because a node
-// whose start is cancelled cannot hand back what it has already taken over.
+// starting is the context for the node's start. It lasts for grace after the input has ended, because a node whose start is
+// canceled cannot hand back the entries that it has already taken over.
 func followParent(signalled context.Context, stdin *os.File, grace time.Duration) (starting, stop context.Context) {
 	if info, err := stdin.Stat(); err == nil && info.Mode()&os.ModeCharDevice == 0 {
-		// A terminal sends it to the parent too, which needs the node for its last requests.
+		// A terminal sends SIGINT to the parent too, which still needs the node for its last requests.
 		signal.Ignore(os.Interrupt)
 	}
 	starting, giveUp := context.WithCancelCause(signalled)
 	stop, leave := context.WithCancelCause(signalled)
 	go func() { // ends with the input, or with the process
-		_, _ = io.Copy(io.Discard, stdin) // an error is an end too
+		_, _ = io.Copy(io.Discard, stdin) // a read error counts as the end of the input
 		leave(errStdinEnded)
 		time.AfterFunc(grace, func() { giveUp(errStdinEnded) })
 	}()

@@ -55,7 +55,7 @@ func verdictJSON(v health.Verdict, err error) string {
 		line.Verdict = health.Verdict{Level: health.Unknown, Conditions: []health.Condition{}, Earlier: []health.Condition{}}
 		line.Error = err.Error()
 	}
-	encoded, _ := json.Marshal(line) // it has only texts
+	encoded, _ := json.Marshal(line) // cannot fail for these types
 	return string(encoded) + "\n"
 }
 
@@ -81,6 +81,6 @@ func printCheck(stdout io.Writer, v health.Verdict, err error, asJSON bool) int 
 	for _, c := range v.Conditions {
 		text += fmt.Sprintf("%s %s: %s. %s What to do: %s\n", c.Level, c.Name, c.Title, c.Evidence, c.Next)
 	}
-	fmt.Fprint(stdout, strings.ReplaceAll(tame(text), "|", "/")) // a bar would begin performance data
+	fmt.Fprint(stdout, strings.ReplaceAll(tame(text), "|", "/")) // in plugin output, "|" would begin performance data
 	return status
 }

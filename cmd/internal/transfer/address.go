@@ -23,7 +23,7 @@ import (
 type Address struct {
 	Network, Addr  string
 	User, Password string
-	Database       int         // that the URL names, or -1
+	Database       int         // the database number in the URL, or -1 if it has none
 	TLS            *tls.Config // nil for none
 }
 
@@ -56,7 +56,7 @@ func ParseAddress(text string) (Address, error) {
 	}
 	if at := strings.LastIndexByte(text, '@'); at >= 0 && !passwordOption.MatchString(text[:at]) && text[0] != '/' {
 		user, password, both := strings.Cut(text[:at], ":")
-		if !both { // as redis-cli reads it
+		if !both { // without a colon it is the password, as in redis-cli
 			user, password = "", user
 		}
 		a.User, a.Password, text = unescape(user), unescape(password), text[at+1:]
@@ -99,7 +99,7 @@ func (a *Address) setOptions(query, database string) (err error) {
 	return nil
 }
 
-// unescape leaves text as it is if it has a % that is no escape.
+// unescape decodes the percent escapes of a URL. It returns text unchanged if one of them is invalid.
 func unescape(text string) string {
 	if plain, err := url.PathUnescape(text); err == nil {
 		return plain
@@ -114,7 +114,7 @@ func (a Address) Dialer(timeout time.Duration) func(context.Context) (redis.Conn
 		defer cancel()
 		c, err := redis.DialContext(ctx, a.Network, a.Addr, redis.DialUsername(a.User), redis.DialPassword(a.Password),
 			redis.DialUseTLS(a.TLS != nil), redis.DialTLSConfig(a.TLS), redis.DialTLSHandshakeTimeout(timeout), redis.DialReadTimeout(timeout))
-		if unknown := new(net.DNSError); errors.As(err, &unknown) { // a mistyped URL may have its password there
+		if unknown := new(net.DNSError); errors.As(err, &unknown) { // hide the host name, where a mistyped URL may have its password
 			err = errors.New("its host name cannot be looked up: " + unknown.Err)
 		}
 		if errors.As(err, new(x509.HostnameError)) {

@@ -11,13 +11,14 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// conn is a connection whose errors name their end, and have no key or password. One goroutine uses it at a time.
+// conn is a connection to the source or the target of a copy. Its errors name that server, and never quote a key or a
+// password. One goroutine uses it at a time.
 type conn struct {
 	redis.Conn
 	name   string
-	dial   func() (redis.Conn, func() bool, error) // also returns the next stop
+	dial   func() (redis.Conn, func() bool, error) // also returns the new connection's value for the field stop
 	stop   func() bool
-	server server // as it was at the start
+	server server // what the server reported about itself on the first connection
 
 	db       int
 	lastUsed time.Time
@@ -26,10 +27,10 @@ type conn struct {
 
 var errNoDatabase = errors.New("there is no such database")
 
-// maxIdle is how long a connection is trusted without a reply. The lowest timeout of Redis is a second.
+// maxIdle is how long a connection may be idle before it is tested with a PING. Redis's shortest idle timeout is a second.
 const maxIdle = 250 * time.Millisecond
 
-// open connects to an end. The connection is closed when ctx ends.
+// open connects to the source or the target. The connection is closed when ctx ends.
 func open(ctx context.Context, e End) (*conn, error) {
 	c := &conn{name: e.Name}
 	c.dial = func() (redis.Conn, func() bool, error) {
@@ -62,13 +63,13 @@ func (c *conn) wake() error {
 		return nil
 	}
 	_, err := c.ask("PING")
-	if err == nil || code(err) != "" { // a refusal is a reply too
+	if err == nil || code(err) != "" { // an error reply also shows that the connection works
 		return nil
 	}
 	return c.redial()
 }
 
-// redial connects again, to the same process and database.
+// redial replaces the connection, and selects the same database. It fails if the server's run_id has changed.
 func (c *conn) redial() error {
 	dialed, stop, err := c.dial()
 	if err != nil {
@@ -93,13 +94,14 @@ func (c *conn) redial() error {
 	return nil
 }
 
-// ask sends one command over the connection as it is. An error may quote the command.
+// ask sends one command without testing the connection first. Its error may quote the command's key, so callers pass it
+// through failed.
 func (c *conn) ask(name string, args ...any) (any, error) {
 	c.lastUsed = time.Now()
 	return c.Do(name, args...)
 }
 
-// failed returns an error without what Redis quotes of a command.
+// failed wraps an error with the server's name. It cuts off the command's arguments, which Redis may quote in a reply.
 func (c *conn) failed(err error) error {
 	if reply, ok := errors.AsType[redis.Error](err); ok {
 		text, _, _ := strings.Cut(string(reply), ", with args")
@@ -126,7 +128,7 @@ func (c *conn) do(name string, args ...any) (any, error) {
 	return reply, nil
 }
 
-// use selects a database. Some servers have no SELECT, so it sends none for the first one.
+// use selects a database, unless it is selected already. So a server without SELECT works for database 0.
 func (c *conn) use(db int) error {
 	if db == c.db {
 		return nil
@@ -144,10 +146,11 @@ func (c *conn) use(db int) error {
 	return nil
 }
 
-// batchKeys is how many keys a page of SCAN is asked for.
+// batchKeys is the COUNT argument of each SCAN.
 const batchKeys = 1000
 
-// scan calls f with the chosen keys, page by page. Redis may list a key twice.
+// scan calls f with each page of the keys that have one of the prefixes, or of all keys if there is no prefix. Redis may
+// list a key twice.
 func (c *conn) scan(prefixes []string, f func(keys [][]byte) error) error {
 	args := []any{"0", "COUNT", batchKeys}
 	if len(prefixes) == 1 {
@@ -159,7 +162,7 @@ func (c *conn) scan(prefixes []string, f func(keys [][]byte) error) error {
 		if err != nil {
 			return err
 		}
-		// Another process would skip keys, because a cursor means something else there.
+		// After a reconnect the server may have restarted. The old cursor would then skip keys.
 		if args[0] != "0" && c.redials != redials && c.server.runID == "" {
 			return fmt.Errorf("%s has closed the connection, and without INFO a restart cannot be ruled out", c.name)
 		}
@@ -199,7 +202,9 @@ func (c *conn) pipeline(commands []command, f func(i int, reply any) error) (err
 	}
 	c.lastUsed = time.Now()
 	sent := make(chan struct{})
-	go func() { // a server may stop reading until its replies are read; ends after the last command, or with Close
+	// Send from a goroutine, because a server may stop reading until its replies are read. It ends after the last command,
+	// or with Close.
+	go func() {
 		defer close(sent)
 		for _, x := range commands {
 			_ = c.Send(x.name, x.args...) // a failure closes the connection, and Receive returns an error

@@ -38,14 +38,14 @@ func (r *reader) findFieldTTLs(items []item) error {
 	})
 }
 
-// isUnknownCommand knows the words of Redis, and those of proxies in front of it.
+// isUnknownCommand reports whether an error reply of Redis, or of a proxy in front of it, says that a command is unsupported.
 func isUnknownCommand(err error) bool {
 	text := strings.ToLower(err.Error())
 	return strings.Contains(text, "unknown") || strings.Contains(text, "support")
 }
 
-// takeFieldTTLs takes the reply of HTTL. It drops the fields that have ended since the hash was read,
-// because their copies would stay.
+// takeFieldTTLs applies the reply of HTTL to a hash, and notes whether any field has its own TTL. It drops the fields that
+// have expired or been deleted since the hash was read, because their copies would not expire.
 func (it *item) takeFieldTTLs(ttls []any) {
 	var left []any
 	for i, reply := range ttls[:min(len(ttls), len(it.value)/2)] {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Pattern is a pattern of the cluster's nodes.
+// Pattern is one -redis-cache setting of the cluster's nodes: the keys with Prefix in database DB are kept in Cache.
 type Pattern struct {
 	DB     int
 	Prefix string
@@ -29,7 +29,7 @@ func findPattern(patterns []Pattern, db int, key []byte) int {
 	return best
 }
 
-// groups counts the chosen keys of the source by prefix and by pattern.
+// groups counts the source's keys that are selected for the copy, by -prefix and by the nodes' patterns.
 type groups struct {
 	prefixes  []string
 	patterns  []Pattern

@@ -2,15 +2,15 @@ package transfer
 
 import "time"
 
-// item is a key of the source.
+// item is one key of the source, with what has been read about it so far.
 type item struct {
 	key     []byte
-	kind    string    // as TYPE says it
-	members int       // of a collection, once it was examined
-	size    int       // about how many bytes the source will send, once it was examined
-	value   []any     // of []byte: the arguments of the command that writes it
-	expires time.Time // zero: never
-	outcome outcome   // if set, there is nothing to write
+	kind    string    // the reply of TYPE; empty while unknown
+	members int       // the number of members of a collection; set by examine
+	size    int       // about how many bytes the source will send for the value; set by examine
+	value   []any     // the arguments, each a []byte, of the command that writes the value
+	expires time.Time // zero if the key never expires
+	outcome outcome   // if set, the reason why the key is not written
 
 	hasFieldTTLs bool
 }
@@ -26,16 +26,16 @@ var collections = map[string]struct {
 }
 
 const (
-	// batchBytes ends a batch. The reader and each writer have one at a time.
+	// batchBytes is the size at which a batch of keys is passed to a writer. The reader and each writer hold one batch.
 	batchBytes = 1 << 20
-	// partBytes is what a member takes here beside its bytes.
+	// partBytes is the memory overhead in this process of each field, value or member, besides its bytes.
 	partBytes = 40
-	// Replies that wait to be read count against the maxmemory of Redis, and can make it evict. So a key of
-	// unknown size is read up to shortString, and one pipeline asks for replyBytes of the others, or for one.
+	// Unread replies count against the maxmemory of Redis, and can make it evict. So of a key of unknown size only
+	// shortString bytes are read. Longer values are read in pipelines of up to replyBytes, or alone if they exceed that.
 	shortString = 4 << 10
 	replyBytes  = 1 << 20
 
-	// The replies of PTTL and HTTL that are no time.
+	// PTTL and HTTL return these values in place of a time.
 	noExpiry = -1
 	noKey    = -2
 )
@@ -52,7 +52,8 @@ type reader struct {
 	bytes int
 }
 
-// read reads a page of keys. Most keys are short strings, so it tries that first, which takes one round trip.
+// read reads the values of a page of keys, and passes them to the writers. It first reads each key as a short string,
+// because most keys are one, and that takes a single round trip.
 func (r *reader) read(keys [][]byte) error {
 	var all []item
 	for _, key := range keys {
@@ -82,7 +83,8 @@ func (r *reader) read(keys [][]byte) error {
 	return r.flush()
 }
 
-// isTooLong reports whether the target refuses a key. A node stores it without its pattern's prefix.
+// isTooLong reports whether a key exceeds the target's limit. The prefix of a matching pattern does not count, because a
+// node stores the key without it.
 func (r *reader) isTooLong(key []byte) bool {
 	length := len(key)
 	if i := findPattern(r.options.Patterns, r.db, key); i >= 0 {
@@ -91,7 +93,7 @@ func (r *reader) isTooLong(key []byte) bool {
 	return r.options.MaxKey > 0 && length > r.options.MaxKey
 }
 
-// inParts splits items by their sizes, into a part for each pipeline.
+// inParts splits items into groups whose replies take at most replyBytes, one group per pipeline. A larger item stays alone.
 func inParts(items []item) (parts [][]item) {
 	for len(items) > 0 {
 		n := 1
@@ -104,8 +106,8 @@ func inParts(items []item) (parts [][]item) {
 	return parts
 }
 
-// values reads the values and times to live of items, and adds them to the batch. It returns those that
-// are not of their kind. An item without a kind is read as a short string.
+// values reads the values and TTLs of items, and adds them to the batch. An item of unknown type is read as a short
+// string. values returns the items that turned out not to have the expected type.
 func (r *reader) values(items []item) (others []item, err error) {
 	var commands []command
 	for _, it := range items {
@@ -119,7 +121,7 @@ func (r *reader) values(items []item) (others []item, err error) {
 	}
 	var found []item
 	var value any
-	asked := time.Now() // so that no copy lives longer than its original
+	asked := time.Now() // TTLs count from before the request, so that no copy outlives its original
 	err = r.pipeline(commands, func(i int, reply any) error {
 		if code(reply) != "" && code(reply) != "WRONGTYPE" {
 			return r.failed(reply.(error))
@@ -130,7 +132,7 @@ func (r *reader) values(items []item) (others []item, err error) {
 		}
 		it := items[i/2]
 		text, isText := value.([]byte)
-		// GETRANGE finds an empty string also where there is no key.
+		// GETRANGE also returns an empty string for a missing key, so an empty reply needs a closer look.
 		if it.kind == "" && (len(text) == 0 || len(text) > shortString) || code(value) != "" {
 			others = append(others, it)
 			return nil
@@ -190,7 +192,7 @@ func (r *reader) addAll(items []item) error {
 	return nil
 }
 
-// skip adds an item that is only counted.
+// skip adds an item to the batch that is not written, but only counted in the report under the outcome why.
 func (r *reader) skip(it item, why outcome) {
 	r.batch = append(r.batch, item{key: it.key, outcome: why})
 }

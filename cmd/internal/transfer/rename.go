@@ -21,15 +21,15 @@ func (c *conn) refusesScripts() (bool, error) {
 	return code(err) == "NOPERM" || code(err) == "ERR", nil
 }
 
-// putByRename is put for collections and a target without scripts. It builds each under a temporary key, and
-// renames that. So no client sees a collection without its time to live, and the user needs no MULTI.
+// putByRename writes collections to a target that refuses EVAL. It builds each under a temporary key, and renames that. So
+// no client sees a collection without its TTL, and the Redis user needs no permission for MULTI.
 func (w writer) putByRename(items []*item, replace bool, written outcome) (others []item, err error) {
 	if len(items) == 0 {
 		return nil, nil
 	}
 	// The temporary key begins like the real one, since a user's permissions go by prefix.
 	suffix := []byte(":peercache-export-" + rand.Text())
-	// The pipeline would go on after a refusal, and leave keys that never expire.
+	// Test the permissions first. The pipeline would continue after a refused PEXPIRE or DEL, and leave keys that never expire.
 	for _, probe := range []command{
 		cmd("PEXPIRE", slices.Concat(items[0].key, suffix), 1),
 		cmd("DEL", slices.Concat(items[0].key, suffix)),
@@ -53,11 +53,11 @@ func (w writer) putByRename(items []*item, replace bool, written outcome) (other
 		renames[len(commands)] = it
 		commands = append(commands, cmd(rename, temporary, it.key), cmd("DEL", temporary))
 	}
-	var refusal error // it does not end the pipeline, so that every temporary key is deleted
+	var refusal error // the first error reply; the pipeline continues, so that every temporary key is deleted
 	err = w.pipeline(commands, func(i int, reply any) error {
 		it := renames[i]
 		switch {
-		case code(reply) != "" && it != nil && it.ttl() == 1: // it has expired before the rename
+		case code(reply) != "" && it != nil && it.ttl() == 1: // the temporary key has expired before the rename
 			w.count(ended, 1)
 		case code(reply) != "":
 			if refusal == nil {

@@ -57,7 +57,8 @@ type Report struct {
 
 	// SourceEvictions is how many keys the source has evicted during the copy. They may not have been read.
 	SourceEvictions int
-	// OnlyInTarget is how many chosen keys the target has beside those that the copy has written or found.
+	// OnlyInTarget is how many keys of the selected databases and prefixes the target has, although the copy did not
+	// find them in the source.
 	OnlyInTarget int
 }
 
@@ -97,7 +98,7 @@ func (r *Report) UnmatchedPrefixes() []string { return r.groups.unmatchedPrefixe
 func (r *Report) Print(w io.Writer) {
 	r.printOutcomes(w)
 	warnings := r.warnings
-	if r.complete { // otherwise a zero says nothing
+	if r.complete { // after an aborted copy, a count of 0 would be misleading
 		r.groups.print(w)
 		warnings = slices.Concat(r.groups.warnings(), warnings)
 	}

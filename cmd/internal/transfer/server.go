@@ -9,7 +9,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// server is what a server tells about itself. A user who may not run INFO learns only the first three fields.
+// server is what a Redis server reports about itself. Without permission for INFO, at most its role and mode are known.
 type server struct {
 	roleKnown bool
 	isReplica bool
@@ -17,16 +17,17 @@ type server struct {
 
 	isPeercache bool
 	runID       string
-	link        string // of a replica to its primary: "up" or "down"
-	silence     int    // the seconds since a replica has heard from its primary
+	link        string // a replica's link to its primary: "up" or "down"
+	silence     int    // the seconds since a replica last received data from its primary
 	evictions   int
 }
 
-// maxSilence is how many seconds a replica may not have heard from its primary, which pings it every 10 s
-// by default. Redis itself calls the link up for a minute.
+// maxSilence is after how many seconds without data from its primary a replica counts as stale. A primary pings every 10 s
+// by default, but Redis reports the link as up for a whole minute of silence.
 const maxSilence = 15
 
-// identify asks a server what it is, and refuses one that has only a part of the keys, or none.
+// identify asks a server for its role and mode. It refuses a Redis Cluster node, which has only a part of the keys, and a
+// Sentinel, which has none.
 func (c *conn) identify() (server, error) {
 	var s server
 	var refusal error
@@ -80,7 +81,8 @@ func (c *conn) askHello(s *server) error {
 	return nil
 }
 
-// askTwoSlots sends a command with keys of two hash slots, which no node of a cluster runs.
+// askTwoSlots detects a Redis Cluster node without INFO or HELLO. It sends a command with keys of two hash slots, which
+// such a node refuses.
 func (c *conn) askTwoSlots(s *server) error {
 	_, err := c.ask("EXISTS", "a", "b")
 	switch code(err) {
@@ -90,7 +92,7 @@ func (c *conn) askTwoSlots(s *server) error {
 	return err
 }
 
-// set takes a field of INFO or HELLO.
+// set records one field of the reply to INFO or HELLO.
 func (s *server) set(name, value string) {
 	switch name {
 	case "mode", "redis_mode", "server_mode":
@@ -115,7 +117,8 @@ func (s *server) set(name, value string) {
 	}
 }
 
-// checkServers refuses a source with old keys, and a target that would lose the copies.
+// checkServers refuses a source that is a stale replica, and a target that is any replica. It warns if the source is a
+// current replica, or if its role is unknown.
 func (j *job) checkServers() error {
 	source := j.source
 	if source.server.isReplica {
@@ -145,7 +148,7 @@ func (j *job) checkRoles(source, target server) error {
 	return nil
 }
 
-// checkServersAgain finds what has happened to the servers during the copy.
+// checkServersAgain runs after the copy. It warns if either server has evicted keys meanwhile, and checks their roles again.
 func (j *job) checkServersAgain() error {
 	source, err := j.source.identifyAgain()
 	if err != nil {

@@ -12,19 +12,19 @@ const (
 	headerBytes = 8
 	scoreBytes  = 8
 
-	// Redis takes at most memberOverhead for a member beside twice its bytes, and for a collection of tiny
-	// members at most maxOverhead times their size. An empty collection takes less than keyOverhead.
+	// These bound the memory that Redis uses for a collection. A member takes at most twice its bytes plus memberOverhead,
+	// tiny members take at most maxOverhead times their size, and an empty collection takes less than keyOverhead.
 	memberOverhead = 256
 	maxOverhead    = 24
 	keyOverhead    = 8 << 10
 
-	// framingBytes is what a member takes in a reply beside its bytes.
+	// framingBytes is the protocol overhead of each member of a collection in a Redis reply.
 	framingBytes = 16
 	// Without MEMORY USAGE, these guesses decide how many collections are measured together.
 	guessedKeyBytes    = 16 << 10
 	guessedMemberBytes = 64
 
-	// fewFields is the most fields of a hash whose names are read at once.
+	// fewFields is the largest number of fields for which a hash is measured with one HKEYS. Larger hashes are scanned.
 	fewFields = 1000
 )
 
@@ -51,8 +51,8 @@ func withLength(length int) int {
 	return binary.PutUvarint(room[:], uint64(length)) + length
 }
 
-// examine finds the kinds and sizes of items, and returns those that the target can store. It skips the others.
-// A large reply can make Redis evict, so each step asks only about what the cheaper ones have left open.
+// examine finds the types and sizes of items, and returns those that the target can store. It skips the others. A large
+// reply can make Redis evict, so cheap commands come first, and costlier ones follow only for undecided items.
 func (r *reader) examine(items []item) ([]item, error) {
 	items, err := r.sift(items, askType, judgeType)
 	if err != nil {
@@ -62,7 +62,7 @@ func (r *reader) examine(items []item) ([]item, error) {
 	if err != nil {
 		return nil, err
 	}
-	fitting, others := split(items, func(it item) bool { return it.members == 0 }) // strings, and what is gone
+	fitting, others := split(items, func(it item) bool { return it.members == 0 }) // a string's size is known by now, and a vanished key needs none
 	others, err = r.sift(others, askMemory, noteMemory)
 	if err != nil {
 		return nil, err
@@ -88,7 +88,8 @@ func split(items []item, test func(item) bool) (passed, others []item) {
 	return passed, others
 }
 
-// sift asks one question about each item, and returns those to which judge has given no outcome.
+// sift pipelines one command for each item, and passes each reply to judge. It skips the items to which judge gives an
+// outcome, such as tooLarge, and returns the rest.
 func (r *reader) sift(items []item, ask func(*item) command, judge func(it *item, reply any) error) ([]item, error) {
 	commands := make([]command, len(items))
 	for i := range items {
@@ -105,7 +106,7 @@ func (r *reader) sift(items []item, ask func(*item) command, judge func(it *item
 	return r.skipJudged(items), err
 }
 
-// skipJudged skips the items that have an outcome, and returns the others.
+// skipJudged counts the items that already have an outcome as not copied, and returns the rest.
 func (r *reader) skipJudged(items []item) []item {
 	judged, left := split(items, func(it item) bool { return it.outcome != outcome{} })
 	for _, it := range judged {
@@ -154,21 +155,22 @@ func (r *reader) judgeLength(it *item, reply any) error {
 
 func askMemory(it *item) command { return cmd("MEMORY", "USAGE", it.key, "SAMPLES", 0) }
 
-// noteMemory leaves the size at 0 if the server refuses the question.
+// noteMemory stores the reply of MEMORY USAGE as the item's size. The size is 0 if the server has refused that command.
 func noteMemory(it *item, reply any) error {
 	used, _ := reply.(int64)
 	it.size = int(used)
 	return nil
 }
 
-// mostMemory returns what Redis may take for so many members that fit into a value together.
+// mostMemory returns the most memory that Redis can use for a collection with this many members that fits into MaxValue.
 func (r *reader) mostMemory(members int) int64 {
 	limit := int64(r.options.MaxValue)
 	return min(2*limit+memberOverhead*int64(members), maxOverhead*limit) + keyOverhead
 }
 
-// measureBloated returns the collections that fit, of those that take too much memory for that. A hash table
-// stays large long after most members were removed. A collection is scanned only if no page of it will be huge.
+// measureBloated measures collections whose MEMORY USAGE suggests that they exceed MaxValue, and returns those that fit after
+// all. That happens because a hash table stays large long after most members were removed. A collection is scanned only if
+// no page of the scan can be huge.
 func (r *reader) measureBloated(items []item) (fitting []item, err error) {
 	items, err = r.sift(items, askEncoding, judgeEncoding)
 	if err != nil {
@@ -190,7 +192,8 @@ func (r *reader) measureBloated(items []item) (fitting []item, err error) {
 
 func askEncoding(it *item) command { return cmd("OBJECT", "ENCODING", it.key) }
 
-// judgeEncoding refuses the compact encodings. They have no unused room, and a scan returns them in one piece.
+// judgeEncoding marks a collection with an excessive MEMORY USAGE as too large if its encoding is compact, such as a
+// listpack. Such an encoding has no unused space, and a scan would return all of it in one reply.
 func judgeEncoding(it *item, reply any) error {
 	encoding, known := reply.([]byte)
 	if known && string(encoding) != "hashtable" && string(encoding) != "skiplist" {
@@ -202,8 +205,8 @@ func judgeEncoding(it *item, reply any) error {
 // askSample asks what a collection would take if all members were like its first.
 func askSample(it *item) command { return cmd("MEMORY", "USAGE", it.key, "SAMPLES", 1) }
 
-// judgeSample refuses a collection if its first member may be huge, or if the others are. Both figures
-// include the table, so their difference comes from the members alone.
+// judgeSample marks a collection as too large if its first member may be huge, or if the other members are. It compares
+// MEMORY USAGE from one sample with that from all members. Both include the hash table, so only the members differ.
 func (r *reader) judgeSample(it *item, reply any) error {
 	likeFirst, _ := reply.(int64)
 	switch {
@@ -215,7 +218,7 @@ func (r *reader) judgeSample(it *item, reply any) error {
 	return nil
 }
 
-// measure finds the exact sizes of collections with small replies, and returns those that fit.
+// measure finds the exact stored sizes of collections, and returns those that fit into MaxValue. It keeps each reply small.
 func (r *reader) measure(items []item) ([]item, error) {
 	for i := range items {
 		if items[i].size == 0 {
@@ -238,7 +241,7 @@ func (r *reader) measure(items []item) ([]item, error) {
 	return withFraming(fitting), nil
 }
 
-// withFraming turns the measured sizes into those of the replies.
+// withFraming adds the protocol overhead to the items' measured sizes, so that they estimate the replies that carry them.
 func withFraming(items []item) []item {
 	for i := range items {
 		items[i].size += framingBytes * items[i].members
@@ -246,7 +249,7 @@ func withFraming(items []item) []item {
 	return items
 }
 
-// grow adds to the size of an item that is measured.
+// grow adds bytes to an item's measured size, and marks the item as too large once that exceeds MaxValue.
 func (r *reader) grow(it *item, bytes int) {
 	it.size += bytes
 	if it.size > r.options.MaxValue {
@@ -275,7 +278,7 @@ func (r *reader) measureFields(hashes []item) ([]item, error) {
 		hashes[i].value = nil
 	}
 	err = r.pipeline(commands, func(i int, reply any) error {
-		if code(reply) != "" && code(reply) != "WRONGTYPE" { // the read of the value reports a changed type
+		if code(reply) != "" && code(reply) != "WRONGTYPE" { // WRONGTYPE is reported later, when the value is read
 			return r.failed(reply.(error))
 		}
 		length, _ := reply.(int64)
@@ -285,13 +288,14 @@ func (r *reader) measureFields(hashes []item) ([]item, error) {
 	return r.skipJudged(hashes), err
 }
 
-// walk is how far the measuring of a collection has come.
+// walk is the progress of the scan that measures one collection.
 type walk struct {
 	cursor string
-	seen   map[string]bool // a scan may list a member twice
+	seen   map[string]bool // the members counted so far, because a scan may list one twice
 }
 
-// measurePages measures collections page by page, and leaves each as soon as it is over the limit.
+// measurePages measures collections by scanning them, and returns those that fit into MaxValue. It stops a scan as soon as
+// its collection exceeds that limit.
 func (r *reader) measurePages(items []item) (fitting []item, err error) {
 	walks := make(map[string]*walk)
 	for i := range items {
@@ -301,7 +305,7 @@ func (r *reader) measurePages(items []item) (fitting []item, err error) {
 	for len(items) > 0 {
 		askPage := func(it *item) command {
 			w := walks[string(it.key)]
-			// A page has as many members as all before it, while they fit into this item's share of the replies.
+			// Double the members seen with each page, as long as the reply fits into this item's share of replyBytes.
 			mean := it.size/max(len(w.seen), 1) + framingBytes
 			count := min(len(w.seen), replyBytes/len(items)/mean, batchKeys)
 			return cmd(collections[it.kind].scan, it.key, w.cursor, "COUNT", max(count, 1))

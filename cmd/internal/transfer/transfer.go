@@ -2,7 +2,7 @@
 // "peercache import" and "peercache export", one of the two is a Redis listener inside the command itself.
 //
 //   - transfer.go copies database by database.
-//   - server.go refuses a server that has only a part of the keys, or old ones.
+//   - server.go refuses a server that has only a part of the keys, or stale ones.
 //   - read.go reads the source, and write.go writes the target. Both run at the same time.
 //   - size.go finds the values that are too large, before they are read.
 //   - fields.go finds the hashes whose fields have their own times to live.
@@ -27,20 +27,20 @@ import (
 
 // End is the source or the target.
 type End struct {
-	Name string // for errors
+	Name string // names the server in errors
 	Dial func(context.Context) (redis.Conn, error)
 }
 
 // Options say what is copied.
 type Options struct {
-	Databases []int    // none: all
-	Prefixes  []string // none: all keys
-	Merge     bool     // the target may have chosen keys already
-	Overwrite bool     // and they are replaced
+	Databases []int    // the databases to copy; empty means all
+	Prefixes  []string // copy only the keys with one of these prefixes; empty means all keys
+	Merge     bool     // copy even if the target already has keys in those databases with those prefixes
+	Overwrite bool     // like Merge, but replace the keys that both servers have
 	DryRun    bool
-	MaxValue  int           // longer values are not read
-	MaxKey    int           // nor are longer keys, without their pattern's prefix; 0: no limit
-	Patterns  []Pattern     // of the cluster's nodes
+	MaxValue  int           // larger values are skipped, and reported as missing
+	MaxKey    int           // the same for keys, not counting their pattern's prefix; 0 means no limit
+	Patterns  []Pattern     // the -redis-cache settings of the cluster's nodes
 	Progress  func(*Report) // if not nil, it is called after each batch, by one goroutine at a time
 
 	CountOthers bool // set Report.OnlyInTarget
@@ -49,11 +49,11 @@ type Options struct {
 // ErrNotEmpty means that nothing was copied, because the target has keys.
 var ErrNotEmpty = errors.New("the target has keys already")
 
-// maxDatabases ends the search for the databases of a server that accepts every number.
+// maxDatabases bounds the search for the source's databases, because some servers accept SELECT with any number.
 const maxDatabases = 1024
 
-// writers is how many connections write to the target. A listener runs only those commands of a connection
-// together that it has read at once, and each of them waits for the network.
+// writers is how many connections write to the target in parallel. One is too slow: a peercache listener overlaps only the
+// commands of a connection that it has read at once, and each write waits for other nodes.
 const writers = 16
 
 // job is one run of Copy. While a database is copied, the reader owns source, and each writer one of targets.
@@ -115,7 +115,7 @@ func (j *job) run(ctx context.Context) error {
 	if err := j.checkServersAgain(); err != nil {
 		return err
 	}
-	for db, l := range checklists { // at the end, since a later database may evict an earlier one
+	for db, l := range checklists { // verify last, because copying a later database may evict keys of an earlier one
 		if err := j.checkKept(db, l); err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ func (j *job) copyDatabase(ctx context.Context, db int, l *checklist) error {
 			return ctx.Err()
 		}
 	}}
-	g.Go(func() error { // ends with the source's keys, or with the writer
+	g.Go(func() error { // ends after the source's last key, or when a writer fails
 		defer close(batches)
 		return j.scanSource(db, r.read)
 	})
@@ -187,7 +187,7 @@ func (j *job) scanSource(db int, f func(keys [][]byte) error) error {
 	})
 }
 
-// hasPrefix reports whether a key is chosen.
+// hasPrefix reports whether a key begins with one of the prefixes. Every key matches an empty list.
 func hasPrefix(key []byte, prefixes []string) bool {
 	return len(prefixes) == 0 || slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(string(key), p) })
 }

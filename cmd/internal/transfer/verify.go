@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// checkEmpty returns ErrNotEmpty if the target has a chosen key.
+// checkEmpty returns ErrNotEmpty if the target already has a key with one of the job's prefixes in one of these databases.
 func (j *job) checkEmpty(databases []int) error {
 	for _, db := range databases {
 		err := j.targets[0].use(db)
@@ -27,14 +27,14 @@ func (j *job) checkEmpty(databases []int) error {
 // checklist has the keys that one database of the target should have. It takes 16 bytes for each.
 type checklist struct {
 	entries  []checklistEntry
-	outcomes []outcome // each once
+	outcomes []outcome // the distinct outcomes, to which the entries refer by index
 }
 
 type checklistEntry struct {
 	hash    uint64 // of the key
 	expires uint32 // in seconds of Unix time
-	outcome uint8  // its index in outcomes
-	found   bool   // in the target, at the end
+	outcome uint8  // an index into checklist.outcomes
+	found   bool   // the final scan of the target has seen the key
 }
 
 var checklistSeed = maphash.MakeSeed()
@@ -50,18 +50,18 @@ func (l *checklist) add(key []byte, expires time.Time, o outcome) {
 	l.entries = append(l.entries, e)
 }
 
-// checkOff reports whether a key is listed. The entries must be sorted by their hashes.
+// checkOff marks a key as found in the target, and reports whether it is on the list. The entries must be sorted by hash.
 func (l *checklist) checkOff(key []byte) bool {
 	hash := maphash.Bytes(checklistSeed, key)
 	i, listed := slices.BinarySearchFunc(l.entries, hash, func(e checklistEntry, hash uint64) int { return cmp.Compare(e.hash, hash) })
-	for ; i < len(l.entries) && l.entries[i].hash == hash; i++ { // the source may have listed it twice
+	for ; i < len(l.entries) && l.entries[i].hash == hash; i++ { // the source's SCAN may have returned the key twice
 		l.entries[i].found = true
 	}
 	return listed
 }
 
-// checkKept counts the keys that the target no longer has. A full cache accepts every write, and evicts.
-// It looks for each key, because other keys in the target would hide a loss from a count.
+// checkKept scans the target after the copy, and reports the copied keys that are gone as evicted. A full cache accepts
+// every write, so only this shows the loss. It checks each key, because the target's other keys would distort a total count.
 func (j *job) checkKept(db int, l *checklist) error {
 	if j.DryRun || len(l.entries) == 0 && !j.CountOthers {
 		return nil

@@ -60,8 +60,8 @@ func (w writer) countPresent(it *item, o outcome) {
 	}
 }
 
-// write writes a batch, and counts it. Every write has a condition, because keep-deleted answers
-// OK to a plain SET that it drops.
+// write writes a batch to the target, and counts each key's outcome. Every write is conditional (NX or XX), because a node
+// with keep-deleted answers OK to a plain SET even if it drops the value.
 func (w writer) write(batch []item) error {
 	present, err := w.put(batch, false, copied)
 	if err != nil {
@@ -108,7 +108,7 @@ func (w writer) keep(present []item) error {
 			return w.failed(reply.(error))
 		}
 		ttl, _ := reply.(int64)
-		if ttl == noKey { // just evicted, deleted or expired
+		if ttl == noKey { // the key was evicted, deleted or expired just after the write found it
 			w.count(evicted, 1)
 			return nil
 		}
@@ -118,8 +118,8 @@ func (w writer) keep(present []item) error {
 	})
 }
 
-// put writes the items whose keys exist in the target, or those whose keys do not, and counts them as
-// written. It returns the items whose condition did not hold.
+// put writes each item on the condition that its key exists in the target, or does not, as exists says. It counts the
+// successful writes under the outcome written, and returns the items whose condition did not hold.
 func (w writer) put(batch []item, exists bool, written outcome) (others []item, err error) {
 	var sent, renamed []*item
 	var commands []command
@@ -149,7 +149,7 @@ func (w writer) put(batch []item, exists bool, written outcome) (others []item, 
 			w.count(refusal, 1)
 		case code(reply) != "":
 			w.count(failed, 1)
-			return w.failed(reply.(error)) // each command behind it might wait for its own timeout
+			return w.failed(reply.(error)) // abort, because each later command might wait for its own timeout
 		case reply == nil || w.DryRun && reply == int64(1):
 			others = append(others, *sent[i])
 		default:
@@ -167,7 +167,8 @@ func (w writer) put(batch []item, exists bool, written outcome) (others []item, 
 // refusals are the codes with which a node refuses one key. Any other error ends the copy.
 var refusals = map[string]outcome{"DELETED": deleted, "MAYBEDELETED": maybeDeleted, "TOOLARGE": tooLarge, "STOPPED": stopped}
 
-// failsAgain reports whether putScript has exceeded a budget that does not depend on the machine's load.
+// failsAgain reports whether a STOPPED reply says that putScript has exceeded its limit of steps or memory. Unlike a time
+// limit, those do not depend on the machine's load, so a retry would fail too.
 func failsAgain(stop string) bool {
 	return strings.Contains(stop, " steps") || strings.Contains(stop, " bytes of memory")
 }
@@ -180,7 +181,7 @@ func (it *item) ttl() int64 {
 	return max(time.Until(it.expires).Milliseconds(), 1)
 }
 
-// command returns the command that writes an item if its key exists, or if it does not.
+// command returns the conditional write of an item. It takes effect only if the key exists, or only if not, as exists says.
 func (it *item) command(exists bool) command {
 	ttl := it.ttl()
 	if c, ok := collections[it.kind]; ok {
