@@ -31,17 +31,17 @@ func Resume(t testing.TB, n *cluster.Node) {
 	}
 }
 
-// inBubble reports whether the caller runs in virtual time, which has no monotonic clock reading.
+// inBubble reports whether the caller runs inside synctest.Test. It relies on time.Now having no monotonic reading there.
 func inBubble() bool {
 	now := time.Now()
 	return now == now.Round(0)
 }
 
-// hosts has the simulated host of each running bubble, by the context of its test. So the nodes of several
-// calls of Start reach each other, as they do on the real loopback address.
+// hosts maps the context of each running synctest test to its simulated host. Nodes from several calls of Start in one
+// test thus reach each other, as they do on the real loopback address.
 var hosts sync.Map
 
-// hostOf returns the host of a test that runs in a bubble. Its network ends after the test's nodes.
+// hostOf returns the simulated host of a test inside synctest.Test. Its network is closed after the test's nodes.
 func hostOf(t testing.TB) *simnet.Host {
 	key, network := t.Context(), simnet.New(simnet.Config{})
 	host, shared := hosts.LoadOrStore(key, network.Host("localhost", "127.0.0.1"))
@@ -58,7 +58,7 @@ func hostOf(t testing.TB) *simnet.Host {
 type process struct {
 	*simnet.Process
 	timers *simnet.Stall
-	ending context.Context // ends when the node closes
+	ending context.Context // canceled when the node closes
 }
 
 // startOn is cluster.Start on a simulated host.
@@ -87,7 +87,8 @@ func processOf(t testing.TB, n *cluster.Node) *process {
 func (p *process) pause() {
 	p.timers.Stop()
 	p.Freeze()
-	context.AfterFunc(p.ending, p.resume) // Close waits for the node's goroutines
+	// Resume when the node closes, because Close waits for the node's goroutines.
+	context.AfterFunc(p.ending, p.resume)
 }
 
 func (p *process) resume() {

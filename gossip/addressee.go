@@ -2,20 +2,20 @@ package gossip
 
 import "encoding/binary"
 
-// memberlist sends news to a member's address until half a minute after its failure. A node of another
-// cluster with the same keys and label would take the members in that news for its own. So a node with
-// a History names the addressee of each packet. The name follows the parts of a compound message,
-// where memberlist does not look.
+// memberlist keeps gossiping to a member's address for half a minute after that member has failed. If a node of another
+// cluster with the same keys and label takes over the address, it would adopt the members in that gossip. So a node with a
+// History appends the hash of the intended recipient's ID to each packet. The hash follows the parts of a compound
+// message, where memberlist ignores it.
 
 const (
 	crcHead      = 5 // bytes: msgCRC and the checksum
-	addresseeLen = 8 // see hashID
-	// addressedOverhead includes the head of a compound message with one part.
+	addresseeLen = 8 // bytes of the hash of the recipient's ID; see hashID
+	// addressedOverhead is how many bytes addressed adds at most: the head of a compound message, and the recipient's hash.
 	addressedOverhead = 4 + addresseeLen
 )
 
-// addressed returns a packet of memberlist that names its addressee. It drops the checksum, which
-// adds nothing to the encryption.
+// addressed returns a memberlist packet with the hash of the recipient's ID appended. It drops the packet's checksum,
+// which encryption makes redundant.
 func addressed(packet []byte, id string) []byte {
 	packet = withoutChecksum(packet)
 	b := make([]byte, 0, len(packet)+addressedOverhead)
@@ -25,7 +25,8 @@ func addressed(packet []byte, id string) []byte {
 	return binary.BigEndian.AppendUint64(append(b, packet...), hashID(id))
 }
 
-// forAnother reports whether a packet names an addressee with another hash. checkPacket has accepted it.
+// forAnother reports whether a packet is addressed to a node whose ID has another hash than self. The packet must have
+// passed checkPacket.
 func forAnother(packet []byte, self uint64) bool {
 	if len(packet) < 2 || packet[0] != msgCompound {
 		return false

@@ -10,12 +10,12 @@ import (
 	"github.com/peercache/peercache/internal/base/tasks"
 )
 
-// A host with several networks may have to guess the address that it advertises, because no name in
-// Config.Join has an address yet. So until the node first tells a member about itself, it chooses again
-// whenever it knows more. memberlist cannot change its address, so a new one takes its place.
+// A host with several networks may have to guess the address that it advertises, because no name in Config.Join resolves
+// yet. So until the node first announces itself to a member, it chooses again whenever it learns more. A memberlist
+// cannot change its address, so each change replaces the memberlist.
 
-// newList starts a memberlist that advertises at, or the network's address if at is invalid. The caller
-// holds the turn.
+// newList starts a memberlist that advertises at, or the transport's own address if at is invalid. It shuts down the
+// previous memberlist. The caller holds the mutex g.turn.
 func (g *Gossip) newList(at netip.AddrPort) error {
 	d, e := (*delegate)(g), g.newEndpoint(at)
 	c := tune()
@@ -34,15 +34,15 @@ func (g *Gossip) newList(at netip.AddrPort) error {
 	return nil
 }
 
-// listOf returns nil until memberlist has started. No field or method of Gossip names its type, or each package that can
-// reach a Gossip would compile memberlist's generic B-tree again.
+// listOf returns g's memberlist, or nil until that has started. It is no method, because if a field or method of Gossip
+// named the type, each package that can reach a Gossip would compile memberlist's generic B-tree again.
 func listOf(g *Gossip) *memberlist.Memberlist {
 	list, _ := g.list.Load().(*memberlist.Memberlist)
 	return list
 }
 
-// reconsider chooses the advertised address again, unless it is final. If reachedAt is valid, a node has
-// come to that address to join, and the choice is the last.
+// reconsider chooses the advertised address again, unless it is final. A valid reachedAt is the local address that a
+// joining node has connected to. The choice then takes that address into account, and becomes final.
 func (g *Gossip) reconsider(reachedAt netip.Addr) {
 	if g.final.Load() {
 		return
@@ -67,7 +67,7 @@ func (g *Gossip) reconsider(reachedAt netip.Addr) {
 	}
 }
 
-// advertise changes the host of this node's address, if that is valid and another one.
+// advertise replaces the host part of this node's advertised address. It does nothing if host is invalid or unchanged.
 func (g *Gossip) advertise(host netip.Addr) {
 	g.turn.Lock()
 	defer g.turn.Unlock()
@@ -80,23 +80,24 @@ func (g *Gossip) advertise(host netip.Addr) {
 	}
 }
 
-// beforeJoin is called when another node has come to a local address to exchange members. It returns when
-// the address is final, or the node closed.
+// beforeJoin is called when a joining node has connected to the given local address. It returns once the advertised
+// address is final, or this node has closed.
 func (g *Gossip) beforeJoin(local net.Addr) {
 	at, err := netip.ParseAddrPort(local.String())
 	if err != nil || g.final.Load() {
 		return
 	}
 	done := make(chan struct{})
-	g.spawn(func() { // Shut holds the turn while it waits for the caller
+	// reconsider may need the mutex g.turn, which Shut holds while it waits for our caller. So it runs in a goroutine.
+	g.spawn(func() {
 		defer close(done)
 		g.reconsider(at.Addr().Unmap())
 	})
 	tasks.Await(g.life.Context(), done, nil)
 }
 
-// commit makes the address final, because a memberlist is about to tell it to another node. It returns
-// false if that memberlist has been replaced.
+// commit makes the advertised address final, because the memberlist behind e is about to send it to another node.
+// It returns false if that memberlist has been replaced, and so has an outdated address.
 func (g *Gossip) commit(e *endpoint) bool {
 	if !g.final.Load() {
 		g.choosing.Lock()

@@ -9,16 +9,16 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// endpoint is the transport as one memberlist sees it. It learns from memberlist which member a packet
-// or a stream is for.
+// endpoint adapts the shared transport to one memberlist instance. memberlist passes it the name of the member that a
+// packet or a stream is meant for, so that the recipient can be verified.
 type endpoint struct {
 	*transport
 	g       *Gossip
-	at      netip.AddrPort // invalid: the network's address
+	at      netip.AddrPort // the address to advertise; if invalid, that of the transport
 	streams chan net.Conn
 }
 
-// newEndpoint returns the endpoint that gets all streams from now on.
+// newEndpoint returns a new endpoint, and routes all incoming streams to it from now on.
 func (g *Gossip) newEndpoint(at netip.AddrPort) *endpoint {
 	e := &endpoint{g.transport, g, at, make(chan net.Conn)}
 	g.transport.receiver.Store(&receiver{e.streams, g.beforeJoin})
@@ -36,7 +36,7 @@ func (e *endpoint) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) 
 // StreamCh returns the streams on which another member has sent a message.
 func (e *endpoint) StreamCh() <-chan net.Conn { return e.streams }
 
-// Shutdown leaves the transport to the next memberlist. Gossip.Shut ends it.
+// Shutdown does nothing, because the next memberlist may reuse the transport. Gossip.Shut closes the transport.
 func (*endpoint) Shutdown() error { return nil }
 
 // WriteToAddress sends a packet.

@@ -12,29 +12,28 @@ import (
 	"time"
 )
 
-// Two clusters may have the same keys and label, and an address may pass from one to the other. So
-// nodes with a History introduce themselves on each stream, after the greetings. The side that answers
-// goes first. The side that has opened the stream says nothing more unless it accepts that node.
-// addressee.go protects the packets.
+// Two clusters may have the same keys and label, and an address may pass from one to the other. So nodes with a History
+// identify themselves and their cluster on each stream, after the handshake. The listening side goes first. The dialing
+// side sends nothing more unless it accepts that node. addressee.go does the same job for UDP packets.
 
 // History tells a cluster from others with the same Keys and Label. See Config.History. The zero
 // History is ready for use.
 type History struct {
 	mu sync.Mutex // guards runs
-	// runs stand for the oldest processes that have been in the cluster, in the order of their starts.
-	// Members merge their lists. So these outlast the processes, and both sides of a partition have them.
+	// runs are the IDs of the oldest processes that have ever been in the cluster, oldest first. Members merge their
+	// lists, so the IDs outlive those processes, and both sides of a network partition have them.
 	runs []uint64
 }
 
 const maxRuns = 16
 
-// newRun returns the number of a process that starts now: the time, and random bits.
+// newRun returns an ID for a process that starts now: the Unix time, followed by 32 random bits. IDs thus sort by age.
 func newRun() uint64 { return uint64(time.Now().Unix())<<32 | uint64(rand.Uint32()) }
 
 func (h *History) list() []uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.runs // it is replaced, and never changed
+	return h.runs // safe to share, because merge replaces the slice and never changes it
 }
 
 func (h *History) merge(runs ...uint64) {
@@ -44,19 +43,21 @@ func (h *History) merge(runs ...uint64) {
 	h.runs = all[:min(len(all), maxRuns)]
 }
 
-// introduction is what a node says of itself. Later versions may add fields.
+// introduction is the message with which a node identifies itself and its cluster on a new stream. Later versions may
+// add fields.
 type introduction struct {
-	ID   uint64 // see hashID
+	ID   uint64 // the hash of the node's ID; see hashID
 	Runs []uint64
-	// Lone: it has never had a member, and waits for none but those at Seeds, which do not answer.
+	// Lone means that the node has never seen another member. It waits only for the addresses in Seeds, which do not answer.
 	Lone  bool
 	Seeds []string
 }
 
 const (
-	// introduces is how the random name of a node with a History begins. That of no other node does.
+	// introduces is the first byte of the random name that a node with a History has in the handshake. No other node's
+	// name begins with it.
 	introduces = '+'
-	// maxIntroduction is in bytes.
+	// maxIntroduction is the size limit, in bytes, of the message with which a node identifies itself.
 	maxIntroduction = 64 << 10
 	maxLoneSeeds    = 256
 )
@@ -72,18 +73,20 @@ func hashID(id string) uint64 {
 	return h.Sum64()
 }
 
-// includes reports whether a node is of this cluster. A lone one is if its Join names nobody else:
-// it may be the cluster's first node after a restart. ours reports whether an address is the cluster's.
+// includes reports whether a node belongs to this cluster, which it does if they share a process ID. A node that has never
+// seen a member also belongs if all its seeds are addresses for which ours returns true, because it may be the cluster's
+// first node after a restart.
 func (h *History) includes(node introduction, ours func(addr string) bool) bool {
 	runs := h.list()
-	return len(runs) == 0 || // a survey that has met only nodes without a History
+	return len(runs) == 0 || // only a Survey has no runs, while it has met no node with a History
 		slices.ContainsFunc(node.Runs, func(run uint64) bool { return slices.Contains(runs, run) }) ||
 		node.Lone && !slices.ContainsFunc(node.Seeds, func(addr string) bool { return !ours(addr) })
 }
 
 func acceptAny(introduction) error { return nil }
 
-// meet exchanges introductions on a stream that this side has opened, if both sides have a History.
+// meet exchanges introductions on a stream that this node has dialed, if both sides have a History. It sends its own only
+// if accept approves the other node's.
 func (id *identity) meet(s io.ReadWriter, out, in *sealer, accept func(introduction) error) error {
 	if !out.introduced {
 		return nil
@@ -99,7 +102,7 @@ func (id *identity) meet(s io.ReadWriter, out, in *sealer, accept func(introduct
 	return id.introduce().write(s, out)
 }
 
-// welcome is meet on a stream that the other side has opened.
+// welcome exchanges introductions on a stream that the other node has dialed, if both sides have a History.
 func (id *identity) welcome(s io.ReadWriter, out, in *sealer) error {
 	if !out.introduced {
 		return nil
@@ -146,7 +149,8 @@ func (g *Gossip) introduce() introduction {
 	for _, s := range g.Seeds() {
 		switch {
 		case s.Self && isAddress(s.Entry):
-		case s.Addr == "" || s.Err == nil || len(awaited) == maxLoneSeeds: // it may yet find a cluster there
+		// This seed is unresolved or answers, or there are too many. The node may yet find a cluster, so it is not Lone.
+		case s.Addr == "" || s.Err == nil || len(awaited) == maxLoneSeeds:
 			return x
 		default:
 			awaited = append(awaited, s.Addr)
@@ -156,7 +160,7 @@ func (g *Gossip) introduce() introduction {
 	return x
 }
 
-// isAddress reports whether a valid entry of Config.Join is no name.
+// isAddress reports whether an entry of Config.Join is a literal IP address, rather than a name to look up.
 func isAddress(entry string) bool {
 	s, err := parseEntry(entry)
 	return err == nil && s.kind == byAddress

@@ -7,27 +7,29 @@ import (
 	"github.com/peercache/peercache/internal/base/tasks"
 )
 
-// A suspect objects by gossip, and a member that misses the objection declares it dead. Each node passes news on
-// only six times in a small cluster, so among nine nodes that happens in about one of 2,000 stalls.
-// A second objection takes other random paths.
+// A node that is suspected of failure refutes that by gossip, and a member that misses the refutation declares it dead.
+// In a small cluster each node retransmits a message only six times, so a refutation is sometimes missed. The node
+// therefore sends a second one, which takes other random paths.
 const (
-	// smallCluster is the most nodes for which that holds. Among more, memberlist sends news twice as often.
+	// smallCluster is the largest cluster in which a node repeats its refutation of a suspicion. In larger ones,
+	// memberlist retransmits each message twice as often.
 	smallCluster = 9
-	// objectAgainAfter lets the first objection spread, because the second one replaces it.
+	// objectAgainAfter is the delay before a node refutes a suspicion again. It lets the first refutation spread, because
+	// the second one replaces it in memberlist's queue.
 	objectAgainAfter = 300 * time.Millisecond
 )
 
-// objections has a value if this node has objected to a suspicion.
+// objections is signaled when this node has refuted a suspicion that it has failed.
 type objections chan struct{}
 
-// read takes a line of memberlist's log, which is its only report of an objection.
+// read signals o if a line of memberlist's log reports a refuted suspicion. memberlist has no callback for that.
 func (o objections) read(line string) {
 	if strings.HasPrefix(line, "gossip: Refuting a suspect message") {
 		tasks.Signal(o)
 	}
 }
 
-// repeatObjections ends with the node.
+// repeatObjections gossips again that this node is alive, shortly after each refuted suspicion. It runs until the node closes.
 func (g *Gossip) repeatObjections(objected objections) {
 	for {
 		select {
@@ -51,6 +53,6 @@ func (g *Gossip) objectAgain() {
 		return
 	}
 	if list := listOf(g); list.NumMembers() <= smallCluster {
-		_ = list.UpdateNode(noWait) // the error only says that it did not wait
+		_ = list.UpdateNode(noWait) // the error only says that UpdateNode did not wait for the broadcast
 	}
 }

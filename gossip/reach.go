@@ -21,11 +21,12 @@ type udpWatch struct {
 	warn func(member string)
 
 	mu     sync.Mutex     // guards all below
-	failed map[string]int // by member: probes that only TCP answered, since UDP last did
+	failed map[string]int // by member: probes that only TCP answered, since the last answer by UDP
 	warned bool
 }
 
-// read takes a line of memberlist's log, which is its only report of a probe that needed TCP.
+// read looks at a line of memberlist's log for a probe that failed by UDP and succeeded by TCP. memberlist has no callback
+// for that.
 func (w *udpWatch) read(line string) {
 	rest, found := strings.CutPrefix(line, "gossip: Was able to connect to ")
 	member, _, _ := strings.Cut(rest, " over TCP ")
@@ -47,7 +48,7 @@ func (w *udpWatch) count(member string) bool {
 	return due
 }
 
-// NotifyPingComplete takes a probe that UDP has answered.
+// NotifyPingComplete resets a member's count of failures, because it has answered a probe by UDP.
 func (w *udpWatch) NotifyPingComplete(n *memberlist.Node, _ time.Duration, _ []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

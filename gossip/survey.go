@@ -12,21 +12,22 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// A survey is a state exchange in which one side names no member, not even itself. So the other
-// side learns nothing, and forgets the stream when it ends.
+// A survey asks a node for its members without joining. It is a memberlist push/pull in which the asking side lists no
+// member, not even itself. So the other side learns nothing, and keeps no state after the stream.
 
 const (
-	// surveyFor bounds the question to one address.
+	// surveyFor is the timeout for asking one address for its members.
 	surveyFor = 2 * time.Second
-	// surveyGap is how long an address may be silent before the next one is asked too. Among many it is
-	// shorter, so that up to maxTries are asked within surveyFor.
+	// surveyGap is how long an address may be silent before the next one is asked too. With many addresses the gap
+	// shrinks, so that up to maxTries of them are asked within surveyFor.
 	surveyGap = 50 * time.Millisecond
 )
 
-// emptyState is a state exchange without members.
+// emptyState is a memberlist push/pull message that lists no members.
 var emptyState = append([]byte{msgPushPull}, "\x83\xa4Join\xc2\xa5Nodes\x00\xacUserStateLen\x00"...)
 
-// errNeedsKeys is the outcome of a seed that is not asked, because anybody could answer there.
+// errNeedsKeys is the error for a seed on another host if there are no Keys. It is not asked, because its answer could
+// not be authenticated.
 var errNeedsKeys = &strangerError{why: "it is on another host, and that needs a secret"}
 
 // Survey asks the nodes in cfg.Join for their members, without becoming one. It opens no port, and
@@ -45,7 +46,7 @@ func Survey(ctx context.Context, cfg Config, dial func(ctx context.Context, netw
 	if err != nil {
 		return nil, err
 	}
-	set.identity.introduce = func() introduction { return introduction{} } // it has no part in the history
+	set.identity.introduce = func() introduction { return introduction{} } // a survey is no member, so it adds no process ID to the history
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
@@ -55,11 +56,11 @@ func Survey(ctx context.Context, cfg Config, dial func(ctx context.Context, netw
 	}, nil
 }
 
-// survey is one round over the seeds.
+// survey is the state of one iteration of Survey, which asks each seed once for its members.
 type survey struct {
 	settings
 	dial     func(ctx context.Context, network, addr string) (net.Conn, error)
-	resolved chan []Seed // the addresses of an entry
+	resolved chan []Seed // receives the addresses of each entry once it is resolved
 	answers  chan surveyed
 }
 
@@ -81,7 +82,7 @@ func (s *survey) run(ctx context.Context, yield func(Seed, []Member) bool) {
 	var gap <-chan time.Time // nil: the next address may be asked
 	type question struct {
 		addr   string
-		former bool // if Join leads there too, any node may answer
+		former bool // the address is also asked without the History check if Join leads to it
 	}
 	known := make(map[question]bool)
 	for open := len(s.seeds); open > 0; {
@@ -118,7 +119,7 @@ func send[T any](ctx context.Context, to chan<- T, x T) {
 	}
 }
 
-// addresses returns those of an entry in random order, or the outcome of a lookup that found none.
+// addresses resolves an entry, and returns its addresses in random order. A failed lookup yields a Seed with the error.
 func (s *survey) addresses(ctx context.Context, entry *seed) []Seed {
 	list := entry.lookUp(ctx, &s.settings, "")
 	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
@@ -126,7 +127,7 @@ func (s *survey) addresses(ctx context.Context, entry *seed) []Seed {
 }
 
 func (s *survey) ask(ctx context.Context, at Seed) surveyed {
-	if at.Tried { // its name has no address
+	if at.Tried { // the lookup has already failed, so there is no address to ask
 		return surveyed{Seed: at}
 	}
 	members, err := s.exchange(ctx, at)
@@ -134,10 +135,11 @@ func (s *survey) ask(ctx context.Context, at Seed) surveyed {
 	return surveyed{at, members}
 }
 
-// doubts reports whether a node of another cluster must be refused at an address.
+// doubts reports whether the node at an address must prove by its History that it is of this cluster. That is so for the
+// address of a lost member, which another cluster may have taken over.
 func (s *survey) doubts(at Seed) bool { return s.History != nil && slices.Contains(s.Former, at.Entry) }
 
-// accept is Gossip.accept for a survey.
+// accept returns errNoHistory if a node of another cluster answers at a lost member's address.
 func (s *survey) accept(at Seed, node introduction) error {
 	ours := func(addr string) bool { return slices.Contains(s.Join, addr) }
 	if s.doubts(at) && !s.History.includes(node, ours) {
@@ -178,7 +180,7 @@ func (s *survey) exchange(ctx context.Context, at Seed) ([]Member, error) {
 	return livingIn(state), nil
 }
 
-// livingIn lists the members of a state exchange that are not dead. check has accepted it.
+// livingIn returns the alive and suspect members in a push/pull message. The message must have passed check.
 func livingIn(state []byte) (list []Member) {
 	head, rest, _ := readMessage(state[1:])
 	for range head.Nodes {

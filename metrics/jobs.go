@@ -6,7 +6,7 @@ import (
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
-// The label is not called job, because Prometheus uses that one itself.
+// The job's name is in the label "name", because Prometheus sets the label "job" itself.
 var (
 	jobSuccess = desc("job_last_success_timestamp_seconds", "When a job that is scheduled here last succeeded on any replica, or 0 if no success is recorded.", "name")
 	jobFailing = desc("job_failing", "1 while this node sees that a job fails, runs for longer than its period, or was given up.", "name")
@@ -15,7 +15,7 @@ var (
 func collectJobs(jobs []symptoms.Job, out chan<- prometheus.Metric) {
 	succeeded, failing := make(map[string]int64), make(map[string]bool)
 	for _, job := range jobs {
-		name := valid(job.Name) // two lockers may use one name
+		name := valid(job.Name) // two Lockers may have jobs of one name, which must share one series
 		succeeded[name] = max(succeeded[name], job.Succeeded.Unix())
 		failing[name] = failing[name] || job.Trouble() != ""
 	}

@@ -14,8 +14,8 @@ var (
 	waitLeft   = desc("start_wait_seconds", "Time left to wait at startup. The labels name the snapshot and what happens next: restore, set_aside or start_empty.", "then", "file")
 )
 
-// NewWaitingCollector returns a collector for a node that does not serve yet, because cluster.Start
-// waits as Config.OnDataWait has said. It has peercache_ready too, so unregister it before you
+// NewWaitingCollector returns a collector for a node that does not serve yet, because cluster.Start is waiting. w is the
+// value that Config.OnDataWait has received. The collector also exports peercache_ready, so unregister it before you
 // register the node's [Collector].
 func NewWaitingCollector(w cluster.DataWaiting) prometheus.Collector { return &waitingCollector{w} }
 
@@ -35,7 +35,7 @@ func (c *waitingCollector) Collect(out chan<- prometheus.Metric) {
 	w := &c.wait
 	out <- prometheus.MustNewConstMetric(ready, gauge, 0)
 	collectVerdict(health.Waiting("", *w), out)
-	labels := make(map[string]bool) // two names may have one label
+	labels := make(map[string]bool) // a set, because two names with invalid UTF-8 may yield the same label
 	for _, name := range w.Nodes {
 		labels[valid(name)] = true
 	}

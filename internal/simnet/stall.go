@@ -2,10 +2,10 @@ package simnet
 
 import "sync/atomic"
 
-// Stall stops the goroutines with which a node acts by itself. Its other goroutines go on, but a
-// frozen process has no network.
+// Stall simulates a paused process, by blocking a node's timer-driven goroutines in Wait. The node's other goroutines keep
+// running, but have no network if the Process is frozen too.
 type Stall struct {
-	open atomic.Pointer[chan struct{}] // closed by Resume; nil: not stopped
+	open atomic.Pointer[chan struct{}] // closed by Resume; nil while the node is not paused
 }
 
 // Wait blocks between Stop and Resume.

@@ -9,16 +9,16 @@ import "time"
 // its own stream, but not behind the buffers of other streams. A packet waits only behind the queue.
 type Uplink struct {
 	Bandwidth int           // bytes a second
-	Queue     time.Duration // how long a full queue takes to leave
+	Queue     time.Duration // the queue's capacity, as the time that it takes to drain
 }
 
-// quantum is the longest segment on an uplink, and so what a stream sends in one round.
+// quantum is the largest segment on an uplink, in bytes. A stream sends about that much in each round-robin turn.
 const quantum = 8 << 10
 
 // uplink is the state of an Uplink. Network.mu guards it.
 type uplink struct {
 	Uplink
-	busyUntil time.Duration // when the queue is empty
+	busyUntil time.Duration // the simulated time at which the queue will be empty
 	ready     []*conn       // the streams that wait for room in the queue
 	scheduled bool          // a timer will call serve
 }
@@ -34,7 +34,7 @@ func (n *Network) SetUplink(host string, u Uplink) {
 	h.uplink.Uplink = u
 }
 
-// pass puts bytes into the queue, and returns how long it takes until they have left. u may be nil.
+// pass puts size bytes into the uplink's queue, and returns how long it takes until they have been sent. u may be nil.
 func (u *uplink) pass(now time.Duration, size int) time.Duration {
 	if u == nil {
 		return 0
@@ -43,7 +43,7 @@ func (u *uplink) pass(now time.Duration, size int) time.Duration {
 	return u.busyUntil - now
 }
 
-// add lets the last segments of a stream wait for the uplink.
+// add registers a stream's newest segments as waiting for the uplink, and sends as many as its queue has room for.
 func (u *uplink) add(c *conn, segments int) {
 	c.out.unsent += segments
 	if !c.out.hasTurn {

@@ -2,16 +2,17 @@ package wire
 
 import "fmt"
 
-// A reply may take another connection than its request, so that other frames do not wait behind it.
-// The layer above pairs the two connections. The replying side then calls Reply on the second one.
+// A large reply may be sent over another connection than its request, so that it does not block other frames. The user of
+// this package pairs the two connections. The replying side then calls Reply on the second one.
 
 var errReplyLost = fmt.Errorf("%w: the reply had a connection of its own", ErrBroken)
 
-// TakeRepliesFor makes all replies that arrive on c end the calls of requests. No call may be made on c itself.
+// TakeRepliesFor makes the replies that arrive on c complete the pending calls of the connection requests. No call may be
+// made on c itself.
 func (c *Conn) TakeRepliesFor(requests *Conn) { c.repliesFor.Store(requests) }
 
-// ReplyLost says that the reply to a request has taken another connection, which has ended.
-// If the call still waits, it ends with ErrBroken.
+// ReplyLost tells the peer that the reply to its request was sent over another connection, which has closed. If the peer's
+// call is still waiting, it fails with ErrBroken.
 func (c *Conn) ReplyLost(id uint32) error { return c.Fail(id, codeReplyLost, "") }
 
 // Position returns how many bytes were queued so far. Arrived reaches that number when the peer has confirmed them.

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// A yield goes to the back of the application's run queue, where each goroutine that computes keeps
-// the processor for a time slice. So after a slow yield, some rounds do without one. They are counted and not
-// timed, because a node with much traffic needs its yields back soon.
+// runtime.Gosched puts the flusher behind the application's goroutines, and each busy one keeps the CPU for a time slice.
+// So after a yield that took slowYield, the flusher skips the yield for roundsWithoutYield rounds. It counts rounds rather
+// than time, so that a node with much traffic soon batches its writes again.
 const (
 	slowYield          = 10 * time.Millisecond // Go's time slice
 	roundsWithoutYield = 32
@@ -20,16 +20,16 @@ const (
 // It never waits for a socket: what a socket does not take at once is left to the writer of that
 // connection. So a peer that does not read delays no other.
 type Flusher struct {
-	run   func() // rounds; made once, so that starting it allocates nothing
+	run   func() // the method value f.rounds, made once so that starting the goroutine allocates nothing
 	yield func() // runtime.Gosched, except in a test
 
 	blocks sync.Pool // of *[chunkSize]byte, for the queues of all connections
 
-	skipYields int // only the goroutine of the rounds uses it
+	skipYields int // how many more rounds start without a yield; only the flushing goroutine uses it
 
 	mu      sync.Mutex // guards what follows; no other lock is taken with it
-	listed  []*Conn    // for the next round; each at most once, because it has given its right to write
-	spare   []*Conn    // the memory of the last round
+	listed  []*Conn    // to flush in the next round; each appears once, because it has handed over its right to write
+	spare   []*Conn    // the previous round's slice, kept for reuse
 	running bool
 }
 
@@ -41,7 +41,7 @@ func NewFlusher() *Flusher {
 	return f
 }
 
-// add takes over the right to write on a connection.
+// add schedules a connection for the next round of writes. The caller hands over its exclusive right to write to the socket.
 func (f *Flusher) add(c *Conn) {
 	f.mu.Lock()
 	f.listed = append(f.listed, c)
@@ -49,7 +49,7 @@ func (f *Flusher) add(c *Conn) {
 	f.running = true
 	f.mu.Unlock()
 	if !wasRunning {
-		go f.run() // ends when no connection is listed
+		go f.run() // ends when no connection has frames to write
 	}
 }
 
@@ -82,7 +82,7 @@ func (f *Flusher) letOthersRun() {
 	}
 }
 
-// take returns the connections of a round.
+// take removes and returns the connections that are waiting to be flushed.
 func (f *Flusher) take() []*Conn {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -2,16 +2,16 @@ package wire
 
 import "fmt"
 
-// A connection that both sides use carries this side's own frames, and its replies to the other side. They leave
-// in one order, but each sort has its own limit. So long requests take no room from replies, nor the other way round.
-// Short frames may go beyond the limit, so that long ones of the same sort do not crowd them out.
+// A connection that both sides use carries this side's own frames, and its replies to the other side. They share one FIFO
+// queue, but each of the two sorts has its own byte limit, so that requests and replies cannot starve each other.
+// Short frames may exceed the limit, so that long ones of the same sort do not crowd them out.
 
 const (
-	shortFrame = 32 << 10 // a frame up to this size may use the headroom
-	headroom   = 2 << 20  // bytes beyond maxQueue
+	shortFrame = 32 << 10 // a frame up to this size may exceed the queue's limit by headroom
+	headroom   = 2 << 20  // the bytes beyond maxQueue that short frames may use
 )
 
-// frameSort says for which limit a frame counts.
+// frameSort tells a side's own frames from its replies. Each of the two has its own limit in the write queue.
 type frameSort int
 
 const (
@@ -27,8 +27,8 @@ func sortOf(typ byte) frameSort {
 	return ownFrames
 }
 
-// waiting returns how many bytes of a sort wait or are being written. It may say too many while
-// a batch with both sorts is being written. The caller holds mu.
+// waiting returns how many bytes of own frames or of replies are queued or being written. It may overestimate while a
+// batch with both sorts is being written. The caller holds mu.
 func (c *Conn) waiting(sort frameSort) int {
 	return c.inOut[sort] + min(c.inBatch[sort], c.restOfBatch())
 }
@@ -38,8 +38,8 @@ func (c *Conn) restOfBatch() int {
 	return max(c.queued-c.inOut[ownFrames]-c.inOut[replyFrames], 0)
 }
 
-// room returns an error if a frame cannot be queued. The limit does not apply while nothing of its
-// sort waits. The caller holds mu.
+// room returns an error if a frame cannot be queued. The queue's limit does not apply if no other frame of the same sort
+// is queued. The caller holds mu.
 func (c *Conn) room(sort frameSort, size int) error {
 	waiting, limit := c.waiting(sort), maxQueue
 	if size <= shortFrame {

@@ -40,8 +40,8 @@ var (
 )
 
 func (c collector) Describe(descs chan<- *prometheus.Desc) {
-	descs <- fill      // it has no series until a collection is large
-	descs <- unmatched // these two have none without a pattern
+	descs <- fill      // described explicitly, because it has no series until a collection is large
+	descs <- unmatched // this and rewritten have no series unless a pattern is configured
 	descs <- rewritten
 	prometheus.DescribeByCollect(c, descs)
 }

@@ -33,7 +33,7 @@ func Choose(ctx context.Context, r Resolver, join []string) (netip.Addr, error) 
 	return host{own, sourceFor}.choose(resolve(ctx, r, join))
 }
 
-// ChooseFor is Choose for seeds that are addresses. The result is invalid if there is none.
+// ChooseFor is like Choose for seeds that are already resolved. The result is invalid if the host has no usable address.
 func ChooseFor(seeds []netip.Addr) netip.Addr {
 	own, _ := interfaces()
 	seeds = slices.Clone(seeds)
@@ -42,25 +42,25 @@ func ChooseFor(seeds []netip.Addr) netip.Addr {
 	return chosen
 }
 
-// host is what the choice needs to know about this machine.
+// host describes this machine's addresses and routes, from which the advertised address is chosen.
 type host struct {
 	own []local
-	// source returns the address that the host sends from. It is invalid if there is no route.
+	// source returns the local address from which the host would send to a destination. It is invalid without a route.
 	source func(to netip.Addr) netip.Addr
 }
 
 // local is an address of an interface that is up.
 type local struct {
 	addr netip.Addr
-	// internal: the interface serves this host's containers or virtual machines. Other hosts
-	// often have the same address.
+	// internal means that the interface is loopback, or serves this host's containers or virtual machines. Other hosts
+	// often have the same address, so it is a poor one to advertise.
 	internal bool
 }
 
-// elsewhere are addresses that only a default route leads to. They are reserved for documentation.
+// elsewhere are destinations for finding the default route. They are reserved for documentation, so no other route matches.
 var elsewhere = []netip.Addr{netip.MustParseAddr("203.0.113.254"), netip.MustParseAddr("2001:db8:ffff::fe")}
 
-// choose prefers, in this order:
+// choose returns the address to advertise. It prefers, in this order:
 //
 //  1. the source address of the route to a seed on another host;
 //  2. an own address that is a seed, because the other nodes probably have the same seeds;
@@ -110,7 +110,7 @@ func falseFirst(a, b bool) int {
 	return 1
 }
 
-// internalNames are how the names of internal interfaces begin.
+// internalNames are the name prefixes of network interfaces that serve only this host's containers or virtual machines.
 var internalNames = []string{
 	"docker", "br-", "podman", "cni", "nerdctl", "virbr", "lxcbr", "lxdbr", "incusbr", "vboxnet", "vmnet", "bridge1",
 	"flannel", "cilium_", "tunl", "vxlan.calico", "weave", "kube-", "nodelocaldns", "vEthernet (WSL", "vEthernet (Default", "vEthernet (nat",
@@ -125,7 +125,7 @@ func interfaces() ([]local, error) {
 	var list []local
 	for _, i := range all {
 		addrs, err := i.Addrs()
-		if err != nil || i.Flags&net.FlagUp == 0 { // an interface may be gone by now
+		if err != nil || i.Flags&net.FlagUp == 0 { // the interface may have been removed since it was listed
 			continue
 		}
 		internal := i.Flags&net.FlagLoopback != 0 ||
@@ -140,7 +140,8 @@ func interfaces() ([]local, error) {
 	return list, nil
 }
 
-// sourceFor asks the routing table. To connect a UDP socket sends no packet.
+// sourceFor returns the local address that the routing table selects for a destination, or an invalid one without a route.
+// It connects a UDP socket, which sends no packet.
 func sourceFor(to netip.Addr) netip.Addr {
 	const anyPort = 7946
 	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, anyPort)))
@@ -158,7 +159,7 @@ func resolve(ctx context.Context, r Resolver, join []string) []netip.Addr {
 	found := make([][]netip.Addr, len(join))
 	var lookups sync.WaitGroup
 	for i, entry := range join {
-		if strings.Contains(entry, "+") { // like "dnssrv+name": gossip looks that up, and then chooses again
+		if strings.Contains(entry, "+") { // an entry like "dnssrv+name"; package gossip resolves it, and then chooses again
 			continue
 		}
 		name, _, err := net.SplitHostPort(entry)
@@ -198,7 +199,8 @@ var ErrNoHostName = errors.New("it has characters that no host name has (is it a
 // NotInHostNames is punctuation that no host name has. An entry of Join with other punctuation is refused.
 const NotInHostNames = "!$&()*+<=>^`{|}~"
 
-// MayBeHostName judges only ASCII, because some resolvers take international names.
+// MayBeHostName reports whether a name has none of the characters in NotInHostNames. It accepts all non-ASCII characters,
+// because some resolvers take international names.
 func MayBeHostName(name string) bool {
 	return !strings.ContainsAny(name, NotInHostNames)
 }

@@ -1,5 +1,5 @@
 // Package memlimit knows how much memory the process may use, and whether a budget fits into that.
-// For the programs, it also steers the garbage collector.
+// For the programs in cmd, it also tunes the garbage collector.
 package memlimit
 
 import (
@@ -13,27 +13,27 @@ import (
 	"strings"
 )
 
-// none is the limit if there is none. The runtime writes it so too.
+// none means that there is no memory limit. Go's runtime uses the same value.
 const none = math.MaxInt64
 
-// overhead is what a full node needs for each byte of its budget, before the garbage collector's share.
+// overhead is how many bytes a node with a full cache needs for each byte of Config.Memory, not counting garbage.
 const overhead = 1.25
 
-// full returns what a full node with that budget needs.
+// full returns the bytes that a node needs once its cache has filled the budget.
 func full(budget int64) int64 { return int64(overhead * float64(min(budget, none/2))) }
 
-// A process without a memory limit keeps its cold entries outside the heap. It takes most while it fills up fast, because
-// Go returns the heap late. These are the parts of the budget that are then live on the heap, and outside it.
-// With the default GOGC they come to twice the budget, as the manual advises.
+// peakHeap and peakMapped are the fractions of the budget that are on the live heap and outside the heap when a process
+// without GOMEMLIMIT is at its largest. Such a process keeps its cold entries outside the heap, and peaks while it fills
+// quickly, because Go releases heap memory late. With the default GOGC the peak is twice the budget, as the manual says.
 const peakHeap, peakMapped = 0.6, 0.8
 
 // Container is the memory limit of a container, in bytes. It can change while the process runs.
 type Container int64
 
-// OfContainer returns the limit that holds now.
+// OfContainer returns the current memory limit of the process's cgroup, or math.MaxInt64 if it has none.
 func OfContainer() Container { return Container(ofCgroups(os.DirFS("/"))) }
 
-// Check returns an error if a full budget does not fit, however the garbage collector is set.
+// Check returns an error if a cache that has filled its budget cannot fit into the container, whatever GOGC and GOMEMLIMIT are.
 func (c Container) Check(budget int64) error {
 	if c != none && full(budget) > usable(int64(c)) {
 		return fmt.Errorf("the container's limit is %d MiB, so the process may be killed when the cache fills: lower Memory to half of that or less", c>>20)
@@ -54,11 +54,11 @@ func OfProcess() Limits {
 	metrics.Read(gc)
 	return Limits{
 		soft: int64(gc[0].Value.Uint64()), container: int64(OfContainer()),
-		growth: 1 + float64(gc[1].Value.Uint64())/100, // "off" is the highest number
+		growth: 1 + float64(gc[1].Value.Uint64())/100, // with GOGC=off the metric is the largest uint64
 	}
 }
 
-// Check returns an error if the process will not get along with its limits once the budget is full.
+// Check returns an error if a cache that has filled its budget would exceed GOMEMLIMIT or the container's limit.
 func (l Limits) Check(budget int64) error {
 	if err := Container(l.container).Check(budget); err != nil {
 		return err
@@ -77,23 +77,23 @@ func (l Limits) Check(budget int64) error {
 	return nil
 }
 
-// ofCgroups returns the lowest limit of the process's control group and of the groups above it. Inside a
-// container the top is often the container's own group, and the folders of the path do not exist.
+// ofCgroups returns the lowest memory limit of the process's cgroup and its ancestors. It skips missing directories,
+// because inside a container the mount's root is often the container's own cgroup.
 func ofCgroups(root fs.FS) int64 {
 	lowest := int64(none)
-	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // only Linux has it
+	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // only Linux has this file
 	for line := range strings.Lines(string(groups)) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		controllers, group, _ := strings.Cut(rest, ":")
 		mount, file := "sys/fs/cgroup", "memory.max"
-		if strings.Contains(","+controllers+",", ",memory,") { // version 1
+		if strings.Contains(","+controllers+",", ",memory,") { // cgroup v1
 			mount, file = path.Join(mount, controllers), "memory.limit_in_bytes"
 		} else if controllers != "" {
 			continue
 		}
 		for dir := path.Clean("/" + group); ; dir = path.Dir(dir) {
 			text, _ := fs.ReadFile(root, path.Join(mount, dir, file))
-			// No limit is "max", or in version 1 nearly the highest number.
+			// Without a limit, the file has "max", or in cgroup v1 nearly the largest int64.
 			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && n < none/2 {
 				lowest = min(lowest, n)
 			}

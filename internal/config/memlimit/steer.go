@@ -11,12 +11,14 @@ import (
 )
 
 const (
-	// A collection frees at least this part of the live heap, and minRoom bytes. Otherwise the collector would run all the time.
+	// The memory limit leaves room for garbage of 1/roomShare of the live heap, and of at least minRoom bytes. With less,
+	// the garbage collector would run all the time.
 	roomShare = 8
 	minRoom   = 32 << 20
-	// tightShare takes the place of roomShare near the container's limit, where the other choice is to be killed.
+	// tightShare replaces roomShare near the container's limit: the heap gets only 1/tightShare of room for garbage,
+	// because frequent collections are better than being killed.
 	tightShare = 32
-	// Go's runtime starts to collect early, so that the heap stays within this many percent of what the limit leaves it.
+	// heapPercent is the percentage of the heap's allowance under the memory limit at which Go's runtime aims to collect.
 	heapPercent = 97
 	// rereadEvery is how often the container's limit is read. An orchestrator changes it without a restart.
 	rereadEvery = time.Second
@@ -25,30 +27,31 @@ const (
 // usable is the part of a container's limit that Go's runtime may take. The rest is for the code and the kernel's buffers.
 func usable(container int64) int64 { return container / 10 * 9 }
 
-// Steer keeps the process near the size of a full node with that budget, for as long as it runs. Only a program may call it,
-// because it sets the memory limit of the whole process. So the cold entries are on the heap, where the limit counts them.
+// Steer tunes the garbage collector for the rest of the process, to keep it near the size that a full cache with this
+// budget needs. It sets the memory limit of the whole process, so only a main program may call it. With such a limit the
+// cache keeps its cold entries on the heap, where the limit counts them.
 //
-// A fixed limit would make the collector run without a pause while buffers are full. So the limit follows
-// the live heap after each collection.
+// A fixed limit would make the collector run continuously while buffers are full. So the limit follows the live heap
+// after each collection.
 func Steer(budget int64) {
 	c := newCollector(budget, OfContainer())
 	c.afterCollection()
 	go func() { // ends with the process
-		// There is no node yet. A beat of its own has the same moments, because both follow the wall clock.
+		// The node's ticker does not exist yet. This one fires at the same moments, because both align to the wall clock.
 		for range timing.NewBeat(rereadEvery, time.Now).NewTicker(rereadEvery).C {
 			c.setContainer(OfContainer())
 		}
 	}()
 }
 
-// steering is what the limit depends on, besides the heap.
+// steering holds the cache's budget and the container's limit in bytes. With the live heap, they determine the memory limit.
 type steering struct{ budget, container int64 }
 
 // collector has the settings of the garbage collector.
 type collector struct {
 	mu sync.Mutex // guards all below
 	steering
-	memoryLimit, gcPercent int64 // as they were last set
+	memoryLimit, gcPercent int64 // the values last given to debug.SetMemoryLimit and debug.SetGCPercent
 }
 
 func newCollector(budget int64, container Container) *collector {
@@ -60,10 +63,11 @@ func (c *collector) afterCollection() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.adjust()
-	runtime.AddCleanup(new([64]byte), (*collector).afterCollection, c) // a smaller object may share its place with a live one
+	// The object has 64 bytes, because a tiny one may share its allocation with a live object and never be freed.
+	runtime.AddCleanup(new([64]byte), (*collector).afterCollection, c)
 }
 
-// setContainer follows a new limit at once, because the next collection may come too late for a lower one.
+// setContainer applies a changed container limit at once, because for a lower limit the next collection may come too late.
 func (c *collector) setContainer(container Container) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -73,7 +77,8 @@ func (c *collector) setContainer(container Container) {
 	}
 }
 
-// adjust changes the settings. A change stops all goroutines for a moment. The caller holds mu.
+// adjust updates the memory limit and GOGC for the current live heap. It skips needless updates, because each one stops
+// the world briefly. The caller holds mu.
 func (c *collector) adjust() {
 	live, other := inUse()
 	if wanted := c.limit(live, other); wanted>>20 != c.memoryLimit>>20 {

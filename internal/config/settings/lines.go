@@ -9,8 +9,8 @@ import (
 	"github.com/peercache/peercache/internal/config/typed"
 )
 
-// If a closing quote is missing in a file of variables, systemd gives that variable the following lines, and these may
-// have the secret. Names, paths and addresses reach the log in many places. So such a value is refused before the start.
+// If a closing quote is missing in an environment file, systemd appends the following lines to that variable, and they may
+// contain the secret. Names, paths and addresses are logged in many places, so such a value is refused before the start.
 
 const (
 	errOtherSetting DiscreetError = "the value contains another setting: a closing quote or a line end is probably missing"
@@ -23,7 +23,8 @@ const lineEnds = "\r\n"
 
 var (
 	otherSetting = regexp.MustCompile(Prefix + `\w+[ \t]*=`)
-	// TrailingComment matches a comment behind a value. Behind a closing quote, systemd drops the blank before the #.
+	// TrailingComment matches a comment after a value. It also matches a # with a blank only after it, because systemd
+	// drops the blank between a closing quote and the #.
 	TrailingComment = regexp.MustCompile(`[ \t]#|#[ \t]`)
 	urlUser         = regexp.MustCompile(`(://|:).*@`)
 	urlQuery        = regexp.MustCompile(`(\?)[\w.-]+=.*|(?i)([,;] ?password=).*`)
@@ -39,7 +40,7 @@ func cutLine(value string) (first, later string) {
 	return value[:end], later
 }
 
-// FirstLine returns all that a message may show of a value.
+// FirstLine returns the part of a value that is safe to show in a message: its first line, without any URL password.
 func FirstLine(value string) string {
 	first, _ := cutLine(value)
 	return WithoutPassword(first)
@@ -55,7 +56,8 @@ func hasLaterLines(value string) bool {
 	return later != ""
 }
 
-// CheckLines returns an error if the value of a flag or its variable has run on into the following lines.
+// CheckLines returns an error if the value of a flag or its variable seems to have swallowed the following lines of an
+// environment file, as after a missing closing quote.
 func CheckLines(flag, value string) error {
 	if otherSetting.MatchString(value) {
 		return errOtherSetting
@@ -80,7 +82,8 @@ func CheckLines(flag, value string) error {
 	return nil
 }
 
-// CheckSecretVariables returns an error if one of the variables has run on into other settings, which the node would then lack.
+// CheckSecretVariables returns an error if one of the named variables contains another setting, as after a missing closing
+// quote. The node would otherwise run without that setting.
 func CheckSecretVariables(env func(string) string, names ...string) error {
 	for _, name := range names {
 		if otherSetting.MatchString(env(name)) {

@@ -7,8 +7,8 @@ import (
 	"github.com/peercache/peercache/internal/config/typed"
 )
 
-// Docker's --env-file and systemd pass on a single quote or a ~, where a shell would complain of it or expand it.
-// Such a value is refused if sessions would be lost without a sign. Otherwise the node warns, and starts.
+// Docker's --env-file and systemd pass on an unmatched quote or a ~, where a shell would complain or expand it. Such a
+// value is refused if it would lose sessions silently. Otherwise the node warns, and starts.
 
 const (
 	errOpenQuote DiscreetError = "the path begins with a quote, and no such folder exists: a closing quote is probably missing"
@@ -17,13 +17,14 @@ const (
 
 const tilde = "~"
 
-// FromHome reports whether a path begins with the ~ that means the home folder.
+// FromHome reports whether a path begins with the ~ that means the home directory.
 func FromHome(path string) bool {
 	rest, found := strings.CutPrefix(path, tilde)
 	return found && (rest == "" || os.IsPathSeparator(rest[0]))
 }
 
-// ExpandHome replaces a leading ~ with the home folder. It keeps the path if a folder ~ exists, which may have the node's data.
+// ExpandHome replaces a leading ~ with the home directory. It keeps the path if a directory named ~ exists, because the
+// node's data may be there.
 func ExpandHome(path string) (string, error) {
 	if !FromHome(path) || isDir(tilde) {
 		return path, nil
@@ -40,7 +41,8 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// DirName takes the name of a folder that the node may create.
+// DirName returns an Option.Set for the path of a directory that the node may create. It refuses an unclosed quote,
+// unless that directory exists.
 func DirName(to *string) func(string) error {
 	return func(v string) error {
 		if err := FileName(to)(v); err != nil {
@@ -53,7 +55,8 @@ func DirName(to *string) func(string) error {
 	}
 }
 
-// FileName takes the name of a file. It keeps blanks and quotes if that file exists. A leading ~ is the home folder.
+// FileName returns an Option.Set for the path of a file. It trims blanks and quotes, unless a file has exactly that name,
+// and expands a leading ~.
 func FileName(to *string) func(string) error {
 	return func(v string) (err error) {
 		if _, err := os.Stat(v); err != nil {

@@ -18,7 +18,8 @@ const (
 	MaxSecretFile  = 64 << 10 // bytes
 )
 
-// SecretText returns the value of SecretVariable, which must not be set if a variable has named a file.
+// SecretText returns the value of SecretVariable. It is an error if that is set although file, which comes from
+// PEERCACHE_SECRET_FILE, is not empty.
 func SecretText(env func(string) string, file string) (string, error) {
 	text := env(SecretVariable)
 	if typed.Trim(text) == "" {
@@ -30,15 +31,15 @@ func SecretText(env func(string) string, file string) (string, error) {
 	return text, nil
 }
 
-// ReadSecrets returns the secrets in a file that a setting names, or without one those in text. An empty
-// file is an error, so that the node does not run unprotected by mistake.
+// ReadSecrets returns the secrets in file, or those in text if file is "". setting names the flag or variable in errors.
+// An empty file is an error, so that the node does not run unprotected by mistake.
 func ReadSecrets(setting, file, text string) ([]string, error) {
 	if file == "" {
 		return typed.List(text), nil
 	}
 	b, err := ReadSmall(file)
 	switch {
-	case err != nil && wire.CheckSecret(file) == nil: // err has the name
+	case err != nil && wire.CheckSecret(file) == nil: // the name looks like a secret, and err would quote it
 		return nil, fmt.Errorf("%s is a secret: want the name of a file that has it", setting)
 	case err != nil:
 		return nil, fmt.Errorf("%s: %s", setting, WithoutPassword(err.Error()))
@@ -48,7 +49,7 @@ func ReadSecrets(setting, file, text string) ([]string, error) {
 	}
 	var secrets []string
 	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		line, _, _ = strings.Cut(line, "#") // a comment
+		line, _, _ = strings.Cut(line, "#") // the rest of the line is a comment
 		secrets = append(secrets, typed.List(line)...)
 	}
 	if len(secrets) == 0 {

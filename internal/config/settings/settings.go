@@ -28,10 +28,10 @@ var OfNode func(config any) []Option
 // Option is a flag that is also an environment variable.
 type Option struct {
 	Flag, Default, Help string
-	Set                 func(value string) error // its error says which values are allowed
+	Set                 func(value string) error // parses and stores a value; its error says which values are allowed
 }
 
-// New returns a row for a table of options.
+// New returns an Option with these fields.
 func New(flag, defaultValue, help string, set func(string) error) Option {
 	return Option{flag, defaultValue, help, set}
 }
@@ -41,13 +41,15 @@ func (o Option) Variable() string {
 	return Prefix + strings.ToUpper(strings.ReplaceAll(o.Flag, "-", "_"))
 }
 
-// Lookup returns the value of the option's variable, and whether it is set. Blanks do not replace a default.
+// Lookup returns the value of the option's variable, and whether it is set. A blank value counts as unset if the option
+// has a default.
 func (o Option) Lookup(env func(string) string) (value string, isSet bool) {
 	value = env(o.Variable())
 	return value, value != "" && (typed.Trim(value) != "" || o.Default == "")
 }
 
-// Take sets an option. from is the flag or the variable. Only a repeated flag has several values.
+// Take parses and stores an option's value. from is the name of the flag or variable, for errors. There are several values
+// only if a flag was repeated.
 func (o Option) Take(from string, values ...string) error {
 	err := o.Set(strings.Join(values, "\n"))
 	if errors.As(err, new(DiscreetError)) {
@@ -58,7 +60,7 @@ func (o Option) Take(from string, values ...string) error {
 		if err := CheckLines(o.Flag, value); err != nil {
 			return fmt.Errorf("%s: %w", from, err)
 		}
-		if err != nil && o.Flag == PatternFlag && hasLaterLines(value) { // err quotes the pattern
+		if err != nil && o.Flag == PatternFlag && hasLaterLines(value) { // err would quote the later lines, which may contain a secret
 			return fmt.Errorf("%s: %w", from, errLaterPattern)
 		}
 		if err != nil && o.Flag == PatternFlag && strings.Contains(value, "://") && WithoutPassword(value) != value {

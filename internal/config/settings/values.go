@@ -12,8 +12,8 @@ import (
 	"github.com/peercache/peercache/internal/config/typed"
 )
 
-// The functions of this file return the set of an option. Unless they say otherwise, they ignore
-// blanks and quotes around a value, and the case of its letters.
+// The functions of this file return parsers for Option.Set. Unless they say otherwise, those ignore blanks and quotes
+// around a value, and the case of its letters.
 
 func Text(to *string) func(string) error {
 	return func(v string) error {
@@ -22,8 +22,8 @@ func Text(to *string) func(string) error {
 	}
 }
 
-// Label takes a name, without the ignored characters around it. It keeps quotes, because other nodes
-// may have the name with them: see WarnOfName.
+// Label returns a parser for a name, which trims the characters for which ignored is true. It keeps quotes, because other
+// nodes may have the name with them: see WarnOfName.
 func Label(to *string, ignored func(rune) bool) func(string) error {
 	return func(v string) error {
 		*to = strings.TrimFunc(v, ignored)
@@ -31,7 +31,8 @@ func Label(to *string, ignored func(rune) bool) func(string) error {
 	}
 }
 
-// FirstOf takes the first of some values that is not empty. So a manifest can name a variable and a fallback.
+// FirstOf returns a parser that stores the first non-empty one of comma-separated values. So a deployment can give a
+// variable and a fallback.
 func FirstOf(to *string) func(string) error {
 	return func(v string) error {
 		for value := range strings.SplitSeq(typed.Trim(v), ",") {
@@ -43,7 +44,7 @@ func FirstOf(to *string) func(string) error {
 	}
 }
 
-// List takes addresses, also as a JSON list. cluster.Start checks them.
+// List returns a parser for a list of addresses, which may be a JSON array. cluster.Start validates the addresses.
 func List(to *[]string) func(string) error {
 	return func(v string) error {
 		var entries []string
@@ -69,7 +70,7 @@ func IsOff(v string) bool {
 	return ok && !on
 }
 
-// Switch takes on or off.
+// Switch returns a parser for on or off, and for synonyms such as true and no.
 func Switch(to *bool) func(string) error { return OneOf(to, switches, "on or off") }
 
 func OneOf(to *bool, words map[string]bool, want string) func(string) error {
@@ -85,7 +86,7 @@ func OneOf(to *bool, words map[string]bool, want string) func(string) error {
 // Loopback is the host of an address that names only a port.
 const Loopback = "127.0.0.1"
 
-// Addr takes an address, or a port on a host.
+// Addr returns a parser for host:port. It completes a bare port with the given host.
 func Addr(to *string, host string) func(string) error {
 	return func(v string) error {
 		v = typed.Trim(v)
@@ -104,7 +105,8 @@ func Addr(to *string, host string) func(string) error {
 	}
 }
 
-// NoPassword refuses a URL with a password for a setting that the node checks itself, because its error quotes the value.
+// NoPassword wraps a parser so that it refuses a URL with a password. It is for settings that the node validates later,
+// with an error that would quote the value.
 func NoPassword(set func(string) error) func(string) error {
 	return func(v string) error {
 		if WithoutPassword(v) != v {
@@ -114,7 +116,7 @@ func NoPassword(set func(string) error) func(string) error {
 	}
 }
 
-// Number takes a whole number. Off is 0.
+// Number returns a parser for an integer from least to most. It reads "off" as 0.
 func Number(to *int, least, most int) func(string) error {
 	return func(v string) (err error) {
 		if IsOff(v) {
@@ -127,7 +129,7 @@ func Number(to *int, least, most int) func(string) error {
 	}
 }
 
-// Duration takes a duration. Off is 0.
+// Duration returns a parser for a duration from least to most. It reads "off" as 0.
 func Duration(to *time.Duration, least, most time.Duration) func(string) error {
 	return func(v string) error {
 		if IsOff(v) {
@@ -141,7 +143,7 @@ func Duration(to *time.Duration, least, most time.Duration) func(string) error {
 	}
 }
 
-// DurationOrNone reads a duration, and makes "off" or 0 the negative one that stands for none.
+// DurationOrNone is like Duration, but stores -1 for "off" or 0. It is for fields in which a negative value disables a feature.
 func DurationOrNone(to *time.Duration, most time.Duration) func(string) error {
 	return func(v string) error {
 		err := Duration(to, 0, most)(v)
@@ -152,7 +154,7 @@ func DurationOrNone(to *time.Duration, most time.Duration) func(string) error {
 	}
 }
 
-// UnlessEmpty leaves a setting at its zero value if nothing is given.
+// UnlessEmpty wraps a parser so that an empty value leaves the setting unchanged.
 func UnlessEmpty(set func(string) error) func(string) error {
 	return func(v string) error {
 		if typed.Trim(v) == "" {

@@ -1,4 +1,5 @@
-// Package typed removes what editors, shells and files of variables add to a setting, and reads its unit.
+// Package typed cleans up settings as people type them. It removes what editors, shells and environment files add, and
+// parses sizes and durations.
 package typed
 
 import (
@@ -13,8 +14,8 @@ import (
 // UTF-16 with such a mark. Any other bytes stay as they are.
 func NewDecoder() transform.Transformer { return encodings.BOMOverride(transform.Nop) }
 
-// Decode returns the text of a file as UTF-8. A file that ends in half a character stays as it is, so that the
-// replacement character does not become a part of a secret.
+// Decode returns the text of a file as UTF-8. It returns UTF-16 text with an odd length unchanged, so that U+FFFD does not
+// silently become a part of a secret.
 func Decode(text string) string {
 	decoded, _, err := transform.String(NewDecoder(), text)
 	if err != nil || len(text)%2 == 1 && strings.HasSuffix(decoded, "\uFFFD") {

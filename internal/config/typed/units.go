@@ -9,12 +9,12 @@ import (
 )
 
 var (
-	// Helm writes large numbers with an exponent.
+	// sizeForm matches a number and a unit. It allows an exponent, because Helm writes large numbers that way.
 	sizeForm     = regexp.MustCompile(`^\+?([0-9.]+(?:e\+?[0-9]{1,2})?) *([a-z]*)$`)
 	durationPart = regexp.MustCompile(`^([0-9]*\.?[0-9]+) *([a-zA-Z]*) *`)
 )
 
-// sizeUnits are in bytes. A single letter is binary, as for Docker, Java and systemd.
+// sizeUnits maps each unit of size to bytes. A single letter means a power of 1024, as in Docker, Java and systemd.
 var sizeUnits = map[string]int64{
 	"": 1, "b": 1, "bytes": 1,
 	"k": 1 << 10, "ki": 1 << 10, "kib": 1 << 10, "kb": 1e3,
