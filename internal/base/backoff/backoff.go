@@ -1,4 +1,4 @@
-// Package backoff has the pause of a loop that tries something again and again.
+// Package backoff computes the exponential backoff of a retry loop.
 package backoff
 
 import "time"

@@ -4,5 +4,5 @@ package disk
 
 import "syscall"
 
-// blockSize is the unit of the counts. These systems have the size for transfers in Iosize.
+// blockSize returns the unit of the block counts in fs. On these systems that is Bsize, and the transfer size is Iosize.
 func blockSize(fs *syscall.Statfs_t) uint64 { return uint64(fs.Bsize) }

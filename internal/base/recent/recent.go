@@ -1,10 +1,10 @@
-// Package recent keeps the entries of a map that were used last.
+// Package recent provides a map of bounded size that evicts its least recently used entries.
 package recent
 
 import lru "github.com/hashicorp/golang-lru/v2"
 
-// Map is golang-lru's Cache behind an interface. Go would compile a field of that type again in each package that can
-// reach it, and so in those of all applications. Its methods may be called from any goroutine.
+// Map is an LRU cache that is safe for concurrent use. It hides golang-lru's generic Cache behind an interface, because Go
+// would compile a field of that type again in each package that can reach it, including those of applications.
 type Map[K comparable, V any] interface {
 	Add(key K, value V) (evicted bool)
 	ContainsOrAdd(key K, value V) (found, evicted bool)
@@ -13,7 +13,7 @@ type Map[K comparable, V any] interface {
 	Remove(key K) (found bool)
 }
 
-// New returns a map for so many entries, and for one at least.
+// New returns a Map that holds up to size entries, and at least one.
 func New[K comparable, V any](size int) Map[K, V] {
 	m, _ := lru.New[K, V](max(size, 1)) // fails only for a size below 1
 	return m

@@ -8,13 +8,15 @@ import (
 
 var errUnreadable = errors.New("the private fields of package context have changed")
 
-// Check returns an error if Recycled or Keep cannot see through the contexts of this version of Go.
+// Check returns an error if Recycled and Keep do not work with this version of Go. They read the private fields of package
+// context by reflection.
 func Check() error { return check(context.WithValue) }
 
-// probe counts as a pooled object.
+// probe is a test value for check. It embeds WithLocals, so it counts as an object that a web framework pools.
 type probe struct{ WithLocals }
 
-// check puts a pooled and a plain value below each kind of standard context. Keep must leave out only the first.
+// check builds a chain of each kind of standard context, with one pooled value and one plain value. It returns an error
+// unless Keep drops the pooled value and keeps the plain one.
 func check(withValue func(parent context.Context, key, value any) context.Context) (err error) {
 	defer func() {
 		if recover() != nil { // reflect panics at a field of an unexpected kind

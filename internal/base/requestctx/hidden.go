@@ -10,13 +10,13 @@ import (
 	"sync"
 )
 
-// Without LoadContext, a loader sees none of its caller's context values. A query then runs without its tenant, for
-// example. This file notices that, and says why. It never passes a value on, and names only the types of keys.
+// Without LoadContext, a loader sees none of its caller's context values, so a query may run without its tenant, for example.
+// This file detects when a loader asks for such a value, and warns. It never passes a value on, and reports only key types.
 
-// maxHidden bounds how many types of keys a cache logs, and an error names.
+// maxHidden bounds how many types of context keys are logged for one cache, or listed in one error.
 const maxHidden = 16
 
-// Hidden logs the context values that the loaders of one cache lack.
+// Hidden logs a warning when a cache's loader asks for a context value that only its caller has, once per type of key.
 type Hidden struct {
 	log   *slog.Logger
 	cache string
@@ -25,7 +25,7 @@ type Hidden struct {
 	logged keyTypes
 }
 
-// NewHidden returns that of a cache without LoadContext.
+// NewHidden returns the Hidden for a cache that has no Options.LoadContext.
 func NewHidden(log *slog.Logger, cache string) *Hidden { return &Hidden{log: log, cache: cache} }
 
 func (h *Hidden) logOnce(keyType string) {
@@ -48,7 +48,8 @@ func (list *keyTypes) add(keyType string) (isNew bool) {
 	return true
 }
 
-// Watch compares what the loaders of one call ask for with that call's context. A nil Watch does nothing.
+// Watch detects the context values that the loaders of one call ask for, and that only the caller's context has.
+// A nil Watch does nothing.
 type Watch struct {
 	hidden *Hidden
 
@@ -57,7 +58,7 @@ type Watch struct {
 	lacked keyTypes
 }
 
-// Watch begins to watch the loaders of a call. h may be nil.
+// Watch returns a Watch for a call with the context caller. It returns nil if h is nil, or caller is context.Background.
 func (h *Hidden) Watch(caller context.Context) *Watch {
 	if h == nil || caller == context.Background() {
 		return nil
@@ -65,7 +66,8 @@ func (h *Hidden) Watch(caller context.Context) *Watch {
 	return &Watch{hidden: h, caller: caller}
 }
 
-// End must precede the return of the call, because a router may use its context again.
+// End stops all reads of the caller's context. Call it before the watched call returns, because a web framework may then
+// reuse that context.
 func (w *Watch) End() {
 	if w == nil {
 		return
@@ -75,7 +77,7 @@ func (w *Watch) End() {
 	w.caller = nil
 }
 
-// Over returns the context of a loader, with the same values and the same end.
+// Over wraps a loader's context, so that w sees the lookups that find no value. Values and cancellation are unchanged.
 func (w *Watch) Over(ctx context.Context) context.Context {
 	if w == nil {
 		return ctx
@@ -83,7 +85,7 @@ func (w *Watch) Over(ctx context.Context) context.Context {
 	return &watched{ctx, w}
 }
 
-// Explain adds to the error of a loader which values it has lacked.
+// Explain adds to a loader's error the key types of the caller's context values that the loader asked for in vain.
 func (w *Watch) Explain(err error) error {
 	if w == nil || err == nil {
 		return err
@@ -96,7 +98,8 @@ func (w *Watch) Explain(err error) error {
 	return fmt.Errorf("%w (without Options.LoadContext, the loader has lacked its caller's context values with keys of type %s)", err, strings.Join(w.lacked, ", "))
 }
 
-// noteLack returns the type of a key for which the caller has a value, or else "".
+// noteLack records that a loader found no value for key, if the caller's context has one. It then returns the key's type,
+// and otherwise "".
 func (w *Watch) noteLack(key any) (keyType string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -108,7 +111,7 @@ func (w *Watch) noteLack(key any) (keyType string) {
 	return keyType
 }
 
-// isOwnKey reports whether it is the library that asks, as in a nested read.
+// isOwnKey reports whether a context key is one that this library looks up itself, as when a loader reads another cache.
 func isOwnKey(key any) bool {
 	internal := strings.TrimSuffix(reflect.TypeFor[loanKey]().PkgPath(), "base/requestctx")
 	return key == nil || key == ginKey || strings.HasPrefix(reflect.TypeOf(key).PkgPath(), internal)

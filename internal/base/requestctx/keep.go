@@ -8,8 +8,8 @@ import (
 // Keep returns a context that has the values of ctx, never ends, and may outlive the request. If it has to
 // leave values out, whole is false. Call it before the request has ended.
 //
-// Of the recycled contexts it copies only Gin's. With fasthttp the values themselves may point into the request's buffer.
-// chi's has no lock, and the router writes to it while a goroutine of an earlier request may still call us.
+// Of the pooled objects of web frameworks, it copies only Gin's context. With fasthttp, the values may point into the
+// request's buffer. chi's context has no lock, and the router may be rewriting it while an earlier request still calls Keep.
 func Keep(ctx context.Context) (kept context.Context, whole bool) {
 	kept, whole = copyOf(ctx)
 	if kept == nil {
@@ -18,7 +18,8 @@ func Keep(ctx context.Context) (kept context.Context, whole bool) {
 	return context.WithoutCancel(kept), whole
 }
 
-// copyOf returns a context with the values of ctx and without its recycled parts. It is nil if no value can be trusted.
+// copyOf returns a context with the values of ctx, but without the objects that a web framework reuses. It returns nil if
+// no value is safe to keep. whole is false if it has dropped any value.
 func copyOf(ctx context.Context) (copied context.Context, whole bool) {
 	if !Recycled(ctx) {
 		return ctx, true
@@ -67,7 +68,8 @@ func readField(field reflect.Value) any {
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Interface()
 }
 
-// sinceGin110 has a method that came with Gin 1.10. Before that version, Copy read the context's keys without their lock.
+// sinceGin110 matches the *gin.Context of Gin 1.10 and later. In earlier versions, Copy read the context's keys without
+// their lock, so it is unsafe to call.
 type sinceGin110 interface{ ShouldBindBodyWithJSON(any) error }
 
 // copyOfGin calls Copy of a *gin.Context, if that is safe. Otherwise it returns nil.
@@ -84,7 +86,8 @@ func copyOfGin(c any) context.Context {
 	return copied
 }
 
-// hasRecycledRequest reports whether the context of a *gin.Context's request is recycled. Gin may look for values there.
+// hasRecycledRequest reports whether the http.Request of a *gin.Context has a context that a framework reuses. Even a copy
+// of Gin's context is unsafe then, because it may look up values there.
 func hasRecycledRequest(gin context.Context) bool {
 	field := concrete(reflect.ValueOf(gin)).FieldByName("Request")
 	request, ok := readField(field).(interface{ Context() context.Context })

@@ -13,7 +13,8 @@ func Lend(ctx context.Context) (lent context.Context, takeBack func()) {
 	return l, l.takeBack
 }
 
-// KeepEnd returns a context that ends with ctx, and may outlive the request. It may lack the values.
+// KeepEnd returns a context that is canceled with ctx, and is safe to use after the request. It has no values if a web
+// framework reuses ctx.
 func KeepEnd(ctx context.Context) context.Context {
 	if !Recycled(ctx) {
 		return ctx
@@ -23,20 +24,21 @@ func KeepEnd(ctx context.Context) context.Context {
 	return l
 }
 
-// WithTimeout is context.WithTimeout for the context of a caller. The standard function reads the parent
-// from a timer's goroutine, even after cancel has returned. This one does not, if the parent is recycled.
+// WithTimeout is a context.WithTimeout that is safe for a context which a web framework reuses. The standard function may
+// read the parent from a timer's goroutine even after cancel has returned, and this one does not.
 func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	return WithDeadline(ctx, time.Now().Add(d))
 }
 
-// WithDeadline is the same for a deadline.
+// WithDeadline is a context.WithDeadline that does not read a framework's reused context after cancel has returned.
 func WithDeadline(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
 	return derive(ctx, func(parent context.Context) (context.Context, context.CancelFunc) {
 		return context.WithDeadline(parent, deadline)
 	})
 }
 
-// Outlast returns a context for a write that follows a commit. It has only a deadline of ctx that is still ahead.
+// Outlast returns a context for a write that must happen even if its caller has given up, as after a database commit. It
+// ignores the cancellation of ctx, and keeps its deadline only if that has not passed yet.
 func Outlast(ctx context.Context) (context.Context, context.CancelFunc) {
 	if ctx == context.Background() { // saves an allocation
 		return ctx, func() {}
@@ -47,12 +49,13 @@ func Outlast(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithoutCancel(ctx), func() {}
 }
 
-// WithCancel is the same for a context that another goroutine may cancel.
+// WithCancel is a context.WithCancel that does not read a framework's reused context after cancel has returned.
 func WithCancel(ctx context.Context) (context.Context, context.CancelFunc) {
 	return derive(ctx, context.WithCancel)
 }
 
-// AfterFunc is context.AfterFunc for the context of a caller. Once stop has returned, nothing reads ctx.
+// AfterFunc is a context.AfterFunc that is safe for a context which a web framework reuses. Once stop has returned, nothing
+// reads ctx.
 func AfterFunc(ctx context.Context, f func()) (stop func()) {
 	l := newLoan(ctx)
 	stopWaiting := context.AfterFunc(l, f)
@@ -74,7 +77,8 @@ func derive(ctx context.Context, with func(context.Context) (context.Context, co
 	}
 }
 
-// loan stands for a context. After takeBack it has only that context's end.
+// loan is a proxy for a context that a web framework may reuse. After takeBack it no longer reads that context: it has
+// no values, and keeps only the deadline and the Done channel.
 type loan struct {
 	done        <-chan struct{}
 	deadline    time.Time
@@ -114,7 +118,8 @@ func (l *loan) Err() error {
 	return context.Canceled
 }
 
-// loanKey makes a loan count as recycled, for a loader that calls another cache.
+// loanKey is the context key under which a loan returns itself. Recycled looks for it, so that a loader which calls another
+// cache does not let that cache keep the borrowed values.
 type loanKey struct{}
 
 func (l *loan) Value(key any) any {

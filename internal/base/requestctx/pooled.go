@@ -21,7 +21,7 @@ var ginContext = typeName{"github.com/gin-gonic/gin", "Context"}
 var pooled = []typeName{
 	ginContext,
 	{"github.com/valyala/fasthttp", "RequestCtx"},
-	{"github.com/go-chi/chi", "Context"},    // a value of every request's context
+	{"github.com/go-chi/chi", "Context"},    // chi stores it as a value in every request's context
 	{"github.com/labstack/echo", "Context"}, // an interface up to version 4
 	{"github.com/labstack/echo", "context"},
 	{"github.com/kataras/iris", "Context"},
@@ -30,12 +30,14 @@ var pooled = []typeName{
 	{"github.com/cloudwego/hertz", "RequestContext"},
 }
 
-// WithLocals is the context of Fiber, or an application's own type for it. Its locals end with the request, and in v3 are also its values.
+// WithLocals matches Fiber's request context, or an application's own type for it. Its locals last until the request ends.
+// In Fiber v3 they are also its context values.
 type WithLocals interface {
 	Locals(key any, value ...any) any
 }
 
-// maxNesting is how deep holdsPooled looks. A type may embed a pointer to itself.
+// maxNesting is how many levels of embedded structs holdsPooled follows. A limit is needed, because a type may embed a
+// pointer to itself.
 const maxNesting = 4
 
 // verdicts remembers the result of holdsPooled for each reflect.Type.
@@ -55,8 +57,8 @@ func isRecycled(v reflect.Value) bool {
 	return verdict.(bool)
 }
 
-// holdsPooled reports whether t is pooled or has a field that is. Fields of embedded structs count too. The
-// context that Fiber v3.8 gives to a handler of net/http has such a field.
+// holdsPooled reports whether t is a type that a web framework pools, or has a field of such a type, also in an embedded
+// struct. The context that Fiber v3.8 gives to a net/http handler has such a field.
 func holdsPooled(t reflect.Type, depth int) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()

@@ -13,7 +13,7 @@ import (
 const (
 	// ginKey is the key for which a *gin.Context returns itself. That works through any wrapper.
 	ginKey = "_gin-gonic/gin/contextkey"
-	// maxDepth ends the search in a type that embeds a pointer to itself.
+	// maxDepth bounds the walk through a context's ancestors, which would be endless for a type that embeds a pointer to itself.
 	maxDepth = 1000
 )
 
@@ -22,8 +22,8 @@ func Recycled(ctx context.Context) bool {
 	return wrapsRecycled(reflect.ValueOf(ctx), maxDepth) || ctx.Value(ginKey) != nil || ctx.Value(loanKey{}) != nil
 }
 
-// wrapsRecycled follows the parents of a context. It reads only embedded contexts, and the fields of
-// package context that never change.
+// wrapsRecycled reports whether a context or one of its ancestors is, or holds, an object that a web framework reuses. To
+// avoid data races, it reads only embedded contexts and the immutable fields of package context.
 func wrapsRecycled(v reflect.Value, depth int) bool {
 	v = concrete(v)
 	if v.Kind() != reflect.Struct || depth == 0 {
@@ -45,7 +45,7 @@ func concrete(v reflect.Value) reflect.Value {
 
 // parentOf returns the field of a struct that has its parent context, or the zero Value.
 func parentOf(v reflect.Value) reflect.Value {
-	if isStandard(v) && v.NumField() > 0 { // they all begin with their parent
+	if isStandard(v) && v.NumField() > 0 { // in every standard context, the first field leads to the parent
 		return v.Field(0)
 	}
 	contextType := reflect.TypeFor[context.Context]()

@@ -5,22 +5,22 @@ import (
 	"sync"
 )
 
-// Background counts work that a node must finish before it leaves. The zero value is ready for use.
+// Background counts the background tasks that a node must finish before it leaves. The zero value is ready for use.
 type Background struct {
 	mu      sync.Mutex // guards the fields below
 	running int
-	done    chan struct{} // nil before Finish; closed when none runs any more
-	late    bool          // Finish has not waited for all
+	done    chan struct{} // nil before Finish; closed once no task is running
+	late    bool          // Finish returned while tasks were still running
 }
 
-// Open reports whether Finish was not called yet.
+// Open reports whether new tasks are still accepted, which is so until Finish is called.
 func (e *Background) Open() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.done == nil
 }
 
-// Go is g.Go for an errand. It also returns false after Finish.
+// Go runs f in g, as a task that Finish waits for. It does nothing and returns false after Finish, or after g.Stop.
 func (e *Background) Go(g *Group, f func(context.Context)) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -42,7 +42,7 @@ func (e *Background) end() {
 	}
 }
 
-// Finish waits for the errands, or until ctx ends. Call it once.
+// Finish refuses new tasks, and waits until the running ones have ended or ctx has. Call it only once.
 func (e *Background) Finish(ctx context.Context) {
 	done := make(chan struct{})
 	e.mu.Lock()
@@ -56,7 +56,7 @@ func (e *Background) Finish(ctx context.Context) {
 	e.late = e.running > 0
 }
 
-// Finished reports whether no errand runs, and none has outlasted Finish.
+// Finished reports whether no task is running, and none was still running when Finish returned.
 func (e *Background) Finished() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,10 +8,10 @@ import (
 // MaxQueued is how many callers may wait in one Queue.
 const MaxQueued = 1 << 14
 
-// Queues lets callers work on a key one after the other, in the order of their arrival. One caller
-// holds the key's Queue, and must end that with Hand, Release or Dissolve. The zero value is ready.
+// Queues is a FIFO lock for each key. One caller at a time holds the key's Queue, and must give it up with Hand, Release or
+// Dissolve. The zero value is ready for use.
 type Queues struct {
-	mu    sync.Mutex // guards byKey, and what each Queue has
+	mu    sync.Mutex // guards byKey, and the fields of every Queue
 	byKey map[QueueKey]*Queue
 }
 
@@ -21,7 +21,7 @@ type QueueKey struct {
 	Key   string
 }
 
-// Queue is the callers of one key. It exists while one of them holds it.
+// Queue is the FIFO lock of one key, with the callers that wait for it. It exists only while a caller holds it.
 type Queue struct {
 	all     *Queues
 	key     QueueKey
@@ -29,15 +29,16 @@ type Queue struct {
 	issued  uint64    // the number of the last Ticket
 }
 
-// Ticket is the place of a caller that waits.
+// Ticket is a waiting caller's place in a Queue.
 type Ticket struct {
-	// Called gets one value: that of Hand or Dissolve, or nil after Release.
+	// Called receives one value when the wait is over: the one passed to Hand or Dissolve, or nil after Release.
 	Called chan any
 	number uint64
-	place  *list.Element // nil once it has left the queue
+	place  *list.Element // nil once the ticket has left the queue
 }
 
-// Join adds a caller. Without a Ticket it holds the Queue at once. Without a Queue there is no room.
+// Join enters the key's Queue. If the Ticket is nil, the caller holds the Queue at once, and otherwise it must wait on
+// Ticket.Called. Both results are nil if MaxQueued callers are already waiting.
 func (s *Queues) Join(key QueueKey) (*Queue, *Ticket) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,7 +60,8 @@ func (s *Queues) Join(key QueueKey) (*Queue, *Ticket) {
 	return q, t
 }
 
-// Withdraw removes a caller that waits. It returns false if that has been called.
+// Withdraw removes a waiting caller from the queue. It returns false if that is too late, because t.Called has been sent
+// its value.
 func (q *Queue) Withdraw(t *Ticket) bool {
 	q.all.mu.Lock()
 	defer q.all.mu.Unlock()
@@ -78,8 +80,8 @@ func (q *Queue) Last() uint64 {
 	return q.issued
 }
 
-// Hand passes the Queue and v to the next caller, if there is one with a number up to last. It
-// reports whether it did.
+// Hand passes the lock and v to the next waiting caller, and returns true. If nobody waits whose ticket number is at most
+// last, it returns false, and the caller keeps the lock.
 func (q *Queue) Hand(v any, last uint64) bool {
 	q.all.mu.Lock()
 	defer q.all.mu.Unlock()
@@ -95,7 +97,7 @@ func (q *Queue) Release() {
 	}
 }
 
-// Dissolve gives v to all callers that wait. None of them holds the Queue then.
+// Dissolve wakes all waiting callers with v, and removes the Queue. None of them gets the lock.
 func (q *Queue) Dissolve(v any) {
 	q.all.mu.Lock()
 	defer q.all.mu.Unlock()

@@ -1,11 +1,11 @@
 // Package tasks starts, wakes and ends the goroutines of a node. It knows nothing of caches.
 //
 //   - tasks.go starts goroutines that end with the node.
-//   - background.go lets a node that leaves wait for some of them.
+//   - background.go lets a leaving node wait for its background tasks.
 //   - alarm.go runs a function when the earliest of many timers is due.
 //   - shared.go lets callers share the runs of a function.
 //   - queues.go lets callers work on a key one after the other.
-//   - permits.go does the same for nodes, which may stop answering.
+//   - permits.go does the same for other nodes, with locks that expire in case a node stops answering.
 package tasks
 
 import (
@@ -24,11 +24,11 @@ import (
 
 // Group is the goroutines of one node. All methods may be called from any goroutine.
 type Group struct {
-	// Beat times their periodic work. Replace it only before the first goroutine starts.
+	// Beat is the shared ticker for the group's periodic work. Replace it only before the first goroutine starts.
 	Beat *timing.Beat
 
 	ctx     context.Context
-	singles sync.Map // the keys of Single that run
+	singles sync.Map // the keys for which a goroutine of Single is running
 
 	mu      sync.Mutex // guards calls of cancel, and additions to running
 	cancel  context.CancelFunc
@@ -41,15 +41,15 @@ func New() *Group {
 	return &Group{Beat: timing.NewBeat(timing.OwnOf(0).Beat, time.Now), ctx: ctx, cancel: cancel}
 }
 
-// Ticks yields the ticks of a period on the Beat, until ctx ends.
+// Ticks yields a tick every period, aligned with the group's other periodic work, until ctx ends.
 func (g *Group) Ticks(ctx context.Context, period time.Duration) iter.Seq[time.Time] {
 	return g.Beat.Ticks(ctx, period)
 }
 
-// NewTicker returns a ticker on the Beat. The caller must stop it.
+// NewTicker returns a ticker that is aligned with the group's other periodic work. The caller must stop it.
 func (g *Group) NewTicker(period time.Duration) *timing.Ticker { return g.Beat.NewTicker(period) }
 
-// Context ends with Stop.
+// Context returns the group's context, which Stop cancels.
 func (g *Group) Context() context.Context { return g.ctx }
 
 // Go runs f in a goroutine. f must end soon after its context. After Stop, Go does nothing and
@@ -65,7 +65,8 @@ func (g *Group) Go(f func(context.Context)) bool {
 	return true
 }
 
-// Enter makes Wait wait for a call of Exit. After Stop, it does nothing and returns false.
+// Enter registers work that runs outside Go, so that Wait blocks until the matching Exit. After Stop, Enter does nothing
+// and returns false.
 func (g *Group) Enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -138,7 +139,7 @@ func Doze(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 	}
 }
 
-// Signal fills a channel that has room for one, unless it is full.
+// Signal sends on a channel with a buffer of one, without blocking. It does nothing if a signal is already pending.
 func Signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -146,8 +147,8 @@ func Signal(c chan<- struct{}) {
 	}
 }
 
-// Mutex is a lock whose holder may wait for time to pass. Virtual time stands still while a goroutine waits for a
-// sync.Mutex, but not while it waits for this one. Use NewMutex.
+// Mutex is a lock whose holder may sleep under testing/synctest. Virtual time stands still while a goroutine waits for a
+// sync.Mutex, but advances while it waits for this one. Create it with NewMutex.
 type Mutex chan struct{}
 
 // NewMutex returns a Mutex that is unlocked.
@@ -156,7 +157,7 @@ func NewMutex() Mutex { return make(Mutex, 1) }
 func (m Mutex) Lock()   { m <- struct{}{} }
 func (m Mutex) Unlock() { <-m }
 
-// IsClosed reports whether c is closed. If c has a signal instead, it takes that and returns true.
+// IsClosed reports whether c is closed, without blocking. If c has a pending value, it consumes that and returns true too.
 func IsClosed(c <-chan struct{}) bool {
 	select {
 	case <-c:
@@ -166,7 +167,7 @@ func IsClosed(c <-chan struct{}) bool {
 	}
 }
 
-// Await waits for done, for the end of ctx, or for stop, which may be nil. It reports whether done has come by then.
+// Await waits until done or stop is ready, or ctx ends. stop may be nil. It reports whether done was ready.
 func Await(ctx context.Context, done, stop <-chan struct{}) bool {
 	select {
 	case <-done:
@@ -177,11 +178,11 @@ func Await(ctx context.Context, done, stop <-chan struct{}) bool {
 	return IsClosed(done)
 }
 
-// KeysAtATime is how many keys of one call are worked on at the same time, where each needs a
-// request or a function of the application.
+// KeysAtATime is how many keys of one batch call are processed concurrently, if each needs a network request or a call of
+// the application's code.
 const KeysAtATime = 64
 
-// EachKey calls f for the indexes of a list of keys, for some of them at the same time.
+// EachKey calls f for each index below count, up to KeysAtATime at a time, and waits for the calls.
 func EachKey(count int, f func(i int)) { EachIndex(count, KeysAtATime, f) }
 
 // EachIndex calls f for the indexes of a list, for up to atOnce at the same time, and waits for the calls.
@@ -197,14 +198,14 @@ func EachIndex(count, atOnce int, f func(i int)) {
 	_ = g.Wait()
 }
 
-// Distinct returns each key once, in the order of their first places, so that a batch does no work twice.
-// Without a repeated key it returns its argument. A map would take as long as a batch of hits.
+// Distinct returns the keys without duplicates, in the order of their first occurrence. If there is no duplicate, it returns
+// its argument. It uses its own hash table, because a Go map would take as long as a whole batch of cache hits.
 func Distinct[K comparable](keys []K) []K {
 	if len(keys) < 2 {
 		return keys
 	}
 	seed := maphash.MakeSeed()
-	places := make([]int32, 2<<bits.Len(uint(len(keys)))) // a hash table of indexes plus 1
+	places := make([]int32, 2<<bits.Len(uint(len(keys)))) // open addressing; a slot is an index into keys plus 1, or 0 if empty
 	mask := uint64(len(places) - 1)
 	distinct := keys[:0:0]
 	for i, key := range keys {
@@ -217,7 +218,7 @@ func Distinct[K comparable](keys []K) []K {
 		}
 		places[at] = int32(i + 1)
 		if len(distinct) == i {
-			distinct = keys[: i+1 : i+1] // without room, so that append leaves the caller's keys alone
+			distinct = keys[: i+1 : i+1] // no spare capacity, so that a later append copies and leaves keys unchanged
 		} else {
 			distinct = append(distinct, key)
 		}

@@ -28,7 +28,7 @@ func Plural[N int | uint64 | float64](n N, noun string) string {
 	return Number(int(n)) + " " + noun
 }
 
-// Few names the first three of a list.
+// Few formats up to three names as an English list, and counts the rest, as in "a, b, c and 2 more".
 func Few(names []string) string {
 	const most = 3
 	if len(names) <= most {
@@ -37,7 +37,7 @@ func Few(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
-// All names a whole list.
+// All formats names as an English list, as in "a, b and c".
 func All(names []string) string {
 	last := len(names) - 1
 	if last <= 0 {
@@ -46,7 +46,7 @@ func All(names []string) string {
 	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
-// Name returns a cache's name as it is written, or quoted if it has controls, or blanks at an end.
+// Name returns a cache's name for display. It quotes a name that has control characters, or blanks at either end.
 // Different names give different results.
 func Name(cache string) string {
 	if Printable(cache) != cache || strings.TrimSpace(cache) != cache || strings.HasPrefix(cache, `"`) {
@@ -98,7 +98,8 @@ func Printable(text string) string {
 	return b.String()
 }
 
-// isControl is false for the joiners and tags with which Persian, emoji and flags are written. The dashboard's dom.js has the same rule.
+// isControl reports whether Printable must escape r. It exempts the joiners and tag characters that Persian, emoji and flags
+// need. The dashboard's dom.js has the same rule.
 func isControl(r rune) bool {
 	isSpelling := r == '\u200c' || r == '\u200d' || 0xe0020 <= r && r <= 0xe007f
 	return !isSpelling && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
