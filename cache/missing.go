@@ -24,6 +24,23 @@ func (s *Store) missingOf(c *cacheState) *missing {
 	return m
 }
 
+// missingFor returns the count to which a record of a cache is added. If there is none, it begins one, unless
+// another shard is faster.
+func (s *Store) missingFor(c *cacheState, r *record) *missing {
+	for {
+		ended := c.missing.Load()
+		if m := s.missingOf(c); m != nil {
+			return m
+		}
+		m := new(missing)
+		m.until.Store(uint64(r.until()))
+		m.generation.Store(r.generation)
+		if c.missing.CompareAndSwap(ended, m) {
+			return m
+		}
+	}
+}
+
 // Missing estimates how many values of a cache were evicted or not taken, and may still be in other stores. It is 0 only
 // if there is none. Spare slots do not count. The number is below MaxCaches.
 func (s *Store) Missing(cacheNumber uint32) int {
@@ -67,11 +84,7 @@ func (s *shard) countMissing(r *record) {
 	if sl.spare || r.negative() || s.ended(r) != live {
 		return
 	}
-	m := s.store.missingOf(c)
-	if m == nil {
-		m = new(missing)
-		defer c.missing.Store(m) // when it has its end
-	}
+	m := s.store.missingFor(c, r)
 	raise(&m.until, uint64(r.until()))
 	raise(&m.generation, r.generation)
 	if inSlot := &m.bySlot[r.hash%Slots]; *inSlot < math.MaxUint8 {

@@ -50,3 +50,27 @@ func TestMissingValuesCountUntilTheyEnd(t *testing.T) {
 		})
 	}
 }
+
+// Two shards find at the same time that the cache has no count yet. The clock runs the second one inside the first.
+func TestTwoShardsBeginTheCountOfMissingValues(t *testing.T) {
+	var now time.Duration
+	var meanwhile func()
+	s, err := New(Config{Clock: func() time.Duration {
+		if f := meanwhile; f != nil {
+			meanwhile = nil
+			f()
+		}
+		return now
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Close() // ends the sweeper, which reads the clock too
+	s.CountMissing(Ref{Hash: 0}, Entry{Version: 1, Expires: time.Second})
+	now = time.Minute
+	meanwhile = func() { s.CountMissing(Ref{Hash: 1}, Entry{Version: 1}) }
+	s.CountMissing(Ref{Hash: 0}, Entry{Version: 1})
+	if got := s.Missing(0); got != 2 {
+		t.Errorf("%d values are missing, want 2", got)
+	}
+}
