@@ -10,10 +10,11 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A node may come with its file after the others have begun to serve. It turns active with those copies, and the owners
-// merge them with their own, as after a network partition. datadir.LateSnapshots says which files the members expect.
+// A node may come with its snapshot after the others have begun to serve. It turns active with the restored slots, and the
+// owners merge them with their own, as after a network partition. datadir.LateSnapshots says which snapshots are expected.
 
-// trackLateSnapshots makes the store keep what an expected file must not undo.
+// trackLateSnapshots extends how long the store keeps its tombstones while a snapshot is expected, so that merging it
+// cannot undo a delete. It also updates the count of lost slots.
 func (m *Machine) trackLateSnapshots(now time.Duration) {
 	m.lateSnapshots.Prune(now)
 	if m.lateSnapshots.Expects() {
@@ -22,20 +23,21 @@ func (m *Machine) trackLateSnapshots(now time.Duration) {
 	m.late.lostSlots(len(m.lateSnapshots.Lacking()), m.Now.WithoutCopy)
 }
 
-// lateSnapshots tells slots that are only late from those that are lost.
+// lateSnapshots counts lost slots. It leaves out the slots whose only copy is in a snapshot that may still come.
 type lateSnapshots struct {
-	most  int             // that were missing at once
-	came  map[uint64]bool // by folder
-	slots uint64          // that had no copy while files were missing
+	most  int             // the largest number of snapshots that were missing at once
+	came  map[uint64]bool // the DirIDs of the missing snapshots that have arrived
+	slots uint64          // how many slots were found without a copy while snapshots were missing
 	lost  uint64          // the last result of lostSlots
 
-	// A file that was set aside may be all that a node has. The slots that the file lacks would have begun empty anyway, and
-	// other nodes may bring them. So they are no loss.
-	onlyAside bool   // and no copy has gone since the start
-	notAside  uint64 // those slots
+	// A node may start with only a set-aside snapshot. The slots that this snapshot lacks would have begun empty anyway,
+	// and other nodes may bring them, so they do not count as lost.
+	onlyAside bool   // the node has only a set-aside snapshot, and has lost no member or data since
+	notAside  uint64 // how many slots the set-aside snapshot lacks
 }
 
-// lostSlots returns how many of the slots that this node has found without a copy are lost. The result never falls.
+// lostSlots returns how many of the withoutCopy slots are lost for good, given that missing snapshots may still come. The
+// result never falls.
 func (l *lateSnapshots) lostSlots(missing int, withoutCopy uint64) uint64 {
 	if l.onlyAside {
 		l.notAside = withoutCopy
@@ -51,8 +53,8 @@ func (l *lateSnapshots) lostSlots(missing int, withoutCopy uint64) uint64 {
 	return l.lost
 }
 
-// Listed remembers a listing by tag for the files that may come. It returns false if the listing must be repeated,
-// because a node has got the earlier ones, and is about to bring its entries.
+// Listed records a listing of keys by tag, for the snapshots that may still come (see datadir.Listings). It returns false
+// if the listing must be repeated, because a late node has already fetched the records and is about to add its entries.
 func (m *Machine) Listed(x *codec.ListTagged, found []uint64) bool {
 	table := m.roster.Table()
 	for id, h := range m.heard {
@@ -61,20 +63,22 @@ func (m *Machine) Listed(x *codec.ListTagged, found []uint64) bool {
 			return false
 		}
 	}
-	if x.End == nil { // see members.Members.NoteEnd
+	if x.End == nil { // a listing that ends sessions is recorded by members.Members.NoteEnd instead
 		m.lateSnapshots.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, m.status.Era)
 	}
-	return table.MembersDigest == x.Digest // that node may have come during the listing
+	return table.MembersDigest == x.Digest // false if the members changed during the listing, as when a late node joined
 }
 
-// compareHistory takes in the status of a node that has decided with which memory it serves.
+// compareHistory merges another node's status into this node's view of the late snapshots, and records which restored
+// entries must be dropped. It does nothing until this node has decided which data it serves.
 func (m *Machine) compareHistory(s *datadir.Status) {
 	own := &m.status
 	if own.Phase < datadir.Resuming {
 		return
 	}
 	if s.DirID == own.DirID && s.SnapshotID == own.SnapshotID && own.Renamed && len(own.Needs) == 0 {
-		// This node has restored the file of an image. One that others have stopped with has only moved.
+		// Another node has the same snapshot, so this renamed node has restored a clone from a disk image, and must drop it.
+		// A snapshot whose manifest needs other nodes is exempt, because it has only moved.
 		m.lateSnapshots.DropUpTo = max(m.lateSnapshots.DropUpTo, m.restoredAt)
 	}
 	if s.Phase < datadir.Resuming {
@@ -84,7 +88,7 @@ func (m *Machine) compareHistory(s *datadir.Status) {
 		m.lateSnapshots.Meet(&s.History, m.Now.Uptime)
 		own.Lineage, own.Era = max(own.Lineage, s.Lineage), max(own.Era, s.Era)
 	}
-	if m.skipped && s.Stage == datadir.Saved { // it has brought its file after all
+	if m.skipped && s.Stage == datadir.Saved { // the node that this one started without has brought its snapshot after all
 		m.outcome.Fault, m.skipped = nil, false
 	}
 	if m.lateSnapshots.Came(&s.Manifest) {
@@ -96,17 +100,18 @@ func (m *Machine) compareHistory(s *datadir.Status) {
 	}
 }
 
-// merge is about a restored file that is safe only together with the memory of other nodes.
+// merge tracks a restored snapshot that is safe only if it is merged with the data of other nodes.
 type merge struct {
-	keepers []protocol.Member // these have served since the file was made
-	resumes bool              // their memory is in their own files
-	pending bool              // the node has restored copies that the cluster has yet to merge
+	keepers []protocol.Member // the nodes that have served since the snapshot was saved, and hold the deletions
+	resumes bool              // the cluster is restarting, so the keepers' data is in their own snapshots
+	pending bool              // the node has restored slots that the cluster has yet to merge
 }
 
-// Merged notes that the cluster has merged the restored copies.
+// Merged records that the cluster has merged the slots that this node restored from its snapshot.
 func (m *Machine) Merged() { m.merge = merge{} }
 
-// lacksKeeper reports whether the next table lacks a keeper's memory.
+// lacksKeeper reports whether the next routing table has this node, but lacks the data of a node that holds deletions
+// for this node's snapshot (see merge.keepers).
 func (m *Machine) lacksKeeper(next *roster.Table) bool {
 	isGone := func(id protocol.Member) bool {
 		h := m.heard[id]
@@ -116,8 +121,8 @@ func (m *Machine) lacksKeeper(next *roster.Table) bool {
 	return slices.Contains(next.Members, m.status.ID) && slices.ContainsFunc(m.merge.keepers, isGone)
 }
 
-// AbandonMerge reports whether the restored copies that are not merged yet have to be dropped, because nobody may know
-// any more what was deleted in them.
+// AbandonMerge gives up a pending merge of the snapshot that depends on the deletions held by other nodes. It reports
+// whether there was one. The caller must then drop the restored slots that are not merged yet.
 func (m *Machine) AbandonMerge() bool {
 	if !m.merge.pending || len(m.merge.keepers) == 0 {
 		return false

@@ -10,31 +10,31 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A node with a folder has one more step before it turns active. It asks all others that have a folder for their status,
-// and does what Decide says. It repeats that until it may go on.
+// A node with a data directory has one more step before it turns active. In each round, it asks all other nodes with a
+// directory for their status, and does what Decide says. It repeats that until Decide returns Open.
 
-// Step is what a starting node does after a round of questions. The next round follows all but Open.
+// Step is what a starting node does after a round of status requests. Another round follows every step but Open.
 type Step uint8
 
 // The steps.
 const (
 	Wait     Step = iota // pause briefly
-	Refuse               // drop the entries of the file, if they are loaded
-	Renumber             // the same, and call Renumber
-	Load                 // load the file, and call Loaded
-	Prepare              // learn the members, copy the future slots from them, and call Prepared
-	Inform               // learn the members and the clears, and call Informed
-	Open                 // see open.go
+	Refuse               // drop the snapshot's entries, if they are loaded
+	Renumber             // drop the snapshot's entries, and call Machine.Renumber
+	Load                 // load the snapshot, and call Loaded
+	Prepare              // fetch the member list, copy this node's future slots from the members, and call Prepared
+	Inform               // fetch the member list and the clears, and call Informed
+	Open                 // begin to serve, as open.go describes
 )
 
 // Decision is the result of Decide.
 type Decision struct {
 	Step    Step
-	Waiting Waiting        // of Wait; it may name no reason
-	Unused  *datadir.Fault // of Open: why the file is set aside, or nil
-	Without []string       // of Open: the nodes that have stopped with this one, and whose files may come later
-	gaveUp  *datadir.Fault // of Open: the cluster begins without the files of others
-	joins   bool           // of Open: it brings no file to a cluster that serves
+	Waiting Waiting        // for the step Wait: what the node waits for, which may be empty
+	Unused  *datadir.Fault // for the step Open: why the snapshot is set aside, or nil
+	Without []string       // for the step Open: the missing nodes, whose snapshots may come later
+	gaveUp  *datadir.Fault // for the step Open: set if the cluster starts empty, without the missing nodes
+	joins   bool           // for the step Open: the node joins a serving cluster without a snapshot
 }
 
 // Waiting is what a starting node waits for. cluster.DataWaiting explains the fields.
@@ -46,19 +46,20 @@ type Waiting struct {
 	Trusted    bool
 }
 
-// HasSnapshot reports whether this node has a file that may yet be used.
+// HasSnapshot reports whether this node has a snapshot that is used, or may still be.
 func (m *Machine) HasSnapshot() bool { return m.status.Stage == datadir.Saved }
 
-// ExpectsOthers reports whether this node's folder makes it wait, so that it need not wait for another to start first.
+// ExpectsOthers reports whether this node has a snapshot or needs other nodes. Decide then makes it wait for them, so the
+// caller need not wait for another node to start the cluster first.
 func (m *Machine) ExpectsOthers() bool { return m.HasSnapshot() || len(m.status.Needs) > 0 }
 
 // Prepared notes that the node has copied its future slots, if a cluster serves. Call it before the first round.
 func (m *Machine) Prepared() { m.prepared = len(m.roster.Table().Active) > 0 && !m.HasSnapshot() }
 
-// Informed notes whether all members have told what they know.
+// Informed records the result of the step Inform: whether all members have sent their member lists and clears.
 func (m *Machine) Informed(byAll bool) { m.informed = byAll }
 
-// BeginRound begins the wait, or notes that it is over.
+// BeginRound starts a round of status requests. The first call starts DataWait, and later calls check whether it has run out.
 func (m *Machine) BeginRound() {
 	if m.status.Phase == datadir.Starting {
 		m.status.Phase, m.waitEnds = datadir.Waiting, m.Now.Uptime+m.cfg.DataWait
@@ -66,8 +67,8 @@ func (m *Machine) BeginRound() {
 	m.status.Late = m.Now.Uptime >= m.waitEnds
 }
 
-// Decide ends a round in which these nodes have answered. wrongAge and early are the results of datadir.Dir.CheckAge.
-// The phase changes in the same event, so no other node gets an answer in between.
+// Decide ends a round of status requests, and returns the next step. wrongAge and early are the results of
+// datadir.Dir.CheckAge. The node's phase changes in the same call, so no other node sees a status from between the two.
 func (m *Machine) Decide(answered map[protocol.Member]bool, wrongAge *datadir.Fault, early bool) Decision {
 	switch {
 	case m.copied:
@@ -108,7 +109,7 @@ func (m *Machine) Decide(answered map[protocol.Member]bool, wrongAge *datadir.Fa
 	return open
 }
 
-// situation returns what this node knows after a round of questions.
+// situation returns the input for datadir.Decide after a round of status requests.
 func (m *Machine) situation(answered map[protocol.Member]bool) datadir.Situation {
 	s := datadir.Situation{Me: &m.status, Fence: m.roster.Self().Fence, OverridesAside: m.cfg.OverridesAside}
 	for _, id := range slices.Sorted(maps.Keys(m.heard)) {
@@ -141,7 +142,7 @@ func (m *Machine) wait(w Waiting) Decision {
 
 func (m *Machine) waitLeft() time.Duration { return max(m.waitEnds-m.Now.Uptime, 0) }
 
-// Loaded notes that the entries of the file are in memory, or why they are not.
+// Loaded records that the snapshot has been loaded, or gives it up if fault is not nil.
 func (m *Machine) Loaded(fault *datadir.Fault) {
 	m.status.Phase = datadir.Loaded
 	if fault != nil {
@@ -155,8 +156,8 @@ func (m *Machine) refuse(fault *datadir.Fault) Decision {
 	return Decision{Step: Refuse}
 }
 
-// Renumber gives the folder a new note, because another node has the same number, as machines have that were made from
-// one image. Nothing that the folder says is true of this node then. The roster has effects afterwards.
+// Renumber replaces the manifest with fresh, because another node has the same DirID, as machines cloned from one disk
+// image do. The old manifest does not describe this node. The caller must apply the roster's effects afterwards.
 func (m *Machine) Renumber(fresh datadir.Manifest) {
 	m.copied, m.status.Manifest = false, fresh
 	m.roster.SetDirID(fresh.DirID, 1)

@@ -11,30 +11,31 @@ import (
 	"time"
 )
 
-// A file that is not used may be the only copy of everybody's session, and the cause may be a mistake that is soon
-// corrected. So the folder keeps one such file until it expires, and an operator can bring it back by its name.
+// An unused snapshot may be the only copy of everybody's session, and the cause may be a mistake that is soon corrected.
+// So the data directory sets one unused snapshot aside until it expires, and an operator can restore it by its ID.
 //
-// That name is a part of the file's name, and the time of the stop is the file's time of modification. So neither
-// needs the secret with which the file was written.
+// The ID is part of the file's name, and the time of the stop is the file's modification time. So both can be read
+// without the secret with which the snapshot was written.
 
 const (
 	asidePrefix = "unused-"
-	// shortRun is how long an operator may need to notice a mistake.
+	// shortRun is how long an operator may need to notice a mistake. A snapshot that was saved within this time after
+	// the set-aside one does not replace it if it is smaller.
 	shortRun = 30 * time.Minute
 )
 
 var asideName = regexp.MustCompile(`^` + asidePrefix + `[0-9a-f]{16}$`)
 
-// aside is a file that was not used. The zero value means that there is none.
+// aside describes an unused snapshot that is kept on disk. The zero value means that there is none.
 type aside struct {
-	name    string // for the log and the override
+	name    string // the snapshot's ID, as logged and as given in Config.Override
 	savedAt time.Time
 	size    int64
 }
 
 func (a *aside) file() string { return asidePrefix + a.name }
 
-// findAside looks for the file that an earlier run has set aside.
+// findAside looks for a snapshot that an earlier run has set aside. Of several, it picks the largest.
 func (f *Dir) findAside() error {
 	list, err := os.ReadDir(f.cfg.Path)
 	if err != nil {
@@ -55,14 +56,14 @@ func (f *Dir) findAside() error {
 	return nil
 }
 
-// Aside returns the name of the file that is set aside, and when it expires, from now. The name is empty if there is none.
+// Aside returns the ID of the set-aside snapshot, and the time left until it expires. name is empty if there is none.
 func (f *Dir) Aside() (name string, left time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.aside.name, f.cfg.MaxAge - max(f.cfg.Wall().Sub(f.aside.savedAt), 0)
 }
 
-// RemoveAside removes the file that is set aside.
+// RemoveAside deletes the set-aside snapshot, if there is one.
 func (f *Dir) RemoveAside() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -80,10 +81,12 @@ func (f *Dir) removeAside() error {
 	return nil
 }
 
-// setAside takes the file of entries away. It keeps the file unless that is of no use to anybody.
+// setAside renames the unused snapshot so that an operator can still restore it. It deletes the snapshot instead if the
+// last run crashed or did not finish saving.
 //
-// Of two files it keeps the later, but a smaller one must be readable and of a run that has lasted. After a start with a
-// wrong secret, or without the others, the node has saved again. That file must not replace the one with all the sessions.
+// Only one snapshot is kept aside, normally the later. But a damaged one never replaces the earlier, and a smaller one
+// only if it is readable and was saved over shortRun later. Otherwise a brief start with a wrong secret, or without the
+// other nodes, would replace the snapshot that has all the sessions.
 func (f *Dir) setAside(why *Fault) error {
 	info, err := os.Lstat(f.path(snapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -104,7 +107,8 @@ func (f *Dir) setAside(why *Fault) error {
 	if err := f.removeAside(); err != nil {
 		return err
 	}
-	_ = os.Chtimes(f.path(snapshotFile), time.Time{}, next.savedAt) // otherwise it is later by the time that the save took
+	// The modification time records when the node stopped. If this fails, it is only late by the duration of the save.
+	_ = os.Chtimes(f.path(snapshotFile), time.Time{}, next.savedAt)
 	err = f.step("set aside", func() error { return rename(f.path(snapshotFile), f.path(next.file())) })
 	if err == nil {
 		f.aside = next
@@ -112,14 +116,14 @@ func (f *Dir) setAside(why *Fault) error {
 	return err
 }
 
-// NamesAside reports whether the override names the file that is set aside.
+// NamesAside reports whether Config.Override is the ID of the set-aside snapshot.
 func (f *Dir) NamesAside() bool {
 	name, _ := f.Aside()
 	return name != "" && strings.EqualFold(f.cfg.Override, name)
 }
 
-// LoadAside adds the entries of the file that is set aside to an image. For each key the newer entry stays. The file may
-// be from before the node got its first secret. MarkUsed then removes it. A file that is damaged adds nothing.
+// LoadAside adds the entries of the set-aside snapshot to image, keeping the newer entry of each key. It also reads a
+// snapshot from before the node had a secret. A damaged snapshot adds nothing. MarkUsed later deletes a loaded one.
 func (f *Dir) LoadAside(ctx context.Context, image *Image) *Fault {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,15 +8,15 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// If a needed node is missing or has an empty folder, a file is used only in these cases:
+// If a node that the manifest needs is missing or has an empty data directory, a snapshot is used only in these cases:
 //
-//   - The files are a quorum of the last table and the fence is a majority, so no other quorum can have served. If they
-//     cover every slot, the nodes do not wait.
-//   - The cluster has already resumed without that node, so the file adds no risk.
-//   - The operator's override selects a file of this stop. It may also select one that was set aside, if that node was
-//     seen to stop and the wait is over.
+//   - The nodes with snapshots are a quorum of the last routing table, and the quorum (Fence) is a majority, so no other
+//     quorum can have served. If their snapshots cover every slot, the nodes do not wait.
+//   - The cluster has already resumed without the missing node, so the snapshot adds no risk.
+//   - The operator's override selects a snapshot of this stop. It may also select one that was set aside, if the missing
+//     node was seen to stop and the wait is over.
 //
-// Only the fence keeps a node from starting a cluster by itself. Without it, neither a majority nor a handover proves
+// Only a quorum keeps a node from starting a cluster by itself. Without one, neither a majority nor a handoff proves
 // that the missing node has not served since.
 
 // Step is what a starting node does next.
@@ -24,48 +24,49 @@ type Step uint8
 
 // The steps.
 const (
-	Wait   Step = iota // and ask the others again
-	Refuse             // the file
-	Load               // the file, and ask the others again
-	Resume             // turn active together with others
-	Begin              // a cluster without entries
-	Join               // a cluster that serves
-	Merge              // join a cluster that serves, and bring the file
+	Wait   Step = iota // wait, and ask the other nodes again
+	Refuse             // give up this node's snapshot
+	Load               // load the snapshot, and ask the other nodes again
+	Resume             // restart the cluster from snapshots, together with the nodes in Decision.With
+	Begin              // start a new cluster without entries
+	Join               // join a cluster that already serves, without a snapshot
+	Merge              // join a cluster that already serves, and merge the snapshot into it
 )
 
-// Situation is what a starting node knows.
+// Situation is the input of Decide: what a starting node knows about itself and the other nodes.
 type Situation struct {
 	Me     *Status
-	Others []Status // all nodes with folders that it knows, and members without one
-	Silent bool     // one of them has not answered just now
+	Others []Status // the other nodes that have answered, and the members without a data directory
+	Silent bool     // a node with a data directory has not answered in this round
 	Fence  int
-	// OverridesAside: an operator brings back a file, and accepts that missing nodes may have served.
+	// OverridesAside says that an operator restores the set-aside snapshot, and accepts that missing nodes may have served.
 	OverridesAside bool
 }
 
 // Decision is the result of Decide.
 type Decision struct {
 	Step    Step
-	Fault   *Fault            // of Refuse
-	With    []protocol.Member // of Resume
-	Missing []Need            // needed nodes that have not come
-	Keepers []uint64          // see verdict
-	// Trusted are the needed nodes that the file is used without, or will be after the wait, only because of OverridesAside.
+	Fault   *Fault            // for the step Refuse: why the snapshot is not used
+	With    []protocol.Member // for the step Resume: the other nodes that turn active together with this one
+	Missing []Need            // the nodes that a manifest needs and that have not come back
+	Keepers []uint64          // see verdict.Keepers
+	// Trusted are the missing or emptied nodes that are assumed not to have served since, only because of OverridesAside.
 	Trusted []Need
-	// Excused: the file is used without the missing nodes, or will be after the wait.
+	// Excused says that the snapshot may be used without the Missing nodes, now or after the wait.
 	Excused bool
 }
 
 // Decide returns the next step of a starting node.
 //
-// A node resumes only after it has told all others that it has loaded its file. None of them begins after that. One that
-// has decided to begin before says so in its answer.
+// A node resumes only after it has told all others that it has loaded its snapshot, and none of them starts an empty
+// cluster after hearing that. A node that has already decided to start one says so in its answer.
 func Decide(s Situation) Decision {
 	me := s.Me
 	ahead := s.some(func(o *Status) bool { return o.Phase != Stopping && o.servesWithout(me.ID) })
 	switch {
 	case s.some(func(o *Status) bool { return o.DirID == me.DirID }):
-		return Decision{} // one of the two takes another number
+		// One directory is a copy of the other. Wait until one of the two nodes has taken a new DirID.
+		return Decision{}
 	case ahead && me.hasSnapshot():
 		return s.withLateSnapshot()
 	case s.awaited() && !me.hasSnapshot():
@@ -79,7 +80,8 @@ func Decide(s Situation) Decision {
 	case s.anyIn(Resuming), s.some((*Status).hasSnapshot):
 		return Decision{}
 	}
-	// Another node may come with a file. Of those that could begin, one goes first.
+	// No node has a snapshot. Wait for the needed nodes, which may bring one. Then the waiting node with the lowest ID
+	// starts an empty cluster.
 	d := Decision{Missing: absent(append(s.manifests(), me.Manifest))}
 	first := !s.some(func(o *Status) bool { return o.Phase == Waiting && o.ID < me.ID })
 	if first && (s.late() || len(d.Missing) == 0) {
@@ -88,7 +90,7 @@ func Decide(s Situation) Decision {
 	return d
 }
 
-// withSnapshot is Decide for a node whose file may yet be used, while nobody serves.
+// withSnapshot is Decide for a node whose snapshot may still be used, while no other node serves.
 func (s *Situation) withSnapshot() Decision {
 	d := s.judge(false)
 	if d.Step != Load || s.Me.Phase != Loaded {
@@ -101,12 +103,14 @@ func (s *Situation) withSnapshot() Decision {
 	return d
 }
 
-// withLateSnapshot is Decide for a node whose file may yet be used, when others serve without it.
+// withLateSnapshot is Decide for a node whose snapshot may still be used, when other nodes already serve without it.
 func (s *Situation) withLateSnapshot() Decision {
-	if s.awaited() { // it can neither wait for those that serve, nor let the others wait
+	// Some nodes serve while others wait to resume with this one. A merge would keep those waiting, so drop the snapshot.
+	if s.awaited() {
 		return Decision{Step: Refuse, Fault: fault(Outdated, "other nodes serve already")}
 	}
-	if s.anyIn(Resuming) { // their status has their old history
+	// A resuming node still reports its history from before the stop, so the snapshot cannot be judged yet.
+	if s.anyIn(Resuming) {
 		return Decision{}
 	}
 	d := s.judge(true)
@@ -120,14 +124,15 @@ func (s *Situation) withLateSnapshot() Decision {
 	return d
 }
 
-// judge applies the rule, and decides about the needed nodes that have not shown their folders. The step is Load if
-// the file may be used. While others serve without its entries, waiting only costs misses.
+// judge applies judgeSnapshot, and decides whether to wait for the needed nodes that are missing. The step is Load if the
+// snapshot may be used. If othersServe, it does not wait for nodes that it can do without, as that only costs misses.
 func (s *Situation) judge(othersServe bool) Decision {
 	snapshot, others := s.Me.Manifest, s.manifests()
 	majority, complete := s.majority()
 	snapshot.Needs = slices.Clone(snapshot.Needs)
 	for i, x := range snapshot.Needs {
-		// Beside a majority, no other member can have had a quorum since. A skipped run has never had an entry of this file.
+		// If the snapshots are a majority, no other member can have had a quorum since. A run that the cluster started empty
+		// without has never held an entry of this snapshot. So neither can have deleted one.
 		if majority || snapshot.Skipped(x) {
 			snapshot.Needs[i].Fate = Stopped
 		}
@@ -158,7 +163,8 @@ func (s *Situation) judge(othersServe bool) Decision {
 	return d
 }
 
-// majority reports whether the files of the last table are a quorum of it, and whether they have all slots.
+// majority reports whether the nodes with snapshots are a majority quorum of the last routing table (enough), and whether
+// their snapshots also cover every slot (complete).
 func (s *Situation) majority() (enough, complete bool) {
 	t := s.Me.Table
 	snapshots := 1
@@ -171,12 +177,12 @@ func (s *Situation) majority() (enough, complete bool) {
 	return enough, enough && t.Members-snapshots <= t.Spare
 }
 
-// GaveUp returns the fault of a node that has waited in vain.
+// GaveUp returns the fault of a node whose wait ended before the missing nodes came back.
 func GaveUp(missing []Need) *Fault {
 	return fault(Incomplete, "the wait is over, and these nodes have not come: %s", strings.Join(Names(missing), ", "))
 }
 
-// Names returns the sorted names of some nodes, each once.
+// Names returns the node names in needs, sorted and without duplicates.
 func Names(needs []Need) (names []string) {
 	for _, x := range needs {
 		names = append(names, x.Name)
@@ -193,17 +199,17 @@ func (s *Situation) anyIn(p Phase) bool {
 	return s.some(func(o *Status) bool { return o.Phase == p })
 }
 
-// late reports whether the wait of any node is over.
+// late reports whether DataWait has run out on this node, or on another that is still starting.
 func (s *Situation) late() bool {
 	return s.Me.Late || s.some(func(o *Status) bool { return o.Late && o.Phase < Going })
 }
 
-// awaited reports whether another node resumes, and waits for this one.
+// awaited reports whether another node is resuming the cluster, and waits for this node to turn active with it.
 func (s *Situation) awaited() bool {
 	return s.some(func(o *Status) bool { return o.Phase == Resuming && slices.Contains(o.With, s.Me.ID) })
 }
 
-// loaded returns the other nodes that have the entries of their files in memory.
+// loaded returns the other starting nodes that have loaded their snapshots or are already resuming.
 func (s *Situation) loaded() (list []protocol.Member) {
 	for i := range s.Others {
 		if o := &s.Others[i]; o.Phase == Loaded || o.Phase == Resuming {
@@ -213,7 +219,8 @@ func (s *Situation) loaded() (list []protocol.Member) {
 	return list
 }
 
-// manifests returns the notes of the others. A node that serves gets the note that it would write if it saved now.
+// manifests returns the manifests of the other nodes. For a node that already serves, it returns the manifest that the
+// node would write if it saved now.
 func (s *Situation) manifests() (all []Manifest) {
 	for i := range s.Others {
 		n := s.Others[i].Manifest
@@ -226,7 +233,7 @@ func (s *Situation) manifests() (all []Manifest) {
 	return all
 }
 
-// absent returns the nodes that one of these needs, and that are not among them.
+// absent returns the nodes that a manifest in present needs, and that have no manifest in present themselves.
 func absent(present []Manifest) (list []Need) {
 	dirIDs, named := make(map[uint64]bool), make(map[string]bool)
 	for _, n := range present {

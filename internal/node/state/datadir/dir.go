@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// The files of a folder.
+// The files of a data directory.
 const (
 	lockFile     = "lock"
 	manifestFile = "note"
@@ -21,44 +21,44 @@ const (
 	snapshotFile = "entries"
 )
 
-// Config says which folder a node has. cluster.Config explains the settings.
+// Config configures a node's data directory. cluster.Config explains the settings.
 type Config struct {
 	Path     string
 	Keys     Keys
 	MaxAge   time.Duration
 	Override string
 	Wall     func() time.Time
-	// Disk, if not nil, is called before each step on the disk. An error makes that step fail.
+	// Disk, if not nil, is called before each disk operation. Tests return an error from it to make the operation fail.
 	Disk func(step string) error
 }
 
-// Dir is the folder of a running node. Any goroutine may call its methods.
+// Dir is the open data directory of a running node. Any goroutine may call its methods.
 type Dir struct {
 	cfg      Config
 	keys     atomic.Pointer[Keys]
 	found    Manifest // see Found
 	fault    *Fault   // see Found
 	unlocked error    // see Unlocked
-	inPlace  bool     // the file system cannot sync a folder, so a new name may be lost with the power
+	inPlace  bool     // the file system cannot sync a directory, so the manifest is overwritten instead of renamed
 
 	mu         sync.Mutex // guards the files, and what follows
 	lock       *os.File   // nil after Close
-	manifest   Manifest   // as it is on the disk
+	manifest   Manifest   // the manifest that is on disk now
 	aside      aside
-	usedAside  string // the file that LoadAside has read
-	markedUsed bool   // this run may have served
+	usedAside  string // the name of the file that LoadAside has read, which MarkUsed deletes
+	markedUsed bool   // MarkUsed has succeeded, so this run may have served
 }
 
 func random() uint64 { return 1 + rand.Uint64N(math.MaxUint64) }
 
-// Found returns the note that Open has found, and why it has no file that could be used. A new folder has no fault, and
-// neither has that of a node which has handed its entries over.
+// Found returns the manifest that Open has read, and the reason why there is no usable snapshot. The fault is nil for a
+// new directory, and after a run that handed all its entries over to other nodes.
 func (f *Dir) Found() (Manifest, *Fault) { return f.found, f.fault }
 
-// Unlocked returns why the file system has not locked the folder, or nil if it has.
+// Unlocked returns why the file system could not lock the data directory, or nil if it is locked.
 func (f *Dir) Unlocked() error { return f.unlocked }
 
-// Age returns how long ago the note was made that Open has found.
+// Age returns how long ago the manifest that Open found was written, or 0 if no run has served from the directory.
 func (f *Dir) Age() time.Duration {
 	if f.found.Stage == Unused {
 		return 0
@@ -69,12 +69,12 @@ func (f *Dir) Age() time.Duration {
 // SetSecrets replaces the secrets with which files are written.
 func (f *Dir) SetSecrets(secrets [][]byte) { f.keys.Store(&Keys{f.cfg.Keys.Cluster, secrets}) }
 
-// Load puts the entries of the file into memory. They belong to no copy of a slot yet: see Image. After a fault none is
-// left there.
+// Load reads the snapshot into the store. The slots do not use the entries until Image.Restore is called. After a fault
+// the store is empty.
 func (f *Dir) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	// A file that ends the process, as by its size, does so only once.
+	// Record that reading has begun. A snapshot that kills the process, for example by its size, is then not read again.
 	if err := f.setStage(Reading); err != nil && !isFull(err) {
 		return nil, unreadable(snapshotFile, err)
 	}
@@ -90,9 +90,9 @@ func (f *Dir) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 	return image, nil
 }
 
-// MarkUsed durably notes that a run serves: the one after that of last. It takes the file away, and sets it aside if unused
-// says why it is not used. If the disk has no room for a note, MarkUsed removes the old one: then the folder speaks for no
-// earlier run either.
+// MarkUsed records on disk that the run after last has begun to serve, so that the snapshot is never restored twice. It
+// deletes the snapshot, or sets it aside if unused gives a reason why it was not restored. If the disk has no room for a
+// new manifest, MarkUsed erases the old one, so that the directory cannot claim that an earlier run was the last.
 func (f *Dir) MarkUsed(last *Manifest, unused *Fault) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -125,8 +125,8 @@ type Result struct {
 	Values     int
 }
 
-// Leave notes that the node has left in order, and saves the entries of m unless that is nil. If the node has never
-// served, the folder is again as Open has found it.
+// Leave records in the manifest that the node has left gracefully, and saves the entries of m unless m is nil. If the node
+// has never served, Leave puts the directory back into the state in which Open found it.
 func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -142,23 +142,24 @@ func (f *Dir) Leave(needs []Need, history History, m *Memory) (r Result, err err
 	if m == nil {
 		return r, f.writeManifest(n)
 	}
-	now := m.Clock.Uptime() // the same moment as At
+	now := m.Clock.Uptime() // the uptime at n.At, from which the saved TTLs count
 	n.Stage = Saving
 	r.Values, err = f.save(n, m, now)
-	if isFull(err) && f.aside.name != "" && f.removeAside() == nil { // the present entries come first
+	// If the disk is full, delete the set-aside snapshot and retry, because the current entries matter more.
+	if isFull(err) && f.aside.name != "" && f.removeAside() == nil {
 		r.Values, err = f.save(n, m, now)
 	}
 	if err != nil {
 		n.failure = err.Error()
-		_ = f.remove(snapshotFile) // to make room; the next run removes it otherwise
-		_ = f.writeManifest(n)     // or the next run says that the node ended while it wrote
+		_ = f.remove(snapshotFile) // frees room for the manifest; if this fails, the next run removes the file
+		_ = f.writeManifest(n)     // if this fails, the next run reports that the node ended while saving
 		return r, err
 	}
 	r.SnapshotID = n.SnapshotName()
 	return r, nil
 }
 
-// save writes the file of a note whose Stage is Saving.
+// save writes the manifest n, whose Stage is Saving, and then the snapshot. Finally it sets the stage to Saved.
 func (f *Dir) save(n Manifest, m *Memory, now time.Duration) (values int, err error) {
 	if err := f.writeManifest(n); err != nil {
 		return 0, err
@@ -170,11 +171,12 @@ func (f *Dir) save(n Manifest, m *Memory, now time.Duration) (values int, err er
 	if err != nil {
 		return values, err
 	}
-	_ = os.Chtimes(f.path(snapshotFile), time.Time{}, n.At) // for a run that cannot read the note: see aside.go
+	// A run that cannot read the manifest takes the time of the stop from the snapshot's modification time.
+	_ = os.Chtimes(f.path(snapshotFile), time.Time{}, n.At)
 	return values, f.setStage(Saved)
 }
 
-// Close waits for a step that has begun, and lets another node have the folder. All later steps fail. f may be nil.
+// Close waits for the disk operation in progress and unlocks the directory. Later operations fail. f may be nil.
 func (f *Dir) Close() {
 	if f == nil {
 		return
@@ -193,7 +195,8 @@ func (f *Dir) setStage(s Stage) error {
 	return f.writeManifest(n)
 }
 
-// writeManifest replaces the note, wholly or not at all. In place, a crash may also leave a damaged note, which vouches for nothing.
+// writeManifest replaces the manifest atomically. If f.inPlace is set, a crash may leave a damaged manifest instead,
+// which is safe because no snapshot is restored without a valid one.
 func (f *Dir) writeManifest(n Manifest) error {
 	content := func(w *frameWriter) error { return w.write(n.History.append(n.append(nil))) }
 	if f.inPlace {
@@ -213,7 +216,7 @@ func (f *Dir) writeManifest(n Manifest) error {
 	return f.sync()
 }
 
-// eraseManifest durably takes the note away. That needs no room on the disk.
+// eraseManifest durably removes or empties the manifest. It works on a full disk.
 func (f *Dir) eraseManifest() error {
 	if f.inPlace {
 		return f.overwriteFile(manifestFile, nil)

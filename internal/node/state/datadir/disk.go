@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// step does one thing on the disk. Like all functions of this file, it is called with the folder's lock held.
+// step runs one disk operation, unless the directory is closed or Config.Disk fails it. As for all functions of this
+// file, the caller holds f.mu.
 func (f *Dir) step(name string, do func() error) error {
 	if f.lock == nil {
 		return fs.ErrClosed
@@ -30,12 +31,12 @@ func (f *Dir) remove(name string) error {
 	})
 }
 
-// sync makes the names in the folder durable.
+// sync makes the creations, renames and removals of files in the directory durable.
 func (f *Dir) sync() error {
 	return f.step("sync", func() error { return syncDir(f.cfg.Path) })
 }
 
-// stepper makes a step of each read or write of a file.
+// stepper wraps a file's Read or Write, so that each call goes through Dir.step.
 type stepper struct {
 	f    *Dir
 	name string
@@ -52,9 +53,10 @@ func (s stepper) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-// writeFile makes a new file with the frames of content, durably.
+// writeFile creates a file, writes the frames that content produces, and syncs it. It replaces a file of that name.
 func (f *Dir) writeFile(name string, content func(*frameWriter) error) error {
-	if err := f.remove(name); err != nil { // so that it has this mode, and is no link
+	// Remove an existing file first, so that the new one gets mode 0600 and no symbolic link is followed.
+	if err := f.remove(name); err != nil {
 		return err
 	}
 	file, err := os.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -64,7 +66,7 @@ func (f *Dir) writeFile(name string, content func(*frameWriter) error) error {
 	return f.fill(file, name, content)
 }
 
-// overwriteFile is like writeFile, but keeps the file if there is one. Without content it leaves the file empty.
+// overwriteFile is like writeFile, but truncates an existing file instead of replacing it. A nil content leaves it empty.
 func (f *Dir) overwriteFile(name string, content func(*frameWriter) error) error {
 	var file *os.File
 	err := f.step("truncate "+name, func() (err error) {
@@ -95,7 +97,8 @@ func (f *Dir) fill(file *os.File, name string, content func(*frameWriter) error)
 	return errors.Join(err, file.Close())
 }
 
-// readFile reads a file that had the name written when it was made.
+// readFile opens the file called name and passes its frames to content. written is the name that the file was created
+// with, on which its encryption key depends.
 func (f *Dir) readFile(name, written string, keys Keys, content func(*frameReader) *Fault) *Fault {
 	file, err := os.Open(f.path(name))
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// lock keeps everybody else from locking a file until it is closed, or the process ends.
+// lock locks file exclusively until it is closed or the process ends. It returns errInUse if the file is already locked.
 func lock(file *os.File) error {
 	err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
@@ -17,7 +17,7 @@ func lock(file *os.File) error {
 	return err
 }
 
-// isUnsupported reports whether a file system has no locks, or cannot sync a folder.
+// isUnsupported reports whether err says that the file system has no locks, or cannot sync a directory.
 func isUnsupported(err error) bool {
 	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOLCK)
 }

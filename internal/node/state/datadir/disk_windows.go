@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// lock keeps everybody else from locking a file until it is closed, or the process ends.
+// lock locks file exclusively until it is closed or the process ends. It returns errInUse if the file is already locked.
 func lock(file *os.File) error {
 	const exclusive = windows.LOCKFILE_EXCLUSIVE_LOCK | windows.LOCKFILE_FAIL_IMMEDIATELY
 	err := windows.LockFileEx(windows.Handle(file.Fd()), exclusive, 0, 1, 0, new(windows.Overlapped))
@@ -17,12 +17,12 @@ func lock(file *os.File) error {
 	return err
 }
 
-// isUnsupported reports whether a file system has no locks.
+// isUnsupported reports whether err says that the file system has no locks.
 func isUnsupported(err error) bool {
 	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, windows.ERROR_INVALID_FUNCTION)
 }
 
-// rename returns when the new name is on the disk, because Windows cannot sync a folder.
+// rename returns only when the new name is durable, because Windows cannot sync a directory afterwards.
 func rename(from, to string) error {
 	source, err := windows.UTF16PtrFromString(from)
 	if err != nil {

@@ -6,10 +6,11 @@ import (
 	"slices"
 )
 
-// With GODEBUG=fips140=only, Go seals only with random nonces. Such a process writes a variant of each format, in which
-// every seal begins with its nonce, and authenticates the frame's number. All processes read both variants.
+// With GODEBUG=fips140=only, Go's AES-GCM encrypts only with random nonces. A process in that mode writes a variant of
+// each format, in which every ciphertext begins with its nonce and authenticates the frame's number. All processes read
+// both variants.
 
-// randomNonceFlag is set in the format of that variant.
+// randomNonceFlag is set in the format number of a file that was written with random nonces, as FIPS mode requires.
 const randomNonceFlag = 0x4000
 
 // needsRandomNonces reports whether Go refuses nonces that the caller chooses.
@@ -41,7 +42,7 @@ func (g randomNonceGCM) Open(dst, number, sealed, additional []byte) ([]byte, er
 	return g.AEAD.Open(dst, nil, sealed, slices.Concat(number, additional))
 }
 
-// numberedOpener opens the seals whose nonce is their number. It cannot make them.
+// numberedOpener lets a process in FIPS mode decrypt frames whose nonce is the frame's number. It cannot encrypt them.
 type numberedOpener struct{ cipher.AEAD }
 
 func (o numberedOpener) Overhead() int { return sealBytes }

@@ -14,7 +14,7 @@ import (
 	"slices"
 )
 
-// Both files of a folder have this form. Numbers have the highest byte first.
+// The manifest and the snapshot both have this layout. Numbers are big-endian.
 //
 //	"peercache\n", and the format in 2 bytes; later formats begin in the same way
 //	the length of the head in 2 bytes, and the head:
@@ -23,13 +23,13 @@ import (
 //	frames: a length in 4 bytes, and that many bytes sealed with AES-256-GCM; the nonce is the frame's number
 //	a frame without content, which ends the file
 //
-// Without a secret the key is sealed under one that everybody knows. The seals are then only checksums.
+// Without a secret, the file's key is sealed under an all-zero key. The seals are then only checksums.
 // fips.go has a variant with random nonces.
 
 const (
 	magic = "peercache\n"
-	// The formats that this version writes. It reads all earlier ones. Format 2 of the note has added the History. The
-	// entries have gained recordEnd in format 2, recordReserve and the floors of single caches in 3, and ancestors in 4.
+	// The formats that this release writes. It reads all earlier ones. The manifest gained the History in format 2. The
+	// snapshot gained recordEnd in format 2, recordReserve and per-cache floors (watermarks) in 3, and ancestors in 4.
 	entriesFormat  = 4
 	manifestFormat = 2
 
@@ -38,11 +38,11 @@ const (
 	sealBytes   = 16
 	prefixBytes = len(magic) + 2 + 2
 	maxKeys     = 64
-	// maxFrame is above frameBytes and the largest entry together.
+	// maxFrame limits the size of a frame that is read. It exceeds frameBytes plus the largest entry.
 	maxFrame = 17 << 20
 )
 
-// Keys say whose files these are.
+// Keys tie the files to a cluster: they can only be read with the same cluster name and one of the same secrets.
 type Keys struct {
 	Cluster string
 	Secrets [][]byte // derived from the cluster's secrets; none if it has none
@@ -94,7 +94,7 @@ type frameWriter struct {
 	buf []byte
 }
 
-// newFrameWriter writes the head of the file of that name.
+// newFrameWriter writes a file's header to w, and returns the writer of its frames. name selects the format and the key.
 func newFrameWriter(w io.Writer, name string, keys Keys) (*frameWriter, error) {
 	format, randomNonces := formatOf(name), needsRandomNonces()
 	if randomNonces {
@@ -120,7 +120,7 @@ func newFrameWriter(w io.Writer, name string, keys Keys) (*frameWriter, error) {
 	return &frameWriter{w: w, sealer: s}, err
 }
 
-// write writes a frame. One without content ends the file.
+// write encrypts content and writes it as one frame. An empty frame ends the file.
 func (w *frameWriter) write(content []byte) error {
 	w.buf = binary.BigEndian.AppendUint32(w.buf[:0], uint32(len(content)+w.aead.Overhead()))
 	w.buf = w.aead.Seal(w.buf, w.next(), content, nil)
@@ -138,7 +138,7 @@ type frameReader struct {
 	randomNonces bool
 }
 
-// newFrameReader reads the head of the file of that name.
+// newFrameReader reads a file's header and decrypts its key. name is the name that the file was written with.
 func newFrameReader(from io.Reader, name string, keys Keys) (*frameReader, *Fault) {
 	r := &frameReader{r: from, name: name}
 	head, f := r.head()
@@ -209,7 +209,7 @@ func (r *frameReader) read() ([]byte, *Fault) {
 	return content, nil
 }
 
-// verify reads all frames, and only checks their seals.
+// verify reads all frames only to authenticate them.
 func (r *frameReader) verify(ctx context.Context) *Fault {
 	for ctx.Err() == nil {
 		if content, f := r.read(); f != nil || len(content) == 0 {
@@ -227,7 +227,7 @@ func (r *frameReader) fill(size int) *Fault {
 
 func (r *frameReader) damaged() *Fault { return fault(Damaged, "the file %q is damaged", r.name) }
 
-// failed returns the fault for an error, or nil.
+// failed converts a read error into a fault. It returns nil if err is nil.
 func (r *frameReader) failed(err error) *Fault {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fault(Damaged, "the file %q is cut short", r.name)
@@ -235,7 +235,7 @@ func (r *frameReader) failed(err error) *Fault {
 	return unreadable(r.name, err)
 }
 
-// unreadable returns the fault for an error of the disk, or nil.
+// unreadable converts a disk error into a fault. It returns nil if err is nil.
 func unreadable(name string, err error) *Fault {
 	if err == nil {
 		return nil

@@ -7,21 +7,21 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Image is a file whose entries are in the store. No slot counts them as its copy before Restore.
+// Image is a snapshot whose entries have been loaded into the store. The slots do not use them until Restore is called.
 type Image struct {
 	memory  Memory
 	slots   [cache.Slots]protocol.Saved
-	caches  []uint32     // this node's numbers, by those of the file
-	tags    []uint64     // of the last entry
+	caches  []uint32     // maps the snapshot's cache numbers to this node's
+	tags    []uint64     // a reused buffer for the tags of the entry that is being read
 	expired []cache.Item // tombstones for the expired entries of the slot that is being read
 	format  uint16
 	savedAt time.Duration
-	// readsAside: the file was set aside, and is added to what the node has.
+	// readsAside says that a set-aside snapshot is being read, and is added to the entries that are already loaded.
 	readsAside bool
-	// beganEmpty: the file's cluster has begun without the files of others, and still expects them.
+	// beganEmpty says that the snapshot's cluster had started empty, and still expected the snapshots of other nodes.
 	beganEmpty bool
 
-	TooLarge int // values over this node's MaxValue
+	TooLarge int // how many values were skipped because they exceed this node's MaxValue
 }
 
 // NewImage empties the store, and returns an image without entries.
@@ -35,11 +35,12 @@ func NewImage(m Memory) *Image {
 func (im *Image) Drop() {
 	for num := range cache.Slots {
 		im.memory.Store.DropSlot(num, cache.AllKinds)
-		im.memory.Store.ResetFloor(num) // it would count against the entries of a late file
+		// The slot's floor (watermark) would otherwise reject the entries of a snapshot that is merged later.
+		im.memory.Store.ResetFloor(num)
 	}
 }
 
-// Restore makes the entries the copies of their slots. It returns how many values the node has.
+// Restore makes each slot adopt the loaded entries as its copy. It returns how many values the node has.
 func (im *Image) Restore() (values int) {
 	for num, state := range &im.slots {
 		im.memory.Slots.Visit(num, func(s *protocol.Slot, _ *protocol.Out) { s.Restore(state) })
@@ -47,12 +48,12 @@ func (im *Image) Restore() (values int) {
 	return int(im.memory.Store.Stats().Owned.Entries)
 }
 
-// isUnmerged reports whether a slot still has the restored copy. A merge replaces that, or frees it.
+// isUnmerged reports whether a slot still holds the copy from the snapshot. Merging with the cluster replaces or frees it.
 func (im *Image) isUnmerged(num int, s *protocol.Slot) bool {
 	return s.Holds() && s.Term() == im.slots[num].Term
 }
 
-// Merged reports whether the cluster has merged all restored copies with its own.
+// Merged reports whether the cluster has merged every slot that was restored from the snapshot.
 func (im *Image) Merged() bool {
 	merged := true
 	for num := 0; num < cache.Slots && merged; num++ {
@@ -61,7 +62,7 @@ func (im *Image) Merged() bool {
 	return merged
 }
 
-// DropUnmerged drops the restored copies that are not merged yet, and returns their number.
+// DropUnmerged drops the restored slots that the cluster has not merged yet, and returns how many it dropped.
 func (im *Image) DropUnmerged() (dropped int) {
 	for num := range cache.Slots {
 		im.memory.Slots.Visit(num, func(s *protocol.Slot, out *protocol.Out) {

@@ -7,25 +7,29 @@ import (
 	"time"
 )
 
-// LateSnapshots is the part of a History that changes while a node serves. All times are on this node's clock. Its owner guards it.
+// LateSnapshots tracks the snapshots of absent nodes that the cluster could still merge. It is the part of a History that
+// changes while a node serves. All times are on this node's clock. It is not safe for concurrent use.
 //
-// A late file is merged only if every member expects it. So a member that expects a file keeps its deletions and its
-// listings, and stops expecting it when the cluster may have lost some of them.
+// A late snapshot is merged only if every member expects it. So a member that expects one keeps its tombstones and its
+// Listings, and stops expecting it when the cluster may have lost some of them.
 //
-// A cluster that began empty expects files too. A clear in the late file then removes that cache's new values.
+// A cluster that started empty expects snapshots too. A clear in a late snapshot then removes that cache's new values.
 type LateSnapshots struct {
 	expected, trusted absentees
-	returned          map[uint64]bool // folders that have shown their runs; other members may still list them as trusted
-	listed            Listings
-	listedUntil       time.Duration // a node that has just come must still get them
-	// DropUpTo is the version up to which entries may have been deleted by a run that has lost its memory.
+	// returned has the DirIDs of the nodes that have come back, so that another member's outdated History does not put
+	// them into trusted again.
+	returned map[uint64]bool
+	listed   Listings
+	// listedUntil is when listed may be forgotten. A node that has just come back must still be able to fetch it.
+	listedUntil time.Duration
+	// DropUpTo is the version up to which entries must be dropped, because a run whose data is lost may have deleted them.
 	DropUpTo uint64
 }
 
-// listedFor is how long listings are remembered after the last expected node has come.
+// listedFor is how long listings by tag are remembered after the last expected snapshot has arrived or expired.
 const listedFor = time.Minute
 
-// absentees are by folder.
+// absentees maps a DirID to the absent run of that data directory.
 type absentees map[uint64]absentee
 
 type absentee struct {
@@ -33,7 +37,7 @@ type absentee struct {
 	until time.Duration
 }
 
-// NewLateSnapshots returns the LateSnapshots of the node with that folder. It expects nothing.
+// NewLateSnapshots returns the LateSnapshots of the node whose data directory has dirID. It expects no snapshot yet.
 func NewLateSnapshots(dirID uint64) LateSnapshots {
 	return LateSnapshots{expected: make(absentees), trusted: make(absentees), returned: map[uint64]bool{dirID: true}}
 }
@@ -55,7 +59,8 @@ func (l absentees) list(now time.Duration) (list []Absentee) {
 	return list
 }
 
-// Inherit takes over the history of the memory that this node will have. Its times count from since.
+// Inherit adopts the expected snapshots, trusted runs and listings of h, the history of the data that this node will
+// serve. The durations in h count from since.
 func (l *LateSnapshots) Inherit(h *History, since time.Duration) {
 	for _, x := range h.Expected {
 		l.expected.put(x, since)
@@ -63,7 +68,8 @@ func (l *LateSnapshots) Inherit(h *History, since time.Duration) {
 	l.Learn(h, since)
 }
 
-// Meet combines this node's history with that of another member. A file stays expected only if both expect it.
+// Meet combines this node's history with that of another member. A snapshot that the cluster started without stays
+// expected only if both members expect it.
 func (l *LateSnapshots) Meet(h *History, now time.Duration) {
 	maps.DeleteFunc(l.expected, func(dirID uint64, x absentee) bool {
 		theirs := func(y Absentee) bool { return y.DirID == dirID }
@@ -72,7 +78,7 @@ func (l *LateSnapshots) Meet(h *History, now time.Duration) {
 	l.Learn(h, now)
 }
 
-// Learn adds the trusted runs and the listings of another memory.
+// Learn adds the trusted runs and the listings of h (see History), but not its expected snapshots.
 func (l *LateSnapshots) Learn(h *History, since time.Duration) {
 	for _, x := range h.trusted {
 		if l.returned[x.DirID] {
@@ -84,14 +90,15 @@ func (l *LateSnapshots) Learn(h *History, since time.Duration) {
 	l.listed.merge(&h.Listed)
 }
 
-// Expect notes that the cluster serves without the files of these runs, and will merge them when they come.
+// Expect records that the cluster serves without the snapshots of these runs, and will merge them when they come.
 func (l *LateSnapshots) Expect(needs []Need, why Absence, now time.Duration) {
 	for _, x := range needs {
 		l.expected.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: why, For: LostFor}, now)
 	}
 }
 
-// Trust notes that the cluster serves entries up to a version, although later runs of these nodes may have deleted some.
+// Trust records that the cluster serves restored entries up to version, although the nodes in needs are missing and may
+// have served since and deleted some of those entries.
 func (l *LateSnapshots) Trust(needs []Need, version, era uint64, now time.Duration) {
 	for _, x := range needs {
 		if old, known := l.trusted[x.DirID]; !known || old.Run != x.Run {
@@ -101,7 +108,8 @@ func (l *LateSnapshots) Trust(needs []Need, version, era uint64, now time.Durati
 	}
 }
 
-// keepExpecting keeps the deletions for a node that has parted before the stop. A later run of it may bring a file.
+// keepExpecting extends how long tombstones are kept for a node that left gracefully before the cluster stopped, because
+// a later run of that node may bring a snapshot.
 func (l *LateSnapshots) keepExpecting(dirID uint64, until time.Duration) {
 	if x, known := l.expected[dirID]; known && x.absence == Departed {
 		x.until = until
@@ -109,8 +117,8 @@ func (l *LateSnapshots) keepExpecting(dirID uint64, until time.Duration) {
 	}
 }
 
-// Lost notes that a member is gone without a goodbye. It may have had the only record of a deletion, so no file of an
-// earlier stop is safe any more. The member itself may have saved, like one side of a partition.
+// Lost records that a member is gone without a leave notice. It may have had the only record of a deletion, so snapshots
+// of earlier stops are no longer expected. Its own is, because it may have saved one, as across a network partition.
 func (l *LateSnapshots) Lost(x Need, era uint64, now time.Duration) {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.absence.lacksSnapshot() })
 	if x.DirID != 0 {
@@ -118,17 +126,17 @@ func (l *LateSnapshots) Lost(x Need, era uint64, now time.Duration) {
 	}
 }
 
-// Left notes that a member with a folder has said goodbye.
+// Left records that a member with a data directory has left gracefully. Its snapshot is expected for NeededFor.
 func (l *LateSnapshots) Left(x Need, era uint64, now time.Duration) {
 	l.expected.put(Absentee{Name: x.Name, DirID: x.DirID, Run: x.Run, absence: Departed, era: era, For: NeededFor}, now)
 }
 
-// ExpectOnly stops expecting all other files, because the memory lacks deletions for them.
+// ExpectOnly stops expecting the snapshots of all directories but dirIDs. Call it when tombstones for them may be lost.
 func (l *LateSnapshots) ExpectOnly(dirIDs ...uint64) {
 	maps.DeleteFunc(l.expected, func(dirID uint64, _ absentee) bool { return !slices.Contains(dirIDs, dirID) })
 }
 
-// Resumed notes that a node was present when the cluster resumed, so that no file is to come from it.
+// Resumed records that the node of manifest n was present when the cluster resumed, so its snapshot is no longer expected.
 func (l *LateSnapshots) Resumed(n *Manifest) {
 	if x, known := l.expected[n.DirID]; known && x.absence == CutOff && n.From > x.Run {
 		l.dropParted()
@@ -136,14 +144,14 @@ func (l *LateSnapshots) Resumed(n *Manifest) {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.DirID == n.DirID || x.Name == n.Name })
 }
 
-// dropParted stops expecting the runs that have parted from this memory, because a lost run has taken deletions with it.
-// Lost has dropped the files of the stops before that.
+// dropParted stops expecting the snapshots of former members (CutOff and Departed). Call it when a lost member's deletions
+// are gone for good. Lost has already dropped the other expected snapshots.
 func (l *LateSnapshots) dropParted() {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return !x.absence.lacksSnapshot() })
 }
 
-// Member notes that a run is in the cluster, so that no file is to come from its folder or under its name. If it
-// replaces a lost run whose memory has not come back, that run's deletions are gone.
+// Member records that a run is in the cluster, so no snapshot is expected from its directory or under its name. If it
+// replaces a lost run whose data has not come back, that run's deletions are gone, and dropParted is called.
 func (l *LateSnapshots) Member(run Need) {
 	for dirID, x := range l.expected {
 		if dirID != run.DirID && x.Name != run.Name {
@@ -156,7 +164,8 @@ func (l *LateSnapshots) Member(run Need) {
 	}
 }
 
-// Came notes that a node serves with the memory of a note. It reports whether that is a file which the cluster has lacked.
+// Came records that a node now serves with the data that manifest n describes. It reports whether that data is a snapshot
+// which the cluster had started without.
 func (l *LateSnapshots) Came(n *Manifest) (lacked bool) {
 	x, known := l.expected[n.DirID]
 	if known && x.absence == CutOff && n.From <= x.Run && n.Run >= x.Run {
@@ -165,8 +174,9 @@ func (l *LateSnapshots) Came(n *Manifest) (lacked bool) {
 	return known && x.absence.lacksSnapshot() && n.Stage == Saved
 }
 
-// Returned notes that a node has decided with which memory it serves. If that lacks a run which this cluster has
-// trusted not to exist, DropUpTo rises. If it has such a run, Returned returns that run's listings.
+// Returned records that the node of status s has come back and chosen its data. That matters if the cluster had assumed
+// that the node had not served since (see Trust). If it has served and lost that data, DropUpTo rises. If it has served,
+// or serves now, Returned returns its listings. Otherwise it returns nil.
 func (l *LateSnapshots) Returned(s *Status) *Missed {
 	if len(l.returned) < maxNeeds {
 		l.returned[s.DirID] = true
@@ -185,17 +195,17 @@ func (l *LateSnapshots) Returned(s *Status) *Missed {
 	return &Missed{Listings: s.Listed, era: x.era, version: x.version}
 }
 
-// Listed notes a listing by tag, if a file may come.
+// Listed records a listing of keys by tag, but only while a snapshot is expected.
 func (l *LateSnapshots) Listed(x Listing, era uint64) {
 	if l.Expects() {
 		l.listed.add(x, era)
 	}
 }
 
-// Expects reports whether a file may come.
+// Expects reports whether the snapshot of any absent node may still be merged.
 func (l *LateSnapshots) Expects() bool { return len(l.expected) > 0 }
 
-// Lacking returns the sorted names of the nodes without whose files the cluster has begun to serve.
+// Lacking returns the sorted names of the nodes whose snapshots the cluster started without, and still expects.
 func (l *LateSnapshots) Lacking() (names []string) {
 	for _, x := range l.expected {
 		if x.absence.lacksSnapshot() {
@@ -206,7 +216,7 @@ func (l *LateSnapshots) Lacking() (names []string) {
 	return names
 }
 
-// Prune forgets what does not count any more.
+// Prune forgets the expected snapshots, trusted runs and listings that have expired.
 func (l *LateSnapshots) Prune(now time.Duration) {
 	over := func(_ uint64, x absentee) bool { return now >= x.until }
 	maps.DeleteFunc(l.expected, over)
@@ -218,7 +228,7 @@ func (l *LateSnapshots) Prune(now time.Duration) {
 	}
 }
 
-// Fill writes l into a history.
+// Fill copies the expected snapshots, trusted runs and listings into h.
 func (l *LateSnapshots) Fill(h *History, now time.Duration) {
 	h.Expected, h.trusted = l.expected.list(now), l.trusted.list(now)
 	h.Listed = Listings{}

@@ -12,7 +12,8 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// read reads the file of that name, which was made age ago.
+// read loads a snapshot's records into the store. file is the snapshot ID that the manifest gives, and age is the time
+// since the snapshot was saved.
 func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time.Duration) *Fault {
 	im.caches, im.savedAt = []uint32{cache.AnyCache}, im.memory.Clock.Uptime()-age
 	im.format = r.format
@@ -72,7 +73,8 @@ func (im *Image) record(d *codec.Decoder) {
 
 func (im *Image) cache(d *codec.Decoder) uint32 { return im.caches[d.UpTo(len(im.caches)-1)] }
 
-// reserve protects the last cache, because the files are merged before the application opens it.
+// reserve reads the memory reserve of the cache in the previous record, and applies it at once, because snapshots are
+// merged before the application opens that cache.
 func (im *Image) reserve(d *codec.Decoder) {
 	number := im.caches[len(im.caches)-1]
 	part := math.Float64frombits(d.Uvarint())
@@ -97,10 +99,11 @@ func (im *Image) entry(d *codec.Decoder) {
 		return
 	}
 	if im.readsAside && ref.Cache != cache.AnyCache {
-		// The runs since may not have known the file's clears, which would now remove all that they have stored.
+		// Later runs may not know the clears in the set-aside snapshot. Cap the entry's generation (its count of clears), or
+		// it would clear everything that those runs have stored.
 		e.Generation = min(e.Generation, im.memory.Caches.Of(ref.Cache).Count)
 	}
-	if !cache.Copies(e.Value) { // the store would keep the frame's buffer
+	if !cache.Copies(e.Value) { // the store would keep a reference to the frame's buffer, which is reused
 		e.Value = bytes.Clone(e.Value)
 	}
 	if left != 0 {
@@ -113,7 +116,8 @@ func (im *Image) entry(d *codec.Decoder) {
 		im.expired = append(im.expired, cache.Item{Ref: ref, Entry: cache.Entry{Tombstone: true, Version: e.Version, RaisesFloor: e.RaisesFloor}})
 		return
 	}
-	if left == 0 || e.Expires > 0 { // or it has ended before this node started
+	// An expiry at or below 0 lies before this node's start. The store cannot represent it, so the entry is skipped.
+	if left == 0 || e.Expires > 0 {
 		result, err := store.Put(ref, e)
 		if err != nil {
 			im.TooLarge++
@@ -121,11 +125,13 @@ func (im *Image) entry(d *codec.Decoder) {
 			return
 		}
 	}
-	store.RaiseFloors(int(ref.Hash%cache.Slots), cache.FloorIn(ref.Cache, e.Version)) // another file may have an older value
+	// The entry was not stored. Raise the slot's floor (watermark), so that no older value from another snapshot returns.
+	store.RaiseFloors(int(ref.Hash%cache.Slots), cache.FloorIn(ref.Cache, e.Version))
 }
 
-// buryExpired keeps out the older values that another file may have of the slot's expired entries. The floor does that
-// at no cost. But a copy that began empty lacks all that the other file has, so its floor would drop all of that.
+// buryExpired makes sure that no older value from another snapshot replaces the slot's expired entries. Normally it raises
+// the slot's floor (watermark), which costs no memory. If the slot began empty, a floor would also reject the other
+// snapshot's unrelated entries, so it stores tombstones instead.
 func (im *Image) buryExpired(num int, beganEmpty bool) {
 	m := &im.memory
 	for _, it := range im.expired {
@@ -151,14 +157,16 @@ func (im *Image) slot(d *codec.Decoder) {
 	if im.format >= 3 {
 		floors.Caches = im.watermarks(d, cache.MaxFloors)
 	}
-	if saved.Term != (protocol.Term{}) { // version 0.3 has also saved the floors of copies that were freed
+	// A zero term means that the node held no copy of the slot. Release 0.3 saved floors for such slots too: ignore them.
+	if saved.Term != (protocol.Term{}) {
 		im.memory.Store.RaiseFloors(num, floors)
 	}
 	known := max(im.slots[num].Known, saved.Known)
 	if !im.readsAside {
 		known = max(known, 1) // every slot has had an owner, also if this node has never heard of its term
 	}
-	if im.slots[num].Term == (protocol.Term{}) { // a file that was set aside is added to the copy of the present one
+	// A set-aside snapshot supplies the slot's state only if the current snapshot has no copy of the slot.
+	if im.slots[num].Term == (protocol.Term{}) {
 		im.slots[num] = saved
 	}
 	im.slots[num].Known = known
@@ -166,7 +174,9 @@ func (im *Image) slot(d *codec.Decoder) {
 	if im.format >= 4 {
 		im.slots[num].Ancestors = ancestors(d)
 	}
-	if im.readsAside { // its entries may be ones that an ancestor of the other file has deleted
+	// The set-aside entries may include keys that the slot's earlier copies (ancestors) deleted, so the slot must not claim
+	// to descend from those copies.
+	if im.readsAside {
 		im.slots[num].Ancestors = nil
 	}
 }

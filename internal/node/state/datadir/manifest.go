@@ -10,91 +10,93 @@ import (
 	"github.com/peercache/peercache/internal/node/formats/codec"
 )
 
-// Stage is how far the last run of a node has come. The numbers are on the disk.
+// Stage is how far the last run of a node got with serving, leaving and saving. The numbers are stored on disk.
 type Stage uint8
 
-// The stages of a folder.
+// The stages of a data directory.
 const (
-	Unused  Stage = iota // no run has served
-	InUse                // a run has begun to serve, and has not left in order
-	Left                 // it has left in order, and has no file
-	Saving               // it has left in order, and has begun to write its file
-	Saved                // the file is complete
-	Reading              // a later run has begun to read the file
+	Unused  Stage = iota // no run has served from the directory
+	InUse                // a run has begun to serve, and has not left gracefully
+	Left                 // the run has left gracefully, without a snapshot
+	Saving               // the run has left gracefully, and has begun to write its snapshot
+	Saved                // the snapshot is complete
+	Reading              // a later run has begun to read the snapshot
 )
 
-// Manifest is what a folder says about the last run that has served from it.
+// Manifest describes the last run that served from a data directory. A run lasts from a node's start to its stop.
 type Manifest struct {
-	Name       string // of the node
-	DirID      uint64 // random, and never 0
-	Run        uint64 // how many runs have served from the folder
+	Name       string // the node's name
+	DirID      uint64 // identifies the data directory; random, and never 0
+	Run        uint64 // how many runs have served from the directory
 	Stage      Stage
-	At         time.Time // when the run left, or when it began if it is InUse
-	SnapshotID uint64    // random: the name of the file for an override
+	At         time.Time // when the run left, or when it began if Stage is InUse
+	SnapshotID uint64    // random; an operator selects the snapshot by it in Config.Override
 	Needs      []Need
-	// failure says why the file was not completed, if the node lived to say so.
+	// failure is the error that kept the snapshot from being completed. It is empty if the process died while saving.
 	failure string
-	// Overridden: an operator has named this file. It is never true on the disk.
+	// Overridden says that Config.Override selects this snapshot. It is never true on disk.
 	Overridden bool
 	History
 
-	serves bool // the run has not ended, and the note stands for its status
+	serves bool // the node is serving now, and this manifest was derived from its Status
 }
 
-// Fate is what a node knows of the end of another one's run. The numbers are on the disk.
+// Fate is what a node knows about how another node's run ended. The numbers are stored on disk.
 type Fate uint8
 
 // The fates of a run.
 const (
-	MayServe Fate = iota // it was active, or did not answer
-	Stopped              // it confirms no more writes
-	Died                 // its address has refused connections
+	MayServe Fate = iota // the node was active or did not answer, so it may still serve
+	Stopped              // the node is known to confirm no more writes
+	Died                 // the node's address has refused connections
 )
 
-// Need names a run of another node. That node has to show that it has not served since.
+// Need identifies a run of another node. Before a snapshot is restored, that node has to come back and show that it has
+// not served since, because it might have deleted entries of the snapshot.
 type Need struct {
 	Name       string
 	DirID, Run uint64
 	Fate       Fate
-	For        time.Duration // how much longer it is needed, from the time of the note
+	For        time.Duration // how long the node stays needed, counted from the time of the manifest
 }
 
-// maxNeeds bounds the list in a note: twice the limit of members.
+// maxNeeds bounds each list of nodes in a manifest. It is twice the largest number of members.
 const maxNeeds = 2048
 
-// SnapshotName returns the name of the file for logs and for the override.
+// SnapshotName returns the snapshot's ID in hexadecimal, as it appears in logs and in Config.Override.
 func (n *Manifest) SnapshotName() string { return fmt.Sprintf("%016x", n.SnapshotID) }
 
-// knows reports whether a run is the note's own or one that it needs or expects, or an earlier one of these folders.
+// knows reports whether the manifest mentions this run of directory dirID, or a later one: as its own, in Needs or in
+// Expected. Run 0 has never served, and always counts as known.
 func (n *Manifest) knows(dirID, run uint64) bool {
 	return run == 0 || dirID == n.DirID && run <= n.Run ||
 		slices.ContainsFunc(n.Needs, func(x Need) bool { return x.DirID == dirID && run <= x.Run }) ||
 		slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.DirID == dirID && run <= x.Run })
 }
 
-// MayHaveSnapshot reports whether a needed run may have saved copies at this note's stop. One that was not in the last table
-// has handed them over, or the others have failed over.
+// MayHaveSnapshot reports whether the needed run may have saved a snapshot in the same stop as n. A node that was not in
+// the last routing table has not: it had handed its entries over, or the other nodes had failed over.
 func (n *Manifest) MayHaveSnapshot(need Need) bool {
 	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.DirID == need.DirID && x.era == 0 })
 }
 
-// Skipped reports whether the note's memory has begun empty without a needed run, and still waits for its file.
+// Skipped reports whether n's cluster started empty without the needed run, and still expects that run's snapshot.
 func (n *Manifest) Skipped(need Need) bool {
 	return slices.ContainsFunc(n.Expected, func(x Absentee) bool {
 		return x.absence == Skipped && x.DirID == need.DirID && x.Run == need.Run
 	})
 }
 
-// Lacks reports whether the note's memory has begun to serve without the file of a needed node.
+// Lacks reports whether n's cluster started without the snapshot of the needed node, and still expects it.
 func (n *Manifest) Lacks(need Need) bool {
 	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.absence.lacksSnapshot() && x.DirID == need.DirID })
 }
 
-// Missed returns the listings that another memory has answered without the entries of this note's file.
+// Missed returns the listings by tag that the cluster with history by answered without the entries of n's snapshot.
 func (n *Manifest) Missed(by *History) *Missed {
 	missed := &Missed{Listings: by.Listed, era: n.Era, version: math.MaxUint64}
 	for _, x := range by.Expected {
-		if x.DirID == n.DirID && x.era != 0 { // they have parted before the stop
+		if x.DirID == n.DirID && x.era != 0 { // n's node left that cluster before it saved, so listings count from then
 			missed.era = x.era
 		}
 	}

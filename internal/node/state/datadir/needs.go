@@ -8,23 +8,24 @@ import (
 )
 
 const (
-	// NeededFor is how long a node is needed after it has left.
+	// NeededFor is how long after a node has stopped the other nodes would still wait for it at a restart.
 	NeededFor = 10 * time.Minute
-	// LostFor is how long a node is needed that was lost and may still serve.
+	// LostFor replaces NeededFor for a node that became unreachable and may still be serving.
 	LostFor = 24 * time.Hour
 )
 
-// Needs are the latest runs of the other nodes that have a folder, by folder. All times are on this node's
-// clock. Its owner guards it.
+// Needs maps each DirID to the latest known run of that directory. A restart would have to wait for these nodes: see Need.
+// All times are on this node's clock. It is not safe for concurrent use.
 type Needs map[uint64]needed
 
 type needed struct {
 	Need
 	until  time.Duration
-	member bool // Member has noted it
+	member bool // Needs.Member recorded the run, so it was in the cluster
 }
 
-// Inherit takes in needs whose For counts from the time since. A later run wins, and then one whose end is known.
+// Inherit adds the needs in list, whose For counts from since. For a known directory, the later run wins, and for the
+// same run, a known end wins over MayServe.
 func (l Needs) Inherit(list []Need, since time.Duration) {
 	for _, x := range list {
 		if old, ok := l[x.DirID]; !ok || x.Run > old.Run || x.Run == old.Run && old.Fate == MayServe && x.Fate != MayServe {
@@ -33,7 +34,8 @@ func (l Needs) Inherit(list []Need, since time.Duration) {
 	}
 }
 
-// Member notes a run that is in the cluster now. It replaces every other folder of its name. Its own Folder may be 0.
+// Member records a run that is in the cluster now. Other directories under the same node name are no longer needed.
+// x.DirID is 0 if the member has no data directory.
 func (l Needs) Member(x Need, now time.Duration) {
 	known := l[x.DirID]
 	if x.DirID != 0 && x.Run >= known.Run {
@@ -50,7 +52,7 @@ func (l Needs) Member(x Need, now time.Duration) {
 	}
 }
 
-// Gone notes a run that went out of the cluster at that time.
+// Gone records that run x dropped out of the cluster at the given time. It stays needed for NeededFor or LostFor.
 func (l Needs) Gone(x Need, at time.Duration) {
 	until := at + NeededFor
 	if x.Fate == MayServe {
@@ -61,12 +63,12 @@ func (l Needs) Gone(x Need, at time.Duration) {
 	}
 }
 
-// Prune forgets the runs that Gone would not bring back.
+// Prune forgets the runs that expired so long ago that a repeated call of Gone could not make them needed again.
 func (l Needs) Prune(now time.Duration) {
 	maps.DeleteFunc(l, func(_ uint64, x needed) bool { return now >= x.until+LostFor })
 }
 
-// List returns those that are needed now, without the node's own folder. The most recent come first.
+// List returns the runs that are needed now, except that of the directory own. Those needed longest come first.
 func (l Needs) List(own uint64, now time.Duration) (list []Need) {
 	for _, x := range l {
 		if x.For = x.until - now; x.For > 0 && x.DirID != own {

@@ -15,12 +15,12 @@ import (
 	"github.com/peercache/peercache/internal/node/formats/codec"
 )
 
-// maxEarly is how far the clock may have gone back since a file was made.
+// maxEarly is how far the wall clock may have gone back since a snapshot was saved, before the snapshot is refused.
 const maxEarly = time.Minute
 
 var errInUse = errors.New("another node uses this directory")
 
-// Open makes a folder if there is none, locks it, and reads its note. It changes nothing that an earlier run has left.
+// Open creates the data directory if needed, locks it, and reads its manifest. It changes nothing that an earlier run left.
 func Open(cfg Config) (*Dir, error) {
 	var err error
 	if cfg.Path, err = filepath.Abs(cfg.Path); err != nil { // the application may change its working directory
@@ -57,7 +57,8 @@ func (f *Dir) open() error {
 	}
 	var err error
 	if f.fault == nil && f.manifest.Stage == Unused {
-		err = f.writeManifest(f.manifest) // others may come to need this folder before it has served
+		// Store the new DirID now, because other nodes may record it in their manifests before this node has served.
+		err = f.writeManifest(f.manifest)
 	} else {
 		err = errors.Join(f.writeFile(nextManifest, func(*frameWriter) error { return nil }), f.remove(nextManifest))
 	}
@@ -69,12 +70,14 @@ func (f *Dir) open() error {
 	return f.findAside()
 }
 
-// NewManifest returns the note of a new folder. It also replaces that of a folder which is a copy of another node's.
+// NewManifest returns the manifest of a new data directory, with a random DirID. A directory that turns out to be a copy
+// of another node's gets a new manifest too.
 func NewManifest(name string) Manifest {
 	return Manifest{Name: name, DirID: random(), History: History{From: 1}}
 }
 
-// checkFiles returns an error if the node may not read a file of the folder, or if one is somebody else's. Neither is damage.
+// checkFiles returns an error if the node lacks permission to read its files, or if another program's file has one of
+// their names. Treating either as damage would destroy the file.
 func (f *Dir) checkFiles() error {
 	ours := make(map[string]bool)
 	var others []string
@@ -102,7 +105,8 @@ func (f *Dir) checkFiles() error {
 	return nil
 }
 
-// isDamaged reports whether the other file shows that a file with a wrong beginning is a node's all the same.
+// isDamaged reports whether the file name, which lacks the magic prefix, is a node's damaged file and not another
+// program's. The manifest is the evidence for the snapshot, and the snapshot for the manifest.
 func (f *Dir) isDamaged(name string, ours map[string]bool) bool {
 	if info, err := os.Lstat(f.path(name)); err != nil || !info.Mode().IsRegular() {
 		return false
@@ -114,7 +118,7 @@ func (f *Dir) isDamaged(name string, ours map[string]bool) bool {
 	return failed == nil && n.Stage >= Saving
 }
 
-// beginsLikeOurs reports whether a node may have written a file. After a loss of power a file may be short, or zeros.
+// beginsLikeOurs reports whether a file begins with the magic prefix, or is truncated or zeroed as after a power loss.
 func beginsLikeOurs(path string) (bool, error) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return false, err
@@ -163,7 +167,7 @@ func (f *Dir) readManifest() (n Manifest, failed *Fault) {
 	return n, nil
 }
 
-// assess sets found and fault from the note alone.
+// assess sets f.fault and updates f.found according to the manifest's stage and age. It does not read the snapshot.
 func (f *Dir) assess() {
 	n := &f.found
 	switch n.Stage {
@@ -187,12 +191,13 @@ func (f *Dir) assess() {
 		n.MarkDataLost()
 	}
 	if f.Age() > f.cfg.MaxAge {
-		n.Needs = nil // their files are as old
+		n.Needs = nil // the needed nodes' snapshots have expired too, so there is no point in waiting for them
 	}
 	n.Overridden = n.Stage == Saved && strings.EqualFold(f.cfg.Override, n.SnapshotName())
 }
 
-// CheckAge returns a fault if the file is too old now, or early: from the future. That may change when the clock is set.
+// CheckAge returns a fault if the snapshot is too old, or is dated in the future. In the second case early is true, and
+// the fault may go away once the wall clock is set.
 func (f *Dir) CheckAge() (failed *Fault, early bool) {
 	age := f.cfg.Wall().Sub(f.found.At)
 	switch {

@@ -2,22 +2,25 @@ package datadir
 
 import "slices"
 
-// A file is like a member that was cut off: the protocol can merge it with any memory that has kept its deletions. So
-// there is one rule. A file is not used if a run may have outlasted it, and the deletions of that run are lost.
+// A snapshot is like a member behind a network partition: the protocol can merge it with any data that has kept its
+// tombstones. So there is one rule. A snapshot is not used if another run may have served after it was saved, and the
+// deletions of that run are lost.
 //
-// A node voids its folder before it serves, and that counts a run. So a folder shows which runs there have been.
+// Before it serves, a node marks its snapshot as used and increments its run number. So a manifest shows every run.
 
-// verdict says what stands between a file and its use.
+// verdict says whether a snapshot may be restored, and which other nodes that depends on.
 type verdict struct {
-	Fault *Fault // if it is not nil, the file is never used
-	// Missing are needed nodes that have not come, and Emptied those that have come with another folder. Nobody knows
-	// whether they have served since.
+	Fault *Fault // if it is not nil, the snapshot is never used
+	// Missing are needed nodes that have not come back, and Emptied those that came back with another data directory.
+	// Nobody knows whether they have served since the snapshot was saved.
 	Missing, Emptied []Need
-	// Keepers are the folders of the nodes that have served since. The file is safe only together with their memory.
+	// Keepers are the DirIDs of the nodes that have served since the snapshot was saved, and have kept their tombstones.
+	// The snapshot is safe only if it is merged with their data.
 	Keepers []uint64
 }
 
-// judgeSnapshot applies the rule to the file of a note. others are the notes of all other nodes that have started.
+// judgeSnapshot decides whether a snapshot can be restored without undoing a delete. snapshot is its manifest, and others
+// are the manifests of all other nodes that have started.
 func judgeSnapshot(snapshot *Manifest, others []Manifest) verdict {
 	j := judge{snapshot: snapshot, others: others, needs: slices.Clone(snapshot.Needs)}
 	j.overridden = snapshot.Overridden || slices.ContainsFunc(others, func(o Manifest) bool {
@@ -28,7 +31,7 @@ func judgeSnapshot(snapshot *Manifest, others []Manifest) verdict {
 			return verdict{Fault: f}
 		}
 	}
-	for i := 0; i < len(j.needs); i++ { // the list grows
+	for i := 0; i < len(j.needs); i++ { // j.need may append to j.needs
 		if f := j.need(j.needs[i]); f != nil {
 			return verdict{Fault: f}
 		}
@@ -41,11 +44,12 @@ type judge struct {
 	verdict
 	snapshot   *Manifest
 	others     []Manifest
-	needs      []Need // those of the file, and the runs that it has not heard of
+	needs      []Need // the snapshot's Needs, plus the runs that only other manifests mention
 	overridden bool
 }
 
-// stranger judges a node that the file does not need. Only the clocks tell whether it has served since.
+// stranger checks a node that is not in the snapshot's Needs, and returns a fault if that node makes the snapshot unsafe.
+// Only the wall-clock times in the manifests show whether it has served since.
 func (j *judge) stranger(o *Manifest) *Fault {
 	needed := slices.ContainsFunc(j.snapshot.Needs, func(x Need) bool { return x.DirID == o.DirID })
 	if needed || !o.serves && (o.Run == 0 || !o.At.After(j.snapshot.At)) {
@@ -57,10 +61,11 @@ func (j *judge) stranger(o *Manifest) *Fault {
 	return j.keeper(o)
 }
 
-// need judges a node that may have outlasted the file.
+// need checks a node that may have served after the snapshot was saved, and returns a fault if its deletions are lost.
 func (j *judge) need(need Need) *Fault {
 	i := slices.IndexFunc(j.others, func(o Manifest) bool { return o.DirID == need.DirID && o.Name == need.Name })
-	if i < 0 { // with another name and an earlier run, it is a machine that was made from an image of that node
+	// Accept a renamed node, unless its run is earlier: then it is only a machine cloned from the needed node's disk image.
+	if i < 0 {
 		i = slices.IndexFunc(j.others, func(o Manifest) bool { return o.DirID == need.DirID && o.Run >= need.Run })
 	}
 	if i < 0 {
@@ -83,7 +88,7 @@ func (j *judge) need(need Need) *Fault {
 	return servedSince(o)
 }
 
-// firstLaterRun returns the first run of a needed node that may have confirmed a write which the file lacks.
+// firstLaterRun returns the first run of a needed node that may have confirmed a write which the snapshot lacks.
 func (j *judge) firstLaterRun(need Need, o *Manifest) uint64 {
 	crashed := o.crashed && o.From == need.Run+1
 	if j.overridden || need.Fate == Stopped || need.Fate == Died && crashed {
@@ -102,12 +107,13 @@ func (j *judge) absent(need Need) {
 	}
 }
 
-// keeper judges a node that has served since, and has not lost its memory. If it has handed that over, or has stopped
-// beside others, the file needs those too.
+// keeper checks a node that has served since the snapshot was saved, and whose data is not lost. It returns a fault unless
+// that data has kept its tombstones for the snapshot. The nodes that may hold part of the data become needed too.
 func (j *judge) keeper(o *Manifest) *Fault {
 	why, ok := o.expects(j.snapshot)
 	wanted := why.lacksSnapshot() || o.lacksRun(j.snapshot)
-	if !ok || o.serves && !wanted { // a cluster that has failed over does not need the file
+	// A serving cluster that has failed over from this node already has the entries, so it does not need the snapshot.
+	if !ok || o.serves && !wanted {
 		if i := slices.IndexFunc(j.snapshot.Needs, func(x Need) bool { return x.DirID == o.DirID && x.Run == o.Run }); i >= 0 {
 			return lostBefore(o)
 		}
@@ -124,17 +130,18 @@ func (j *judge) keeper(o *Manifest) *Fault {
 	return nil
 }
 
-// needJoiners adds the runs that have joined a needed node while the file was made.
+// needJoiners adds to j.needs the runs that joined the needed node o while the snapshot was being saved.
 func (j *judge) needJoiners(need Need, o *Manifest) {
 	for _, x := range o.Needs {
-		// The file would name a run that ended so shortly before it, unless that run began after it.
+		// The sum shows that x ended at about the time of the snapshot. If the snapshot's manifest does not mention x, then x
+		// began after it.
 		if need.For+x.For > NeededFor*3/2 {
 			j.needUnknown(x.Name, x.DirID, x.Run)
 		}
 	}
 }
 
-// needUnknown adds a run to the needs, unless the file knows it.
+// needUnknown adds a run to j.needs, unless it is there already or the snapshot's manifest mentions it.
 func (j *judge) needUnknown(name string, dirID, run uint64) {
 	listed := slices.ContainsFunc(j.needs, func(x Need) bool { return x.DirID == dirID && x.Run >= run })
 	if !listed && !j.snapshot.knows(dirID, run) {
@@ -142,7 +149,8 @@ func (j *judge) needUnknown(name string, dirID, run uint64) {
 	}
 }
 
-// expects reports whether the memory of a note has kept its deletions for a file, and why.
+// expects reports whether the data that n describes has kept its tombstones for the snapshot's node. Only then can the
+// snapshot be merged without undoing a delete. It also returns why that node was absent.
 func (n *Manifest) expects(snapshot *Manifest) (why Absence, ok bool) {
 	for _, x := range n.Expected {
 		if x.DirID == snapshot.DirID && x.Run <= snapshot.Run {
@@ -152,8 +160,8 @@ func (n *Manifest) expects(snapshot *Manifest) (why Absence, ok bool) {
 	return 0, false
 }
 
-// lacksRun reports whether a file is from a run that the memory of a note has trusted not to exist. The file has the only
-// record of that run's deletions, so without it the memory would have to drop all that it has restored.
+// lacksRun reports whether snapshot comes from a run that n's cluster had assumed never happened (see History.trusted).
+// Only the snapshot records that run's deletions, so without it the cluster would have to drop all that it has restored.
 func (n *Manifest) lacksRun(snapshot *Manifest) bool {
 	return slices.ContainsFunc(n.trusted, func(x Absentee) bool { return x.DirID == snapshot.DirID && x.Run < snapshot.Run })
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Memory is the parts of a node that are saved.
+// Memory holds the parts of a node's in-memory state that a snapshot saves and restores.
 type Memory struct {
 	Store  *cache.Store
 	Caches *registry.Registry
@@ -23,16 +23,16 @@ type Memory struct {
 	Ends   *ends.Table
 }
 
-// The frames of the file of entries hold records, in this order. Each begins with one of these numbers, and none
-// spans two frames. A released format never changes.
+// The frames of a snapshot hold records. Each record begins with one of these numbers, and none spans two frames.
+// A released format never changes.
 const (
-	recordSnapshot = iota + 1 // the file's name and the clock
+	recordSnapshot = iota + 1 // the first record: the snapshot's ID and the node's clock
 	recordCache               // a cache's name and generation; caches are numbered from 1, and 0 is cache.AnyCache
 	recordTag                 // an invalidated tag
 	recordEntry               // a value or a tombstone
 	recordSlot                // the state of a slot, after its entries
 	recordEnd                 // ended sessions
-	recordReserve             // the reserve of a cache, right after its recordCache
+	recordReserve             // a cache's memory reserve, right after its recordCache
 )
 
 // frameBytes is how full a frame gets before it is written.
@@ -67,7 +67,8 @@ func cacheInSnapshot(number uint32) uint64 {
 	return uint64(number) + 1
 }
 
-// save writes all that the node has, one slot at a time. No other node may reach it any more. Times to live count from now.
+// save writes the node's state as a snapshot, one slot at a time, and returns the number of values. The node must no
+// longer receive requests. The saved TTLs count from now.
 func (m *Memory) save(w *frameWriter, snapshotID uint64, now time.Duration) (values int, err error) {
 	s := &saver{w: w}
 	s.begin(recordSnapshot, snapshotID, m.Clock.Now())
@@ -117,7 +118,7 @@ func (s *saver) tags(list []cache.CacheTag) {
 
 func (s *saver) entry(it *cache.Item, now time.Duration) {
 	e := &it.Entry
-	var left time.Duration // 0: no end
+	var left time.Duration // the remaining TTL, or 0 if the entry never expires
 	if e.Expires != 0 {
 		left = max(e.Expires-now, 1)
 	}
