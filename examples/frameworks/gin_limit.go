@@ -8,12 +8,11 @@ import (
 	"github.com/peercache/peercache/ratelimit"
 )
 
-func ginLimit(limiter *ratelimit.Limiter) gin.HandlerFunc {
+func ginLimit(limiter *ratelimit.Limiter, key func(*http.Request) string) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		passed := false
-		client := func(*http.Request) string { return ratelimit.IPKey(c.ClientIP()) }
 		pass := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { passed = true })
-		limiter.Middleware(client)(pass).ServeHTTP(c.Writer, c.Request)
+		limiter.Middleware(key)(pass).ServeHTTP(c.Writer, c.Request)
 		if !passed {
 			c.Abort()
 		}

@@ -19,29 +19,24 @@ func TestGinLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const proxy, stranger = "192.0.2.1", "192.0.2.2"
 	router := gin.New()
-	if err := router.SetTrustedProxies([]string{proxy}); err != nil {
-		t.Fatal(err)
-	}
 	page := func(c *gin.Context) { c.String(http.StatusOK, "the page") }
 	router.GET("/readyz", page)
-	router.Group("/", ginLimit(limiter)).GET("/page", page)
+	router.Group("/", ginLimit(limiter, ratelimit.BehindProxies(1))).GET("/page", page)
 
 	for i, step := range []struct {
-		from, client, path string
+		forwardedFor, path string
 		want               int
 	}{
-		{proxy, "2001:db8:0:1::1", "/page", http.StatusOK},
-		{proxy, "2001:db8:0:1::2", "/page", http.StatusTooManyRequests},
-		{proxy, "2001:db8:0:1::2", "/readyz", http.StatusOK},
-		{proxy, "2001:db8:0:2::1", "/page", http.StatusOK},
-		{stranger, "198.51.100.1", "/page", http.StatusOK},
-		{stranger, "198.51.100.2", "/page", http.StatusTooManyRequests},
+		{"2001:db8:0:1::1", "/page", http.StatusOK},
+		{"2001:db8:0:1::2", "/page", http.StatusTooManyRequests},
+		{"2001:db8:0:1::2", "/readyz", http.StatusOK},
+		{"2001:db8:0:2::1", "/page", http.StatusOK},
+		{"198.51.100.1, 192.0.2.2", "/page", http.StatusOK},
+		{"198.51.100.2, 192.0.2.2", "/page", http.StatusTooManyRequests}, // the client has forged the first address
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, step.path, nil)
-		r.RemoteAddr = step.from + ":4711"
-		r.Header.Set("X-Forwarded-For", step.client)
+		r.Header.Set("X-Forwarded-For", step.forwardedFor)
 		router.ServeHTTP(w, r)
 		if served := strings.Contains(w.Body.String(), "the page"); w.Code != step.want || served != (step.want == http.StatusOK) {
 			t.Errorf("request %d gets %d, %q; want %d", i, w.Code, w.Body, step.want)
