@@ -78,3 +78,19 @@ func TestDraftKeepsFewReplacedEntries(t *testing.T) {
 		t.Errorf("the field is %s", got)
 	}
 }
+
+// A write that waits for its backup may move a TTL's end, but not an absolute one.
+func TestLastExpiryDecidesWhetherTheEndIsFixed(t *testing.T) {
+	for command, isFixed := range map[string]bool{
+		"SET k v EX 9": false, "EXPIRE k 9": false, "GETEX k EX 9": false,
+		"SET k v EXAT 9999999999": true, "EXPIREAT k 9999999999": true, "GETEX k EXAT 9999999999": true,
+	} {
+		for _, first := range []string{"SET k v EX 100", "SET k v EXAT 9999999998"} {
+			r := Record{Limit: 100}
+			runUnflushed(&r, first)
+			if runUnflushed(&r, command); r.HasFixedEnd() != isFixed {
+				t.Errorf("%s, and then %s: HasFixedEnd is %t", first, command, !isFixed)
+			}
+		}
+	}
+}
