@@ -30,9 +30,9 @@ func limitWith(limiter *redis_rate.Limiter) func(http.Handler) http.Handler {
 				http.Error(w, err.Error(), http.StatusServiceUnavailable)
 				return
 			}
-			w.Header().Set("X-RateLimit-Limit", strconv.Itoa(perMinute))
-			w.Header().Set("X-RateLimit-Remaining", strconv.Itoa(result.Remaining))
-			w.Header().Set("X-RateLimit-Reset", strconv.FormatInt(time.Now().Add(result.ResetAfter).Unix(), 10))
+			w.Header().Set("X-Ratelimit-Limit", strconv.Itoa(perMinute))
+			w.Header().Set("X-Ratelimit-Remaining", strconv.Itoa(result.Remaining))
+			w.Header().Set("X-Ratelimit-Reset", strconv.FormatInt(time.Now().Add(result.ResetAfter).Unix(), 10))
 			if result.Allowed == 0 {
 				http.Error(w, "too many requests", http.StatusTooManyRequests)
 				return
