@@ -7,15 +7,15 @@ import (
 	"github.com/peercache/peercache/cache/internal/segments"
 )
 
-// Buffer is memory for copies of cold entries that is used again and again. Its zero value is ready.
+// Buffer is reusable memory into which AppendBuffered copies cold (off-heap) entries. Its zero value is ready to use.
 type Buffer struct {
 	words []atomic.Uint64
 	used  int
 }
 
-// allocateRecord is like the function of that name. Earlier records stay where they are.
+// allocateRecord returns a record of the given size in the buffer, and its memory as bytes. Earlier records stay valid.
 func (b *Buffer) allocateRecord(bytes int) (*record, []byte) {
-	words := bytes/word + 1 // no pointer may point behind the record
+	words := bytes/word + 1 // one extra word, because Go allows no pointer past the end of an allocation
 	if b.used+words > len(b.words) {
 		b.words = make([]atomic.Uint64, 2*(len(b.words)+words))
 		b.used = 0
@@ -25,8 +25,8 @@ func (b *Buffer) allocateRecord(bytes int) (*record, []byte) {
 	return r, r.memory(bytes)
 }
 
-// AppendBuffered is AppendSlot for the owned entries, for a caller that goes through many slots. It copies cold entries
-// to b, so their keys, tags and values are overwritten by the next call with b.
+// AppendBuffered appends a slot's owned entries and tombstones to dst, like AppendSlot, but allocates less. It copies
+// cold (off-heap) entries into b, so the next call with b overwrites their keys, tags and values.
 func (s *Store) AppendBuffered(dst []Item, slot int, b *Buffer) []Item {
 	sh, sl := s.lockSlot(slot)
 	defer sh.unlock()

@@ -9,24 +9,24 @@ import (
 // keeps a watermark for that cache: any of its keys may have been deleted up to that version.
 
 const (
-	// AnyCache is the cache of a deletion or a tag whose cache is not known. When the store forgets
-	// such a one, that concerns all caches.
+	// AnyCache is the cache number of a deletion or an invalidated tag whose cache is not known. When the store
+	// forgets such a deletion or tag, the watermark rises for all caches.
 	AnyCache = MaxCaches
-	// fullCaches is how many caches can use all their room for tombstones, or for tags, at the same
-	// time. Beyond that, the cache that has most gives way.
+	// fullCaches is how many caches can fill their whole quota of tombstones, or of invalidated tags, at the same
+	// time. Beyond that total, the cache that has the most loses its oldest.
 	fullCaches = 4
-	// MaxWatermarks is how many caches have a watermark of their own in a slot.
+	// MaxWatermarks is how many caches can have their own watermark of forgotten deletions in one slot.
 	MaxWatermarks = 64
 )
 
-// Watermark says that something of a cache was forgotten, up to a version.
+// Watermark says that the store may have forgotten entries or deletions of a cache, up to and including Version.
 type Watermark struct {
 	Cache   uint32
 	Version uint64
 }
 
-// surplus returns the tombstone to forget, if there are too many after one of a cache was added.
-// room is for each cache, and total for all.
+// surplus returns the tombstone to drop if the list is too long, now that the cache numbered added has got another.
+// room is the limit for each cache, and total is the limit for all caches together.
 func (l tombstones) surplus(added uint32, room, total int) (tombstone, bool) {
 	if len(l) <= room {
 		return tombstone{}, false
@@ -63,8 +63,8 @@ func (l tombstones) oldest(cacheNumber uint32) (oldest tombstone, count int) {
 	return oldest, count
 }
 
-// forgetDeletions raises a cache's watermark. If there are too many, the lowest one counts for
-// all caches from then on.
+// forgetDeletions records that the slot may have forgotten deletions of a cache up to a version. If more than
+// MaxWatermarks caches then have a watermark, the lowest becomes the shared watermark of all caches.
 func (sl *slot) forgetDeletions(cacheNumber uint32, version uint64) {
 	i := slices.IndexFunc(sl.watermarks, func(w Watermark) bool { return w.Cache == cacheNumber })
 	switch {
@@ -85,15 +85,15 @@ func (sl *slot) forgetDeletions(cacheNumber uint32, version uint64) {
 
 // Deletions says when a key was last deleted, as versions. 0 means never.
 type Deletions struct {
-	// Known is the latest Delete of the key, or invalidation of one of the tags. The tombstone of a
-	// Delete stays when the key is stored again.
+	// Known is the version of the key's latest Delete, or of the latest invalidation of one of its tags. The
+	// tombstone of a Delete stays when the key is stored again.
 	Known uint64
-	// Possible is the latest one that the store may have forgotten.
+	// Possible is the highest version at which the key may have been deleted without the store remembering it.
 	Possible uint64
 }
 
-// Deletions returns what the store knows of the deletions of a key, and of the tags of its next
-// value. The caller may know that the slot lacks deletions up to the version lost.
+// Deletions returns when a key was last deleted, or one of the given tags invalidated. lost is a version up to which the
+// caller knows that the slot may have missed deletions, or 0.
 func (s *Store) Deletions(ref Ref, tags []uint64, lost uint64) (d Deletions) {
 	sh, sl := s.lockSlot(int(ref.Hash % Slots))
 	defer sh.unlock()
@@ -127,7 +127,8 @@ func (s *Store) Deletions(ref Ref, tags []uint64, lost uint64) (d Deletions) {
 	return d
 }
 
-// ForgottenDeletions returns the watermarks of a slot's deletions. One may be for AnyCache.
+// ForgottenDeletions returns, for each cache, the version up to which a slot may have forgotten deletions. The list may
+// include a watermark for AnyCache, which applies to all caches.
 func (s *Store) ForgottenDeletions(slot int) []Watermark {
 	sh, sl := s.lockSlot(slot)
 	defer sh.unlock()

@@ -2,24 +2,25 @@ package cache
 
 import "time"
 
-// A round of the sweeper takes much longer than some entries live, so expired entries could fill the store and get
+// A full pass of the sweeper takes much longer than some entries live, so expired entries could fill the store and get
 // live ones evicted. Therefore a Put that finds little room first frees the owned entries that have expired.
 //
-// To read a record is expensive, so the search reads only the elements of the queues, which have the records' ends.
-// It skips each shard and each chunk of elements in which no end is due.
+// Reading a record is expensive, so the search reads only the elements of the eviction queues, which hold a copy of each
+// record's expiry. It skips each shard and each chunk of elements whose earliest expiry is still in the future.
 
 const (
-	// headroomShare is the part of the budget, 1/64, that a search frees in advance, for Puts that run at the same time.
+	// headroomShare: a Put frees expired entries until 1/headroomShare of the budget is free for concurrent Puts.
 	headroomShare = 64
-	// headroomStep is how many bytes of the headroom one Put frees, so that it does not take longer with a larger budget.
+	// headroomStep limits how many bytes one Put frees beyond its own need, so that its latency does not grow with the budget.
 	headroomStep = 256 << 10
-	// searchPause is how long Puts do not search after one has freed all that had expired.
+	// searchPause is how long Puts skip the search for expired entries after a search has freed all of them.
 	searchPause = 50 * time.Millisecond
 )
 
-// lockForPut is lock, after making room for so many bytes as far as expired entries allow.
+// lockForPut locks and returns the shard of a hash. If the budget is nearly used up, it first frees expired entries to
+// make room for the given bytes.
 func (s *Store) lockForPut(hash uint64, bytes int64) *shard {
-	sh := s.lock(hash) // first, so that the Put reads the clock only once
+	sh := s.lock(hash) // lock first: the shard caches the time, so the Put reads the clock only once
 	free, wanted := s.free.Load(), bytes+s.budget/headroomShare
 	if free >= wanted || int64(sh.now()) < s.nextSearch.Load() {
 		return sh
@@ -33,7 +34,8 @@ func (s *Store) lockForPut(hash uint64, bytes int64) *shard {
 	return s.lock(hash)
 }
 
-// freeExpired frees expired entries until that is enough, and reports whether it was. It begins in the shard of a hash.
+// freeExpired frees expired owned entries until isEnough returns true, and reports whether it did. It begins in the shard
+// of hash. The caller must hold no shard's lock.
 func (s *Store) freeExpired(hash uint64, isEnough func() bool) bool {
 	now := s.clock()
 	for done := 0; done < len(s.shards); {
@@ -50,7 +52,7 @@ func (s *Store) freeExpired(hash uint64, isEnough func() bool) bool {
 	return false
 }
 
-// noteEnd puts a record's end into its element.
+// noteEnd copies a record's expiry into queue element n, and updates the earliest expiry of its chunk and of all queues.
 func (s *queues) noteEnd(n uint32, r *record) {
 	s.at(n).expires = r.expires
 	if r.expires != 0 {

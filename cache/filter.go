@@ -6,7 +6,8 @@ import "math/bits"
 // clear or an invalidation makes the store read only the slots that may have an affected entry.
 type filter uint64
 
-// cacheFilterBits of a filter stand for caches, and the others for tags. So a tag never matches an untagged entry.
+// cacheFilterBits is how many bits of a filter represent caches. The remaining bits represent tags, so an invalidated
+// tag never matches an untagged entry.
 const cacheFilterBits = 16
 
 func cacheFilter(cacheNumber uint32) filter {

@@ -1,39 +1,41 @@
 package cache
 
-// A byte on the heap takes about three bytes of the process, and a cold one little more than one. So hot records
-// and decoded forms have a limit, which falls as the budget fills: the free budget pays for the collector's share.
-// All records are hot until they and their forms take two fifths of the budget. In a full store, about a twentieth may be.
+// A byte on Go's heap costs the process about three bytes of memory, and a cold (off-heap) byte little more than one. So
+// hot records and decoded values have a limit, which falls as the budget fills: the unused budget covers the garbage
+// collector's overhead. All records are hot until they and their decoded values take two fifths of the budget. In a full
+// store, about a twentieth of the budget may be hot.
 //
-// The upper end of the limit is a margin for records that are read. Beyond the rest, new records are cold, and the
-// sweeper freezes those that nobody has read since it last came by. A cold record that is read often becomes hot, and
-// a hand makes room for it, as in CLOCK. So a record stays hot for as long as it is read between two turns of the hand.
+// The top part of the limit, the margin, is kept for records that are read. Once only the margin is left, new records
+// start cold, and the sweeper makes those cold that nobody has read since its last pass. A cold record that is read often
+// becomes hot, and a CLOCK hand makes room for it. So a record stays hot as long as it is read once in each revolution.
 
 const (
-	// marginShare is the part of the budget, 1/32, that the margin takes. A full store has half as much below it.
+	// marginShare: 1/marginShare of the budget is heap space that only records that are being read may use.
 	marginShare = 32
 	// readsPerThaw is after how many reads a cold record becomes hot on average, if the heap has little room.
 	readsPerThaw = 8
-	// A call moves the hand by handSteps at most, and by one more for every bytesPerStep of its record.
+	// One operation advances the CLOCK hand, which moves unread records off the heap, by at most handSteps, plus one
+	// step for every bytesPerStep bytes of the value that needs the room.
 	handSteps    = 64
 	bytesPerStep = 32
 )
 
-// heat is what a shard knows about its hot records.
+// heat is a shard's state for deciding which records stay on the Go heap (hot) and which move off it (cold).
 type heat struct {
-	counted   int64  // its part of Store.hotBytes
-	coldReads uint64 // since New
-	// The hand goes through the elements of all queues.
+	counted   int64  // the bytes that this shard has added to Store.hotBytes
+	coldReads uint64 // reads of cold records since the store was created
+	// handKind and handElement are the position of the CLOCK hand, which cycles through the elements of all queues.
 	handKind    Kind
 	handElement uint32
 }
 
-// hotBytes returns what the shard's hot records and forms cost.
+// hotBytes returns the cost of the shard's records and decoded values that are on the Go heap.
 func (s *shard) hotBytes() int64 {
 	tombstones := s.kinds[Owned].tombstones + s.kinds[Staged].tombstones
 	return s.bytes() - s.cold.bytes - int64(tombstones)*tombstoneBytes
 }
 
-// countHotBytes ends a call.
+// countHotBytes adds the change in the shard's heap usage to Store.hotBytes. shard.unlock calls it.
 func (s *shard) countHotBytes() {
 	if more := s.hotBytes() - s.heat.counted; more != 0 {
 		s.heat.counted += more
@@ -43,15 +45,15 @@ func (s *shard) countHotBytes() {
 
 func (s *Store) margin() int64 { return s.budget / marginShare }
 
-// heapRoom returns by how many bytes the heap is below its limit.
+// heapRoom returns how many more bytes of records and decoded values may be on the Go heap. It is negative over the limit.
 func (s *Store) heapRoom() int64 {
 	return s.margin()/2*3 + max(s.free.Load(), 0)/3*2 - s.hotBytes.Load()
 }
 
-// heapRoom includes what the present call has changed.
+// heapRoom is like Store.heapRoom, but includes the changes made since this shard was locked.
 func (s *shard) heapRoom() int64 { return s.store.heapRoom() + s.heat.counted - s.hotBytes() }
 
-// beginsHot reports whether a new record of that cost gets a place on the heap. old is the one that it replaces, or nil.
+// beginsHot reports whether a new record of that cost is stored on the Go heap. old is the record that it replaces, or nil.
 func (s *shard) beginsHot(old *record, cost int64) bool {
 	room, margin := s.heapRoom()-cost, s.store.margin()
 	if old == nil || old.isCold() {
@@ -61,7 +63,7 @@ func (s *shard) beginsHot(old *record, cost int64) bool {
 	return room >= margin || old.wasRead() && room >= -margin
 }
 
-// noteRead counts a use of a record, and returns it. If it was cold, it may be hot now.
+// noteRead marks a record as read, and may move a cold record back to the heap. The caller must use the result instead of r.
 func (s *shard) noteRead(r *record) *record {
 	r.touch()
 	if !r.isCold() {
@@ -75,22 +77,22 @@ func (s *shard) noteRead(r *record) *record {
 	return r
 }
 
-// makeHeapRoom moves the hand while the heap is beyond its limit, and reports whether r may be hot. The size of a
-// record bounds the work. It may freeze any record, so the call must not use a hot one afterwards.
+// makeHeapRoom moves unread records off the heap while the heap is over its limit, and reports whether r may be on the
+// heap. Its work is bounded by the size of r. Any hot record may become cold, so the caller must not use one afterwards.
 func (s *shard) makeHeapRoom(r *record) bool {
 	if s.heapRoom() >= 0 {
 		return true
 	}
 	elements := s.kinds[Owned].elements() + s.kinds[Near].elements() + s.kinds[Staged].elements()
-	steps := min(handSteps+r.valueLen()/bytesPerStep, elements) // so the hand meets no record twice
+	steps := min(handSteps+r.valueLen()/bytesPerStep, elements) // at most one revolution, so no record is visited twice
 	for ; steps > 0 && s.heapRoom() < 0; steps-- {
 		s.moveHand()
 	}
 	return s.heapRoom() >= 0 || s.hasFewHot(r)
 }
 
-// hasFewHot reports whether the shard's hot records would take less than its part of the margin, if all were like r. Then r
-// may be hot beyond the limit. Otherwise a few large values that are read often would keep all others cold.
+// hasFewHot reports whether the shard has so few records on the heap that r may join them although the heap is over its
+// limit. Without this exception, a few large values that are read often would keep all other records off the heap.
 func (s *shard) hasFewHot(r *record) bool {
 	hot := -s.cold.count
 	for kind := range AllKinds.each {
@@ -101,7 +103,8 @@ func (s *shard) hasFewHot(r *record) bool {
 	return int64(hot+1)*r.cost() <= s.store.margin()/int64(len(s.store.shards))
 }
 
-// moveHand moves the hand to the next element. There must be one.
+// moveHand advances the CLOCK hand by one queue element, and moves that element's record off the heap unless it was read
+// recently. The shard's queues must have at least one element.
 func (s *shard) moveHand() {
 	h := &s.heat
 	h.handElement++
@@ -109,12 +112,12 @@ func (s *shard) moveHand() {
 		h.handKind = (h.handKind + 1) % kindCount
 		h.handElement = 0
 	}
-	if hash := s.kinds[h.handKind].at(h.handElement).hash; hash != 0 { // as in an unused element
+	if hash := s.kinds[h.handKind].at(h.handElement).hash; hash != 0 { // an unused element has hash 0
 		s.hotWithHash(h.handKind, hash, s.freezeUnread)
 	}
 }
 
-// freezeUnread freezes a hot record, unless it was read since the last such call.
+// freezeUnread moves a record off the heap, unless it was read since the last call. In that case it clears the read mark.
 func (s *shard) freezeUnread(r *record) {
 	if r.wasRead() {
 		r.forgetRead()
@@ -123,7 +126,7 @@ func (s *shard) freezeUnread(r *record) {
 	}
 }
 
-// sweepHeap is the sweeper's part for a slot.
+// sweepHeap moves a slot's unread records off the heap if heap space is scarce, and compacts the log of cold records.
 func (s *shard) sweepHeap(slot int) {
 	if s.heapRoom() < s.store.margin() {
 		for kind := range AllKinds.each {

@@ -2,12 +2,13 @@ package cache
 
 import "time"
 
-// KeepExpired tells the store whether a member may still come with entries that this one has never seen. A new value may
-// replace one of those without knowing it. So while this is on, an owned entry that expires leaves a tombstone. And tombstones
-// last for as long as there is room, because the floor that replaces them would drop all of that member's entries.
+// KeepExpired tells the store whether a member may still return with entries that this store has never seen. A new write
+// may supersede such an entry, which must not come back when the new value expires. So while this is on, an owned entry
+// that expires leaves a tombstone. Tombstones also last for as long as there is room, because the floor (watermark) that
+// replaces them would reject all of that member's entries.
 func (s *Store) KeepExpired(on bool) { s.keepExpired.Store(on) }
 
-// putExpired leaves the tombstone of an owned record that has expired on its way here.
+// putExpired stores a tombstone for an owned record that had already expired when Put got it. See Store.KeepExpired.
 func (s *shard) putExpired(r *record) error {
 	sl := s.slot(r.hash)
 	sl.expired = max(sl.expired, r.expires)
@@ -16,7 +17,7 @@ func (s *shard) putExpired(r *record) error {
 	return err
 }
 
-// renew gives the tombstones that have ended some more time.
+// renew extends each expired tombstone until clearedFor after now, and marks it as renewed.
 func (l tombstones) renew(now time.Duration) {
 	for i, d := range l {
 		if d.until(now) <= now {
@@ -37,7 +38,7 @@ func (s *Store) DropUpTo(version uint64) (owned int) {
 	return owned
 }
 
-// DroppedUpTo returns the highest version that DropUpTo has got, or 0.
+// DroppedUpTo returns the highest version that was passed to DropUpTo, or 0.
 func (s *Store) DroppedUpTo() uint64 { return s.droppedUpTo.Load() }
 
 func (s *Store) dropInSlot(slot int, version uint64) (owned int) {

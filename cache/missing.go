@@ -10,12 +10,12 @@ import (
 // It keeps no keys, so a value counts until all of them have ended, or until its slot is reset.
 type missing struct {
 	count      atomic.Int64
-	until      atomic.Uint64 // the latest end of these values
-	generation atomic.Uint64 // their highest one
-	bySlot     [Slots]uint8  // stops at its maximum; the lock of the slot's shard guards it
+	until      atomic.Uint64 // the latest expiry of the counted values
+	generation atomic.Uint64 // the highest generation of the counted values
+	bySlot     [Slots]uint8  // the count for each slot, saturating at 255; guarded by the lock of the slot's shard
 }
 
-// missingOf returns nil if all values that a cache has missed have ended.
+// missingOf returns a cache's count of values that did not fit. It is nil if there were none, or all have expired or been cleared.
 func (s *Store) missingOf(c *cacheState) *missing {
 	m := c.missing.Load()
 	if m == nil || m.generation.Load() < c.generation.Load() || time.Duration(m.until.Load()) <= s.clock() {
@@ -24,8 +24,8 @@ func (s *Store) missingOf(c *cacheState) *missing {
 	return m
 }
 
-// missingFor returns the count to which a record of a cache is added. If there is none, it begins one, unless
-// another shard is faster.
+// missingFor returns a cache's count of values that did not fit, to which the caller will add r. If the cache has no
+// current count, it starts one. Concurrent callers get the same count.
 func (s *Store) missingFor(c *cacheState, r *record) *missing {
 	for {
 		ended := c.missing.Load()
@@ -41,8 +41,8 @@ func (s *Store) missingFor(c *cacheState, r *record) *missing {
 	}
 }
 
-// Missing estimates how many values of a cache were evicted or not taken, and may still be in other stores. It is 0 only
-// if there is none. Spare slots do not count. The number is below MaxCaches.
+// Missing estimates how many values of a cache were evicted or refused, and may still be in other stores. It is 0 only
+// if there is none. Spare slots do not count. cacheNumber must be below MaxCaches.
 func (s *Store) Missing(cacheNumber uint32) int {
 	if m := s.missingOf(s.caches.of(cacheNumber)); m != nil {
 		return int(m.count.Load())
@@ -50,14 +50,15 @@ func (s *Store) Missing(cacheNumber uint32) int {
 	return 0
 }
 
-// CountMissing counts an entry that the store should hold and had no room for, unless it has ended or is no value.
+// CountMissing adds to Missing an entry that the store should hold but had no room for. It ignores tombstones, and entries
+// that have expired or were invalidated.
 func (s *Store) CountMissing(ref Ref, e Entry) { s.countUnfit(ref, e, (*shard).countMissing) }
 
-// CountEviction is CountMissing for an entry that no other store will keep. It counts in its cache's Usage, and
-// LostToEviction knows it.
+// CountEviction counts an entry that did not fit, and that no other store will keep, as an eviction in its cache's Usage.
+// LostToEviction then returns true for its key.
 func (s *Store) CountEviction(ref Ref, e Entry) { s.countUnfit(ref, e, (*shard).countEviction) }
 
-// NoteEvicted makes LostToEviction know an entry that another store has given up. It counts nothing.
+// NoteEvicted makes LostToEviction return true for an entry that another store has evicted. It changes no counter.
 func (s *Store) NoteEvicted(ref Ref, e Entry) { s.countUnfit(ref, e, (*shard).addGhost) }
 
 func (s *Store) countUnfit(ref Ref, e Entry, count func(*shard, *record)) {
@@ -94,7 +95,8 @@ func (s *shard) countMissing(r *record) {
 	sl.hasMissing = true
 }
 
-// ResetMissing says that no other store keeps values of a slot that this one lacks. DropSlot implies it for owned entries.
+// ResetMissing removes a slot's values from the counts of Missing. Call it when no other store has values of the slot that
+// this store lacks. DropSlot does so too when it drops owned entries.
 func (s *Store) ResetMissing(slot int) {
 	sh, sl := s.lockSlot(slot)
 	defer sh.mu.Unlock()

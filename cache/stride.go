@@ -1,13 +1,14 @@
 package cache
 
-// Each shard has its own order of eviction, so the store must choose the shard that evicts next. All
-// shards should go through their queues in the same time, called a round. Then an entry stays equally long
-// in any shard, and a shard with more writes gets more memory. This is stride scheduling: a shard with n
-// records is due again 1/n of a round after it has given up one.
+// Each shard has its own eviction order, so the store must choose the shard that evicts next. All shards should go
+// through their queues in the same virtual time, called a round. Then an entry stays equally long in any shard, and a
+// shard with more writes gets more memory. This is stride scheduling: a shard with n records is due again 1/n of a round
+// after it has evicted one.
 //
-// The times are read without a lock. A stale one makes a worse choice and no other harm.
+// The due times are read without a lock. A stale time only leads to a worse choice of shard.
 
-// lane names what shards are scheduled to give up: the records of a kind, decoded forms, or backups of loaded values.
+// lane is a class of items for which shards take turns to evict: the records of one Kind, decoded values, or backups of
+// loaded values. Each lane has its own schedule.
 type lane uint8
 
 const (
@@ -16,21 +17,23 @@ const (
 	laneCount        = kindCount + 2
 )
 
-// Times wrap around, so only their differences count.
+// These constants are virtual times in the schedule by which shards take turns to evict. The times wrap around, so only
+// their differences matter.
 const (
 	round = 1 << 32
-	// lead is how far a shard may be ahead of the others. So a write usually evicts in its own shard.
+	// lead is how long before its turn a shard may already evict. It lets a write usually evict in its own shard.
 	lead = round / 8
-	// notDue is the time of a shard with an empty lane. All other times are odd.
+	// notDue is the due time of a shard that has nothing to evict in a lane. Real due times are odd, so never 0.
 	notDue = 0
 )
 
-// dueInRound makes the shard wait for a whole round.
+// dueInRound schedules the shard's next eviction in a lane one full round after the shard that is due first.
 func (s *shard) dueInRound(l lane) {
 	s.due[l].Store((s.store.earliest[l].Load() + round) | 1)
 }
 
-// laneChanged notes that one item was added to a lane (n is 1) or removed (-1). count are there now.
+// laneChanged updates the shard's eviction schedule after an item was added to a lane (n is 1) or removed (n is -1).
+// count is the number of items that the lane has now.
 func (s *shard) laneChanged(l lane, n, count int) {
 	switch {
 	case count == 0:
@@ -40,12 +43,13 @@ func (s *shard) laneChanged(l lane, n, count int) {
 	}
 }
 
-// advanceStride notes that the first of count items is about to leave its place.
+// advanceStride postpones the shard's next eviction in a lane by 1/count of a round. Call it before evicting or requeuing
+// the first of the lane's count items.
 func (s *shard) advanceStride(l lane, count int) {
 	s.due[l].Store((s.due[l].Load() + round/uint64(count)) | 1)
 }
 
-// skipRound notes that the shard has no record of a kind to give up.
+// skipRound adds the shard to spent because it has no evictable record of a kind, and postpones its turn by a full round.
 func (s *shard) skipRound(kind Kind, spent *shardSet) {
 	spent.add(s.number)
 	if s.kinds[kind].Entries > 0 {
@@ -53,14 +57,14 @@ func (s *shard) skipRound(kind Kind, spent *shardSet) {
 	}
 }
 
-// isWithinLead reports whether the shard may give up an item now.
+// isWithinLead reports whether the shard's turn to evict in a lane has come, or is at most lead away.
 func (s *shard) isWithinLead(l lane) bool {
 	due := s.due[l].Load()
 	return due != notDue && int64(due-s.store.earliest[l].Load()) <= lead
 }
 
-// nextToEvict returns the shard that gives up the next item: the preferred one if it is not too far ahead,
-// and else the one that is due first. It leaves out the spent shards, and returns nil if no other has an item.
+// nextToEvict returns the shard that should evict the next item of a lane: preferred if its turn is near, and otherwise
+// the shard that is due first. It skips the shards in spent, and returns nil if no other shard has an item.
 func (s *Store) nextToEvict(l lane, preferred *shard, spent *shardSet) *shard {
 	usable := !spent.has(preferred.number)
 	if usable && preferred.isWithinLead(l) {

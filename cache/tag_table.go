@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// tagTable is a hash table of invalidated tags, with linear probing. Readers take no lock: a place
-// is filled before its tag can be seen, and a table that is full is replaced. A nil table is empty.
+// tagTable is a hash table of invalidated tags, with linear probing. Readers take no lock: a bucket is filled before
+// its tag becomes visible, and a full table is replaced with a new one. A nil table is empty.
 type tagTable []tagPlace
 
 type tagPlace struct {
@@ -21,8 +21,8 @@ const cacheBits = 17 // enough for AnyCache
 func (p *tagPlace) cache() uint32  { return uint32(p.stamp & (1<<cacheBits - 1)) }
 func (p *tagPlace) change() uint64 { return p.stamp >> cacheBits }
 
-// place returns the place of a tag, or the empty one where it belongs. The multiplier differs from
-// store to store. So tags that arrive in the order of another store's table do not pile up.
+// place returns the bucket that holds a tag, or the empty bucket where it belongs. Each store has its own multiplier,
+// so tags that arrive in the order of another store's table do not cluster.
 func (t tagTable) place(tag, multiplier uint64) *tagPlace {
 	for i, _ := bits.Mul64(mix(tag*multiplier), uint64(len(t))); ; i++ {
 		if i == uint64(len(t)) {
@@ -34,19 +34,19 @@ func (t tagTable) place(tag, multiplier uint64) *tagPlace {
 	}
 }
 
-// tagShard has the tags with the same highest bits.
+// tagShard holds one of the TagShards parts of a store's invalidated tags. shardOf assigns a tag to its part.
 type tagShard struct {
 	table atomic.Pointer[tagTable]
-	// The lock of the tags guards the rest.
+	// tags.mu guards the fields below.
 	used    int
 	digest  uint64 // the sum of the fingerprints of its tags
-	changed uint64 // the number of its last change
+	changed uint64 // the value of tags.changes when this shard last changed
 }
 
-// fingerprint stands for a tag in a digest. Other nodes compare digests, so it must not change.
+// fingerprint returns the hash that a tag and its version add to a digest. Nodes compare digests, so the formula must not change.
 func (x Tag) fingerprint() uint64 { return mix(x.Hash ^ mix(x.Version)) }
 
-// each yields the places that have a tag.
+// each yields the occupied buckets of the shard's table.
 func (s *tagShard) each(yield func(*tagPlace) bool) {
 	t := s.table.Load()
 	if t == nil {
@@ -59,7 +59,7 @@ func (s *tagShard) each(yield func(*tagPlace) bool) {
 	}
 }
 
-// find returns the place of a tag, or nil.
+// find returns the bucket that holds a tag, or nil.
 func (s *tagShard) find(tag, multiplier uint64) *tagPlace {
 	if t := s.table.Load(); t != nil {
 		if p := t.place(tag, multiplier); p.tag.Load() == tag {

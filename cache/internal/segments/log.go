@@ -1,12 +1,12 @@
 // Package segments keeps byte strings in large blocks of memory that the garbage collector does not look at.
 //
 // A [Log] is a map from keys to entries. An entry has a short head, which may be rewritten, and a value. Entries of all
-// sizes are appended to one segment, so no memory belongs to a size. A long entry has a segment of its own.
+// sizes are appended to the same segment, so there are no size classes. A long entry gets a segment of its own.
 //
-// Segments are compacted, used again and unmapped, so a pointer into one would soon show another entry. Therefore
-// bytes only cross this package's border by a copy: no function returns a pointer, a slice or an address of
-// a segment, takes a callback, or keeps a slice of its caller. A test checks the signatures. The bytes of an entry are
-// overwritten when it is deleted or moved.
+// Segments are compacted, reused and unmapped, so a pointer into one would soon show another entry. Therefore bytes
+// enter and leave this package only as copies: no function returns a pointer, a slice or an address of a segment,
+// takes a callback, or keeps a slice of its caller. A test checks the signatures. The bytes of an entry are
+// zeroed when it is deleted or moved.
 package segments
 
 import (
@@ -24,22 +24,23 @@ type Key struct {
 type Config struct {
 	Groups       int // at most 65,535
 	SegmentBytes int // a power of two
-	MaxMappings  int // further segments are on the heap
+	MaxMappings  int // the limit on mmap regions; further segments are allocated on the Go heap
 }
 
-// Log is not safe for concurrent use. Its memory is only returned by Tidy and Unmap.
+// Log stores entries in large segments of memory. It is not safe for concurrent use. The garbage collector cannot free
+// mapped segments, so before dropping a Log, call Unmap, or delete all entries and call Tidy.
 type Log struct {
 	cfg      Config
 	groups   []table
-	segments []segment // a released one has no memory
+	segments []segment // a released segment keeps its index, with nil bytes
 	tail     int       // the number of the segment that is being filled, or none
-	spare    block     // of a released segment, for the next tail
+	spare    block     // the memory of a released segment, kept for reuse
 	memory   memory
 
-	used, dead int // the sums of all segments
+	used, dead int // bytes of all frames and of deleted frames, summed over the segments
 }
 
-// address counts steps of alignment bytes, as if all segments had Config.SegmentBytes.
+// address is the position of an entry in the log, in units of alignment bytes. Segment n begins at n*Config.SegmentBytes.
 type address uint32
 
 const (
@@ -53,7 +54,7 @@ type frame []byte
 
 const (
 	framing = 12
-	// deleted is the group of a frame that has no entry any more.
+	// deleted is the group number that marks the frame of a deleted entry.
 	deleted = math.MaxUint16
 )
 
@@ -72,8 +73,8 @@ func New(cfg Config) *Log {
 	return &Log{cfg: cfg, tail: none, memory: memory{maxMappings: cfg.MaxMappings}}
 }
 
-// Add stores a copy of an entry. It returns false if the key has one, the head has 64 KiB or more, or the log has
-// run out of addresses, which takes 1 GiB at least.
+// Add stores a copy of an entry. It returns false if the key already has an entry, the head is 64 KiB or longer, or the
+// log has run out of addresses, which cannot happen below 1 GiB.
 func (l *Log) Add(key Key, head, value []byte) bool {
 	if l.groups == nil {
 		l.groups = make([]table, l.cfg.Groups)
@@ -95,7 +96,7 @@ func (l *Log) Add(key Key, head, value []byte) bool {
 	return true
 }
 
-// find returns the frame of a key, or nil.
+// find returns the address and the stored bytes of a key's entry. The frame is nil if the key has no entry.
 func (l *Log) find(key Key) (address, frame) {
 	if l.groups == nil {
 		return 0, nil

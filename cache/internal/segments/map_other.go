@@ -2,7 +2,7 @@
 
 package segments
 
-// On this system all segments are on the heap.
+// canMap is false because this system has no mmap, so all segments are on the Go heap.
 const canMap = false
 
 func mapBytes(int) []byte    { return nil }

@@ -10,18 +10,18 @@ import (
 type block struct {
 	bytes    []byte
 	mapped   bool
-	forLimit bool // it is on the heap because the process had a memory limit
+	forLimit bool // the block is on the Go heap because the process had a memory limit (GOMEMLIMIT)
 }
 
-// memory gets and counts the blocks of a log. The system limits the mappings of a process, and Go's runtime
-// crashes if it cannot get one. So a log has a limit too.
+// memory allocates and counts the blocks of a log. It limits the number of mmap regions, because the operating system
+// limits them for each process, and Go's runtime crashes if it cannot get one.
 type memory struct {
 	mappings, maxMappings int
 	mappedBytes           int64
 }
 
-// get maps a block if it can. But Go's memory limit does not count mapped memory, so a process with a limit
-// would outgrow it. There the block is on the heap, as is one that would waste much of its pages.
+// get allocates a block, with mmap if it can. It uses the Go heap if the process has a memory limit (GOMEMLIMIT), which
+// does not count mapped memory, or if rounding the block up to whole pages would waste much.
 func (m *memory) get(bytes int) block {
 	fillsPages := inPages(bytes)-bytes <= bytes/2
 	hasLimit := hasMemoryLimit()
@@ -35,7 +35,7 @@ func (m *memory) get(bytes int) block {
 	return block{bytes: make([]byte, bytes), forLimit: hasLimit}
 }
 
-// free leaves a block of the heap to the collector. A mapping that the system does not take back still counts.
+// free unmaps a mapped block, and leaves a heap block to the garbage collector. If munmap fails, the block stays counted.
 func (m *memory) free(b block) {
 	if b.mapped && unmapBytes(b.bytes) {
 		m.mappings--

@@ -6,15 +6,17 @@ import (
 )
 
 const (
-	// gapShare is the part of a growing log, 1/10, that deleted entries may take.
+	// gapShare: Add compacts the log when deleted entries take more than 1/gapShare of it.
 	gapShare = 10
-	// idleGapShare holds when entries are only deleted. Then most of those that are moved would soon go too.
+	// idleGapShare: Tidy compacts the log when deleted entries take more than 1/idleGapShare of it. That is laxer than
+	// gapShare, because in a shrinking log most of the moved entries would soon be deleted too.
 	idleGapShare = 3
-	// ownShare is the part of a segment, 1/4, from which an entry gets its own.
+	// ownShare: an entry larger than 1/ownShare of a segment gets a segment of its own.
 	ownShare = 4
-	// ownHeapShare holds on the heap. There the unused end of a segment takes memory, and a short one needs no whole pages.
+	// ownHeapShare replaces ownShare when segments are on the Go heap. There the unused end of a segment costs memory,
+	// and a short segment is not rounded up to whole pages.
 	ownHeapShare = 16
-	// tidySegments bounds the work of one Tidy.
+	// tidySegments is how many segments one compaction empties, or one Tidy moves to the heap, at most.
 	tidySegments = 16
 )
 
@@ -35,10 +37,10 @@ func (l *Log) frameAt(at address) frame {
 	return f[:frameLen(f.headLen(), f.valueLen())]
 }
 
-// isFull reports whether half of the addresses were in use. The rest is for compaction.
+// isFull reports whether the log's segments span half of the address space. The other half is kept for compaction.
 func (l *Log) isFull() bool { return len(l.segments) > int(math.MaxUint32/l.stepsPerSegment()/2) }
 
-// allocate returns room for a frame.
+// allocate reserves the given bytes at the end of the log, or in a new segment, and returns their address and memory.
 func (l *Log) allocate(bytes int) (address, frame) {
 	number := l.tail
 	switch {
@@ -77,7 +79,7 @@ func (l *Log) addSegment(bytes int) (number int) {
 	return number
 }
 
-// erase overwrites a frame but for its lengths, and releases a segment that has no other.
+// erase marks a frame as deleted and zeroes its contents. It releases the segment if no live frame is left in it.
 func (l *Log) erase(at address, f frame) {
 	order.PutUint16(f, deleted)
 	clear(f[framing:])
@@ -106,11 +108,11 @@ func (l *Log) release(number int) {
 	}
 }
 
-// compact empties the segments with the most gaps, while these take more than a share of the log. It stops when it
-// has regained enough bytes, or has emptied tidySegments.
+// compact empties the segments with the most deleted bytes, while deleted entries take more than 1/share of the log. It
+// stops when it has regained enough bytes, or has emptied tidySegments segments.
 func (l *Log) compact(share, enough int) {
 	for range tidySegments {
-		if enough <= 0 || l.dead <= max(l.used/share, l.cfg.SegmentBytes) { // so not all gaps are in the tail
+		if enough <= 0 || l.dead <= max(l.used/share, l.cfg.SegmentBytes) { // more than a segment's worth cannot all be in the tail, which is never compacted
 			return
 		}
 		number, gaps := l.emptiest()
@@ -119,7 +121,7 @@ func (l *Log) compact(share, enough int) {
 	}
 }
 
-// emptiest returns the segment with the most deleted bytes, but not the tail.
+// emptiest returns the number of the segment with the most deleted bytes, and those bytes. It skips the segment being filled.
 func (l *Log) emptiest() (number, gaps int) {
 	for i := range l.segments {
 		if dead := l.segments[i].dead; dead > gaps && i != l.tail {
@@ -129,7 +131,7 @@ func (l *Log) emptiest() (number, gaps int) {
 	return number, gaps
 }
 
-// evacuate moves the entries of a segment to the tail. Erasing the last one releases the segment.
+// evacuate moves the live entries of a segment to the end of the log, which releases that segment.
 func (l *Log) evacuate(number int) {
 	left := l.segments[number].used - l.segments[number].dead
 	for offset := 0; left > 0; {
@@ -148,8 +150,8 @@ func (l *Log) evacuate(number int) {
 	}
 }
 
-// Tidy does a bounded part of what a log needs from time to time. It returns the memory of deleted entries, and
-// moves segments to the heap if the process has got a memory limit.
+// Tidy does a bounded amount of maintenance, and should be called periodically. It frees the memory of deleted entries,
+// and moves segments to the Go heap if the process now has a memory limit.
 func (l *Log) Tidy() {
 	l.compact(idleGapShare, math.MaxInt)
 	if l.used == 0 {
@@ -161,13 +163,13 @@ func (l *Log) Tidy() {
 	}
 }
 
-// Unmap moves all segments to the heap, and keeps later ones there. So the log needs no further call to free its memory.
+// Unmap moves all segments to the Go heap, and allocates later ones there. The garbage collector can then free the log.
 func (l *Log) Unmap() {
 	l.memory.maxMappings = 0
 	l.moveToHeap(math.MaxInt)
 }
 
-// moveToHeap stops when it has moved enough bytes.
+// moveToHeap copies mapped segments to the Go heap and unmaps them, until it has moved enough bytes or none is left.
 func (l *Log) moveToHeap(enough int) {
 	l.freeSpare()
 	for i := 0; i < len(l.segments) && enough > 0; i++ {

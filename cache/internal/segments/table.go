@@ -5,19 +5,19 @@ import "math/rand/v2"
 // table finds the frames of a group by their IDs. It is a hash table with linear probing. Go's map would take
 // up to twice the memory, would never shrink, and would give the collector pointers to follow.
 type table struct {
-	places []place // at least a fifth is empty
+	places []place // the buckets; at least a fifth of them are empty
 	count  int
-	// multiplier is random and odd, so nobody can choose IDs with one home.
+	// multiplier is a random odd factor of the hash function, so that nobody can choose IDs that collide.
 	multiplier uint32
 }
 
-// place is empty if it is zero.
+// place is one bucket of a table. The zero value is an empty bucket.
 type place struct {
 	id    uint32
-	after address // that of the frame, plus 1
+	after address // the frame's address plus 1, so that 0 means empty
 }
 
-// home returns where the search for an ID begins.
+// home returns the index of the bucket at which probing for an ID begins.
 func (t *table) home(id uint32) int {
 	return int(uint64(id*t.multiplier) * uint64(len(t.places)) >> 32)
 }
@@ -29,7 +29,7 @@ func (t *table) next(i int) int {
 	return i + 1
 }
 
-// search returns the place of an ID, or the empty one where it belongs. The table must have places.
+// search returns the index of the bucket that holds an ID, or of the empty bucket where it belongs. The table must have buckets.
 func (t *table) search(id uint32) int {
 	i := t.home(id)
 	for t.places[i].after != 0 && t.places[i].id != id {
@@ -58,7 +58,7 @@ func (t *table) add(id uint32, at address) {
 // set changes the address of an ID.
 func (t *table) set(id uint32, at address) { t.places[t.search(id)] = place{id, at + 1} }
 
-// remove removes an ID that the table has. Later places move up, so that no search ends at the gap too early.
+// remove removes an ID that the table has. It shifts later buckets back, so that no probe stops early at the gap.
 func (t *table) remove(id uint32) {
 	gap := t.search(id)
 	for i := t.next(gap); t.places[i].after != 0; i = t.next(i) {
@@ -77,7 +77,7 @@ func (t *table) remove(id uint32) {
 	}
 }
 
-// distance returns how many steps a search takes between two places.
+// distance returns how many steps linear probing takes from one bucket to another, wrapping around at the end.
 func (t *table) distance(from, to int) int {
 	if to < from {
 		return to + len(t.places) - from
