@@ -11,31 +11,32 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Grant is an owner's answer that this node has the turn to load a value.
+// Grant is an owner's answer that gives this node the load lease of a key.
 type Grant struct {
 	Owner  *members.Holder
 	Number uint64
 }
 
-// TurnID names a turn in the cluster. Its number is 0 if the owner has not named it.
+// TurnID identifies a load lease in the cluster. Number is 0 if the owner has not said which lease it is.
 type TurnID struct {
 	Owner  protocol.Member
 	Hash   uint64
 	Number uint64
 }
 
-// lastGrant is the last turn that this node has got for a key.
+// lastGrant is the latest load lease that this node has got for a key.
 type lastGrant struct {
 	TurnID
 	at time.Duration
 }
 
-// recentGrants is for how many keys a node knows its last turn. That matters only until the turn's first renewal.
+// recentGrants is for how many keys a node remembers its latest load lease. A record is needed only until the
+// lease's first renewal.
 const recentGrants = 8192
 
-// declineLateGrant follows each attempt. If a read with a loader has given up, the owner's answer may
-// bring a turn that nobody takes. All other readers of the key would wait for its end.
-// During a handoff, or after this node has left, the turn may have to expire instead.
+// declineLateGrant is called after each attempt. If a read with a loader has timed out or was canceled, the owner may
+// still grant it a load lease, and all other readers of the key would wait until that expires. So the node tells the
+// owner that it is not loading. During a handoff, or after this node has left, the lease may have to expire instead.
 func (e *Engine) declineLateGrant(o *Op, owner *members.Holder, err error) {
 	gaveUp := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 	if !gaveUp || !o.Want.Load || o.Namespace.Number == registry.Unlisted {
@@ -48,7 +49,7 @@ func (e *Engine) declineLateGrant(o *Op, owner *members.Holder, err error) {
 	e.TellOfTurn(protocol.NotLoading, o, taken)
 }
 
-// TellOfTurn sends a message to the owner that has granted a turn.
+// TellOfTurn sends a one-way message about a load lease, such as StillLoading, to the owner that has granted the lease.
 func (e *Engine) TellOfTurn(kind protocol.Kind, o *Op, g Grant) {
 	m := protocol.Message{Kind: kind, Slot: ring.SlotOf(o.Hash), Nonce: g.Number, Ref: o.Ref()}
 	if g.Owner.Peer == nil {

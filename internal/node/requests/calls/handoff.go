@@ -16,10 +16,10 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A read waits at a new owner until that has the slot. So the hedge of such a read also goes to the slot's earlier
-// owners, one of which still answers (protocol/frozen.go).
+// A read waits at a new owner until the handoff of its slot is complete. So such a read is also hedged to the slot's
+// previous owners, the donors, one of which still answers reads (protocol/frozen.go).
 
-// donorsOf returns the earlier owners that may answer a read.
+// donorsOf returns the previous owners of the key's slot to which a read may be hedged during a handoff.
 func (e *Engine) donorsOf(o *Op, v *members.View, now time.Duration) []*members.Holder {
 	slot := ring.SlotOf(o.Hash)
 	donors := v.Donors(slot, now)
@@ -29,13 +29,14 @@ func (e *Engine) donorsOf(o *Op, v *members.View, now time.Duration) []*members.
 	return donors
 }
 
-// spareAnswer is an answer that can stand for the owner's.
+// spareAnswer is an answer of a backup or a previous owner that may replace the owner's answer.
 type spareAnswer struct {
 	protocol.Answer
 	from *members.Holder
 }
 
-// firstAnswer asks the givers and the backup, which may be nil, all at once. It returns nil if none knows the answer.
+// firstAnswer calls ask concurrently for the previous owners of a slot and for the backup, which may be nil. It returns
+// the first answer that is not nil, or nil.
 func firstAnswer(ctx context.Context, donors []*members.Holder, backup *members.Holder, ask func(context.Context, *members.Holder) *spareAnswer) *spareAnswer {
 	if len(donors) == 0 {
 		return ask(ctx, backup)
@@ -55,14 +56,15 @@ func firstAnswer(ctx context.Context, donors []*members.Holder, backup *members.
 	return first.Load()
 }
 
-// mayMove reports whether the slot of one of these reads may be on its way to its owner.
+// mayMove reports whether the slot of any of these reads may be in a handoff.
 func (b *Batch) mayMove(v *members.View, calls []*batchCall) bool {
 	now := b.engine.cfg.Clock.Uptime()
 	return slices.ContainsFunc(calls, func(c *batchCall) bool { return len(b.engine.donorsOf(&c.Op, v, now)) > 0 })
 }
 
-// askEachAlone is askBackups while slots move. An owner answers a group only when it can answer all of it, so one
-// moving slot also holds up the keys that only this owner has.
+// askEachAlone hedges a group by sending each read separately, and replaces askBackups during a handoff.
+// An owner answers a group only when it can answer every key, so one slot in a handoff would delay the
+// keys of all other slots too.
 func (b *Batch) askEachAlone(ctx context.Context, calls []*batchCall) []spareRead {
 	spare := make([]spareRead, len(calls))
 	tasks.EachKey(len(calls), func(i int) {

@@ -16,28 +16,31 @@ import (
 // While the key is being written there is no near copy, and the readers share the next request.
 
 const (
-	// followFor is how long after the start of a request other readers wait for it, and for the next one.
+	// followFor limits how long readers wait for another reader's request and its successor. It counts from the
+	// first request's start.
 	followFor = 100 * time.Millisecond
-	// followShare is the part of its time that a reader may spend on that.
+	// followShare limits that wait further: a reader spends at most 1/followShare of its timeout on
+	// other readers' requests.
 	followShare = 10
 )
 
-// flights has the reads that are on their way to an owner. If two keys need the same place, the later one is not shared.
+// flights is a hash table of the reads in flight that other readers may wait for. After a collision, the
+// later read is not shared.
 type flights [256]flight
 
 type flight struct {
 	mu     sync.Mutex // guards what follows; no other lock is taken under it
 	busy   bool
-	ref    cache.Ref // its key is the memory of the caller, which waits
+	ref    cache.Ref // the key being read; it shares the memory of the caller, who waits for the read
 	began  time.Duration
-	result *sharedReadResult // nil while nobody follows
+	result *sharedReadResult // nil while no other reader waits
 
-	// Following is unlikely to pay after these.
-	wasSlow bool   // the last read here
-	missed  uint64 // the hash of its key, if it brought no value
+	// Readers do not wait for the read in flight if the previous read here was slow, or found no value for the same key.
+	wasSlow bool   // the previous read took longer than followFor
+	missed  uint64 // the hash of the previous read's key, if no other member sent a value for it
 }
 
-// sharedReadResult is the end of a read that others wait for.
+// sharedReadResult delivers the result of a read to the other readers that wait for it.
 type sharedReadResult struct {
 	done  chan struct{}
 	found Found // zero unless another member has sent a value; set before done is closed
@@ -45,7 +48,8 @@ type sharedReadResult struct {
 
 func (all *flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
 
-// lead lets other readers follow a read that has not been sent yet. If it returns true, land must follow.
+// lead registers a read that is about to be sent, so that other readers can wait for it. If it returns true, the caller
+// must call land with the result.
 func (fl *flight) lead(ref cache.Ref, now time.Duration) bool {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
@@ -77,7 +81,8 @@ func (fl *flight) land(f *Found, now time.Duration) {
 	fl.result = nil
 }
 
-// follow returns nil unless the key is being read.
+// follow returns the pending result of the read in flight for a key, and when that read began. It returns nil if there is
+// no such read, or if waiting is unlikely to pay.
 func (fl *flight) follow(ref cache.Ref) (_ *sharedReadResult, began time.Duration) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
@@ -90,7 +95,8 @@ func (fl *flight) follow(ref cache.Ref) (_ *sharedReadResult, began time.Duratio
 	return fl.result, fl.began
 }
 
-// bringsValue waits for the read. It returns false if the timer fires or ctx ends before.
+// bringsValue waits for the read, and reports whether another member has sent a value. It returns false if the timer fires
+// or ctx ends first.
 func (l *sharedReadResult) bringsValue(ctx context.Context, timer *time.Timer) bool {
 	select {
 	case <-l.done:
@@ -101,17 +107,17 @@ func (l *sharedReadResult) bringsValue(ctx context.Context, timer *time.Timer) b
 	return false
 }
 
-// mayLead reports whether a read asks for a near copy.
+// mayLead reports whether other readers may wait for this read, which is so if its answer can become a near copy.
 func (o *Op) mayLead() bool {
 	return o.Want.Near > 0 && !o.needsOwner() && o.Namespace.Number != registry.Unlisted
 }
 
-// ReadWithOthers tries to get a value through the requests of other readers, and counts it. If it fails, *f is zero,
-// and o.followed counts against the time of the read.
+// ReadWithOthers tries to get a value by waiting for the requests of other readers on this node, and counts a success.
+// If it returns false, *f is zero, and the time that it has waited is deducted from the read's own timeout.
 func (e *Engine) ReadWithOthers(ctx context.Context, o *Op, f *Found) bool {
 	place := e.flights.placeOf(o.Hash)
 	earlier, began := place.follow(o.Ref())
-	if earlier == nil || e.cfg.Gate.Refusal() != nil { // then the read is refused at once
+	if earlier == nil || e.cfg.Gate.Refusal() != nil { // without a quorum the read must fail at once, not wait
 		return false
 	}
 	now := e.cfg.Clock.Uptime()
@@ -119,7 +125,8 @@ func (e *Engine) ReadWithOthers(ctx context.Context, o *Op, f *Found) bool {
 	if limit <= 0 {
 		return false
 	}
-	defer func() { o.followed = min(e.cfg.Clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
+	// The deduction is capped, so that a reader which was scheduled late keeps time for its own request.
+	defer func() { o.followed = min(e.cfg.Clock.Uptime()-now, limit) }()
 	timer := e.timers.start(limit)
 	defer e.timers.stop(timer)
 	if !earlier.bringsValue(ctx, timer) {

@@ -9,13 +9,14 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/retry"
 )
 
-// While a member hangs, no backup may answer some reads: uncertain misses, and keys in the middle of a write.
-// These wait for the failover.
+// While an owner hangs, its backup cannot answer every read: not an uncertain miss, and not a key that is being written.
+// Such reads wait for the failover.
 //
-// A read that may wait begins like any other. Only once that has timed out does it count among the reads that
-// outlast a member that hangs. These have their own limit, and so leave room for other reads and for writes.
+// A read that may wait begins like any other. Only after it has timed out does it move to the separate limit for reads
+// that wait for a failover (Namespace.LongReads). So such reads leave room for other reads and for writes.
 
-// ReadWithin is Read for a call that may take that long, if that is more than RequestTimeout.
+// ReadWithin is like Read, but if the read times out, it keeps trying until timeout has passed, so that
+// it outlasts a failover.
 func (e *Engine) ReadWithin(ctx context.Context, o *Op, f *Found, timeout time.Duration) error {
 	err := e.Read(ctx, o, f)
 	if err == nil || timeout == 0 {
@@ -32,7 +33,8 @@ func (e *Engine) ReadWithin(ctx context.Context, o *Op, f *Found, timeout time.D
 	return e.Read(ctx, o, f)
 }
 
-// askWithin is ask for a call that may take that long, if that is more than RequestTimeout.
+// askWithin is like ask, but reads the keys that have timed out again until timeout has passed, so that
+// they outlast a failover.
 func (r *ManyRead) askWithin(ctx context.Context, keys []int, timeout time.Duration) {
 	e := r.engine
 	begun := e.cfg.Clock.Uptime()
@@ -53,7 +55,7 @@ func (r *ManyRead) askWithin(ctx context.Context, keys []int, timeout time.Durat
 	}
 }
 
-// waitsOn reports whether a read that has ended like this goes on for the time that is left.
+// waitsOn reports whether a read that has failed with err is made again, given the time that is left.
 func waitsOn(err error, left time.Duration) bool {
 	return retry.ReadsAgain(err, left > gate.LastRetry) || awaitsHolders(err) && left > 0
 }

@@ -18,18 +18,21 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A reader with a loader that gives up on the owner queries for itself, and that result is not stored. So load would cause
-// more load if it gave up on a busy owner. But a cheap query must not wait for a slow link.
+// A reader with a loader that gives up on the owner queries the source itself, and that result is not stored. So
+// giving up on a busy owner would add load to a busy system. But a reader whose query is cheap should not wait
+// for a slow network link.
 //
-// So each owner gets a short first wait, in which its backup may answer too. After that, the reader gives up once the owner
-// is overdue, or its wait budget is spent. Its request stays open meanwhile, because a second one would bring the value twice.
+// So each owner gets a short first wait, in which its backup may answer too. After that, the reader gives up once the
+// owner seems to hang, or its wait budget is spent. Its request stays open meanwhile, because a second one would
+// fetch the value twice.
 
 const (
-	// loadsWorth is how many times the duration of a load a reader may wait to save one.
+	// loadsWorth caps a reader's wait for the owner at this multiple of the cache's recent load time.
 	loadsWorth = 50
-	// leastKept is what a reader keeps of its time beside two loads, for a slow query and for the way of its result.
+	// leastKept is the least time that a reader reserves in addition to two load times, in case its query is slow,
+	// and to send the result.
 	leastKept = 250 * time.Millisecond
-	// StillLoadingEvery is how often the holder of a turn says that it still has it.
+	// StillLoadingEvery is how often the holder of a load lease renews it at the owner.
 	StillLoadingEvery = 250 * time.Millisecond
 )
 
@@ -40,12 +43,12 @@ type WaitBudget struct {
 	clock     *hlc.Clock
 	Namespace *registry.Namespace
 	Begun     time.Duration
-	First     time.Duration // how long it waits in any case
-	Most      time.Duration // and at most, however costly a load is
-	callerHas time.Duration // at Begun
+	First     time.Duration // how long the call waits for any owner, however cheap a load is
+	Most      time.Duration // the longest wait, however costly a load is
+	callerHas time.Duration // the time until the caller's deadline, measured at Begun
 }
 
-// NewWaitBudget returns one that begins now. A zero deadline is none.
+// NewWaitBudget returns a budget that begins now. deadline is the caller's deadline, or zero if it has none.
 func (e *Engine) NewWaitBudget(ns *registry.Namespace, first, most time.Duration, deadline time.Time) *WaitBudget {
 	b := &WaitBudget{clock: e.cfg.Clock, Namespace: ns, Begun: e.cfg.Clock.Uptime(), First: first, Most: most, callerHas: gate.MaxTTL}
 	if !deadline.IsZero() {
@@ -54,10 +57,10 @@ func (e *Engine) NewWaitBudget(ns *registry.Namespace, first, most time.Duration
 	return b
 }
 
-// Left returns how much longer a living owner is worth waiting for. It takes no lock.
+// Left returns how much longer it pays to wait for an owner that is alive, rather than run the loader. It takes no lock.
 func (b *WaitBudget) Left() time.Duration {
 	quarter := b.callerHas / 4
-	worth := quarter // until a loader has run here
+	worth := quarter // the default while this node has not measured a load time
 	if load := b.Namespace.LoadTime.Recent(); load != 0 {
 		kept := 2*load + max(quarter, leastKept)
 		worth = min(loadsWorth*load, b.callerHas-kept)
@@ -65,8 +68,8 @@ func (b *WaitBudget) Left() time.Duration {
 	return b.Begun + min(worth, b.Most) - b.clock.Uptime()
 }
 
-// leftFor is Left for a read that waits for a member, which is nil for this node. It leaves half of the places of
-// waiting calls to others.
+// leftFor is like Left, but returns 0 if the member does not answer, or if half of the cache's limit on waiting calls
+// is used up. A nil member is this node.
 func (b *WaitBudget) leftFor(member *peers.Peer) time.Duration {
 	if isSilent(member) || b.Namespace.Waiting.IsHalfFull() {
 		return 0
@@ -74,13 +77,14 @@ func (b *WaitBudget) leftFor(member *peers.Peer) time.Duration {
 	return b.Left()
 }
 
-// isSilent also covers a member without a connection, which never becomes overdue.
+// isSilent reports whether a member seems to hang or has no connection. Peer.Overdue alone would miss the second case.
 func isSilent(member *peers.Peer) bool {
 	return member != nil && (member.Overdue() || !member.Connected())
 }
 
-// timeAtOwner returns the timeout that a read names. An owner lets a read wait for another reader's load until just before
-// that. Its answer needs some time on a busy link, or the owner would seem silent.
+// timeAtOwner returns the timeout to send with a read. An owner lets a read wait for another reader's load until just
+// before that timeout. Such a read sends a shorter one, so that the answer arrives in time on a busy link and the
+// owner does not seem hung.
 func (o *Op) timeAtOwner(when gate.Timing) time.Duration {
 	if o.Want.Wait && o.budget != nil {
 		return when.Left() - when.Left()/3
@@ -94,12 +98,12 @@ func (b *WaitBudget) keepOpen(r *peers.Request, owner *peers.Peer, deadline time
 		return
 	}
 	r.KeepOpen(func() time.Duration {
-		nextLook := min(b.leftFor(owner), gate.LastRetry/2) // the owner may become overdue
+		nextLook := min(b.leftFor(owner), gate.LastRetry/2) // checks again soon, because the owner may stop answering
 		return max(deadline-b.clock.Uptime(), nextLook)
 	})
 }
 
-// limit returns the timing of a call's first attempts. b may be nil.
+// limit shortens the deadline in when to the end of the budget's first wait. A nil b changes nothing.
 func (b *WaitBudget) limit(when gate.Timing) gate.Timing {
 	if b != nil {
 		when.Deadline = min(when.Deadline, b.Begun+b.First)
@@ -107,7 +111,8 @@ func (b *WaitBudget) limit(when gate.Timing) gate.Timing {
 	return when
 }
 
-// cutGrace ends the wait for a backup by the deadline. An answer that has arrived still counts. b may be nil.
+// cutGrace shortens the wait for a hedged request so that it ends by the deadline. It never cuts the wait to 0, which
+// would discard an answer that has already arrived. A nil b changes nothing.
 func (b *WaitBudget) cutGrace(grace, deadline time.Duration) time.Duration {
 	if b == nil {
 		return grace
@@ -115,14 +120,15 @@ func (b *WaitBudget) cutGrace(grace, deadline time.Duration) time.Duration {
 	return min(grace, max(deadline-b.clock.Uptime(), 1))
 }
 
-// With returns a copy of a read that has a wait budget, or none if b is nil.
+// With returns a copy of the read with the wait budget b, which may be nil.
 func (o *Op) With(b *WaitBudget) Op {
 	read := *o
 	read.budget = b
 	return read
 }
 
-// isLate reports whether a read has failed for a lack of time or room. A lost quorum and an owner's own Unavailable are not that.
+// isLate reports whether a read has failed only because its owner is slow or overloaded. That excludes a lost quorum,
+// and an owner that has answered Unavailable.
 func isLate(a *protocol.Answer, err error) bool {
 	if err == nil || errors.Is(err, failure.ErrMinority) || awaitsHolders(err) {
 		return false
@@ -131,7 +137,9 @@ func isLate(a *protocol.Answer, err error) bool {
 	return isUnanswered || errors.Is(err, failure.ErrOverloaded) || errors.Is(err, errHeldBack)
 }
 
-// budgetLeft returns how much longer a late read waits. One that is held back may be waiting for any member.
+// budgetLeft returns how much longer a read that has failed with err keeps waiting for its owner. If the read
+// is blocked by a write that awaits a backup, it gives up as soon as any member is silent, because that
+// member may be the backup.
 func (e *Engine) budgetLeft(o *Op, err error) time.Duration {
 	v := e.cfg.Members.View()
 	owner := v.Owner(ring.SlotOf(o.Hash))
@@ -142,8 +150,9 @@ func (e *Engine) budgetLeft(o *Op, err error) time.Duration {
 	return o.budget.leftFor(owner.Peer)
 }
 
-// RenewTurns keeps the turns that some keys of a call get while it still waits for its other keys. Call stop afterwards.
-// It leaves earlier turns alone, or a row of calls could keep one for ever that nobody uses.
+// RenewTurns renews the load leases that a call gets for some of its keys while it still waits for its other keys.
+// Call stop afterwards. It does not renew leases from before the call, because a series of calls could then keep
+// an unused one for ever.
 func (e *Engine) RenewTurns(count int, read func(i int) Op) (stop func()) {
 	begun := e.cfg.Clock.Uptime()
 	var mu sync.Mutex // guards timer, which is nil after stop
