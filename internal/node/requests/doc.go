@@ -1,4 +1,4 @@
-// Package requests handles one call on a key: memory may answer it from any local copy, gate admits it, calls sends it
-// and retries, and server answers it at the owner. An owner may run one of the editors. Requests that concern no key,
-// errors and callbacks are here too.
+// Package requests groups the packages that handle one call on a key. Package memory may answer it from a local copy, gate
+// admits it, calls sends and retries it, and server answers it at the owner, where editors may compute the new value.
+// Requests that concern no key, the shared errors, and the running of the application's callbacks are here too.
 package requests

@@ -1,5 +1,5 @@
-// Package asks has the named services that members ask of each other: those of the application, and those of the
-// packages above this one. It owns their table. It may call gate and callback, and sends requests to the peers in the view.
+// Package asks has the named request/response services that members call on each other: those of the application, and
+// those of higher packages. It owns the table of handlers. It may call gate and callback, and sends requests to peers.
 package asks
 
 import (
@@ -34,7 +34,7 @@ type Config struct {
 	Members   *members.Members
 }
 
-// Services is the table of one node. All methods may be called from any goroutine.
+// Services holds the service handlers of one node, and calls those of other members. It is safe for concurrent use.
 type Services struct {
 	cfg     Config
 	handled sync.Map                // by service: the *handler made by Handle
@@ -49,19 +49,20 @@ func (s *Services) Handle(service string, f func(ctx context.Context, request st
 	s.handled.Store(strings.Clone(service), &handler{f: f, running: make(chan struct{}, callback.MaxLoaders)})
 }
 
-// quickHandler serves a request on the connection's reader, so it must not wait. If it returns nil, it calls done once.
+// quickHandler serves a request on the goroutine that reads the connection, so it must not block.
+// If it returns nil, it calls done exactly once.
 type quickHandler func(request string, done func([]byte, error)) error
 
-// HandleAtOnce is Handle for a quickHandler. Call it before the node listens.
+// HandleAtOnce registers a handler that runs without a goroutine of its own. Call it before the node listens.
 func (s *Services) HandleAtOnce(service string, f quickHandler) {
 	s.atOnce[service] = f
 }
 
-// handler is what Handle was given.
+// handler is a function that was registered with Handle, with the counts that limit its concurrency.
 type handler struct {
 	f         func(ctx context.Context, request string) ([]byte, error)
-	running   chan struct{} // limits how many run at the same time
-	abandoned atomic.Int64  // how many still run after their deadline
+	running   chan struct{} // a semaphore that limits the concurrent calls of f
+	abandoned atomic.Int64  // how many calls of f still run after their deadline
 }
 
 // Ask is documented at cluster.Node.Ask.
@@ -73,8 +74,8 @@ func (s *Services) Ask(ctx context.Context, member, service, request string) ([]
 	return s.ask(ctx, p, service, request, nil)
 }
 
-// AskSlowService is Ask for a service that may be slow, and safe to ask twice. It waits as long as the member's
-// function may take, unless the member seems to hang. It asks again only if the answer had no room.
+// AskSlowService is Ask for an idempotent service that may be slow. It waits for up to HandleTimeout, unless the member
+// seems to hang. It repeats the request only if the member's connection was too congested to send the answer.
 func (s *Services) AskSlowService(ctx context.Context, member, service, request string) ([]byte, error) {
 	p, err := s.peerFor(member, request)
 	if err != nil {
@@ -98,7 +99,8 @@ func (s *Services) AskSlowService(ctx context.Context, member, service, request 
 	return nil, fmt.Errorf("%w: %s seems to hang", failure.ErrUnavailable, member)
 }
 
-// peerFor returns the member to which a request may be sent.
+// peerFor returns the peer with that member name. It fails if the member is not active, the request is too large, or
+// this node is closed.
 func (s *Services) peerFor(member, request string) (*peers.Peer, error) {
 	if s.cfg.Gate.IsShut() {
 		return nil, failure.ErrClosed
@@ -114,7 +116,8 @@ func (s *Services) peerFor(member, request string) (*peers.Peer, error) {
 	return v.Holders[i].Peer, nil
 }
 
-// ask makes one request. For more, see wire.Pending.KeepOpen.
+// ask sends one request and waits for the answer. more, which may be nil, can extend the timeout: see
+// wire.Pending.KeepOpen.
 func (s *Services) ask(ctx context.Context, p *peers.Peer, service, request string, more func() time.Duration) ([]byte, error) {
 	r, err := p.Start(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), nil, s.cfg.Gate.Timeout(ctx), 0)
 	if err != nil {

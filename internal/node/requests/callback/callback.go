@@ -1,5 +1,5 @@
-// Package callback runs the functions of the application: it turns their panics into errors, abandons those that hang,
-// and tells the Observer of steps. It starts goroutines in the node's group, and calls no other part.
+// Package callback runs the application's functions: it turns their panics into errors, abandons those that hang, and
+// reports the steps of calls to the Observer. It starts goroutines in the node's task group, and calls no other component.
 package callback
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/gate"
 )
 
-// Runner runs them for one node. All methods may be called from any goroutine.
+// Runner runs the application's functions for one node. All methods may be called from any goroutine.
 type Runner struct {
 	observer Observer
 	log      *slog.Logger
@@ -34,8 +34,8 @@ func New(observer Observer, log *slog.Logger, group *tasks.Group) *Runner {
 const (
 	// ReturnWithin is how long a function has to return after its deadline.
 	ReturnWithin = 100 * time.Millisecond
-	// MaxAbandoned is how many abandoned functions may run beside the limit of their semaphore.
-	// Further ones keep their place in it, so that the goroutines do not grow without a bound.
+	// MaxAbandoned is how many abandoned functions may keep running without holding a slot of their semaphore.
+	// Further abandoned functions keep their slots, so that the number of goroutines stays bounded.
 	MaxAbandoned = 4 * MaxLoaders
 )
 
@@ -43,8 +43,8 @@ const (
 type Run struct {
 	Returned chan struct{}
 	Overdue  *time.Timer
-	free     func() // gives back its place
-	// parties counts who has finished, of the function and the goroutine that waits for it.
+	free     func() // releases the run's semaphore slot, or its count among the abandoned functions
+	// parties counts how many of the run's two goroutines have finished: the function's, and the one that watches it.
 	parties atomic.Int32
 }
 
@@ -58,16 +58,15 @@ func (r *Run) Start(timeout time.Duration, f func()) {
 	}()
 }
 
-// finish frees the place when the second party has finished.
+// finish is called by the function's goroutine and by its watcher. The second call releases the run's semaphore slot.
 func (r *Run) finish() {
 	if r.parties.Add(1) == 2 {
 		r.free()
 	}
 }
 
-// SpawnOneOf starts a goroutine that takes a place in a semaphore. It returns an error if there is
-// none, or if the node is closing. watch must start the run, and return when that has returned or
-// is overdue.
+// SpawnOneOf takes a slot of the semaphore running, and calls watch in a new goroutine. It returns an error if no slot
+// is free, or if the node is closing. watch must call Run.Start, and return once the function has returned or is overdue.
 func (c *Runner) SpawnOneOf(running chan struct{}, abandoned *atomic.Int64, watch func(context.Context, *Run)) error {
 	select {
 	case running <- struct{}{}:
@@ -101,11 +100,11 @@ const MaxLoaders = 1024
 
 var ErrNoReturn = errors.New("cluster: the function ended its goroutine instead of returning")
 
-// Call calls a function of the application. A panic becomes an error without its text, which may
-// have the key. The log gets the stack.
+// Call calls a function of the application. A panic becomes an error that omits the panic's message, because the message
+// may contain a key. The stack is logged.
 func (c *Runner) Call(name string, f func() error) (err error) {
 	done := make(chan struct{})
-	go func() { // a goroutine of its own, which f may end
+	go func() { // a separate goroutine, because f may call runtime.Goexit
 		defer close(done)
 		err = ErrNoReturn
 		err = c.CallHere(name, f)
@@ -114,9 +113,9 @@ func (c *Runner) Call(name string, f func() error) (err error) {
 	return err
 }
 
-// CallHere is Call on the caller's goroutine, which f may end.
+// CallHere is like Call, but runs f on the caller's goroutine, so a runtime.Goexit in f ends the caller too.
 func (c *Runner) CallHere(name string, f func() error) (err error) {
-	err = ErrNoReturn // it stays after panic(nil) with GODEBUG=panicnil=1
+	err = ErrNoReturn // the result if f calls panic(nil) under GODEBUG=panicnil=1
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("cluster: %s panicked with a %T", name, p)

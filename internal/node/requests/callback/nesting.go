@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 )
 
-// ErrSelfWait is the error of a read that would wait for a query which waits for that read.
+// ErrSelfWait is the error of a read inside a loader that would wait for that same loader, and so deadlock.
 var ErrSelfWait = errors.New("cluster: a loader reads a key that it, or a loader that waits for it, is still loading: " +
 	"query the source for that row instead, or keep it in another cache. Work that no loader waits for needs a new context")
 
-// Nesting says within which loaders a context is, whichever caches they belong to.
+// Nesting is the chain of loaders, of any cache, inside which a context was created.
 type Nesting struct {
 	Depth     int
 	innermost *loader // nil outside of loaders
@@ -18,12 +18,12 @@ type Nesting struct {
 
 type loader struct {
 	outer Nesting
-	query atomic.Pointer[any] // in a type of its cache; empty once the loader has returned
+	query atomic.Pointer[any] // what the loader loads, in a type that its cache chooses; nil once the loader has returned
 }
 
 type nestingKey struct{}
 
-// NestingOf returns the zero value outside of loaders.
+// NestingOf returns the chain of loaders that ctx belongs to. Outside of loaders that is the zero value.
 func NestingOf(ctx context.Context) Nesting {
 	if l, _ := ctx.Value(nestingKey{}).(*loader); l != nil {
 		return Nesting{Depth: l.outer.Depth + 1, innermost: l}
@@ -36,14 +36,15 @@ func WithNesting(ctx context.Context, n Nesting) context.Context {
 	return context.WithValue(ctx, nestingKey{}, n.innermost)
 }
 
-// Enter returns the context for the loader of a query. After leave, a value that keeps that context does not keep the query.
+// Enter returns the context for a loader that runs query inside n. Call leave when the loader has returned, so that a
+// loaded value which retains the context does not keep the query in memory.
 func (n Nesting) Enter(ctx context.Context, query any) (_ context.Context, leave func()) {
 	l := &loader{outer: n}
 	l.query.Store(&query)
 	return context.WithValue(ctx, nestingKey{}, l), func() { l.query.Store(nil) }
 }
 
-// HasQuery reports whether one of the loaders runs a query that matches.
+// HasQuery reports whether a loader in the chain is still running a query for which matches is true.
 func (n Nesting) HasQuery(matches func(query any) bool) bool {
 	for l := n.innermost; l != nil; l = l.outer.innermost {
 		if query := l.query.Load(); query != nil && matches(*query) {

@@ -2,7 +2,7 @@ package callback
 
 import "context"
 
-// Observer is the method Begin of a cluster.Observer. It also returns the Trace that Begin has left in the step.
+// Observer is the Begin method of a cluster.Observer. It also returns the Step.Trace that Begin has set.
 type Observer func(ctx context.Context, s Step) (_ context.Context, trace string, end func(error))
 
 // Step is documented at cluster.Step.
@@ -17,7 +17,7 @@ type Step struct {
 // StepKind says what a Step is.
 type StepKind uint8
 
-// Package cluster documents the kinds, and has the same numbers.
+// The kinds of steps. Package cluster documents them, and gives them the same numbers.
 const (
 	StepCall StepKind = iota + 1
 	StepLoad
@@ -25,7 +25,7 @@ const (
 	StepServe
 )
 
-// Ending is what ends a step. It is nil if nobody observes it.
+// Ending reports the end of a step to the Observer. It is nil if the node has no Observer.
 type Ending func(error)
 
 func (e Ending) With(err error) {
@@ -34,7 +34,7 @@ func (e Ending) With(err error) {
 	}
 }
 
-// HasObserver reports whether Observe uses its context.
+// HasObserver reports whether the node has an Observer. Without one, Observe returns its context unchanged.
 func (c *Runner) HasObserver() bool { return c.observer != nil }
 
 // Observe tells the Observer, if there is one, that a step begins.

@@ -1,5 +1,5 @@
-// Package editors has the functions that a node runs on a key as its owner, see protocol.OpEdit. The packages that
-// send such edits register them. It may call gate, callback and the registry.
+// Package editors has the read-modify-write functions that a node runs on a key as its owner, see protocol.OpEdit. The
+// packages that send such edits register them. It may call gate, callback and the registry.
 package editors
 
 import (
@@ -20,8 +20,9 @@ const (
 	count
 )
 
-// An Editor returns what an edit makes of a key, or false to leave the edit to its caller. It runs under the slot's lock,
-// perhaps several times for one edit. args come from a peer, and may be part of the result.
+// An Editor returns the new state of a key, or false to decline, so that the caller reads and writes the key
+// itself. It runs under the slot's lock, perhaps several times for one edit. args come from a peer, and the result
+// may share their memory.
 type Editor func(args []byte, d protocol.Draft) (protocol.Draft, bool)
 
 // Config is what the package needs of the node.
@@ -43,13 +44,15 @@ func New(cfg Config) *Table { return &Table{cfg: cfg} }
 // Register lets the node run the edits with that number.
 func (t *Table) Register(number byte, edit Editor) { t.byNumber[number].Store(&edit) }
 
-// Run is protocol.Shared.Edit.
+// Run runs the editor that the first byte of args selects, and returns the status 0 if that has succeeded. It implements
+// protocol.Shared.Edit.
 func (t *Table) Run(ref cache.Ref, args []byte, d protocol.Draft) (protocol.Draft, protocol.Status) {
 	if len(args) == 0 || args[0] >= count {
 		return d, protocol.Declined
 	}
 	edit := t.byNumber[args[0]].Load()
-	// A caller with a permit reads the key and then writes it. It would lose to each edit, so edits get in line with it.
+	// A node that holds the key's update permit is between its read and its write, and each edit would make that write
+	// fail. So edits are declined meanwhile, and their callers queue for the permit too.
 	if edit == nil || t.cfg.Caches.Numbered(ref.Cache).Permits.IsHeld(ref.Hash) {
 		return d, protocol.Declined
 	}
@@ -59,7 +62,7 @@ func (t *Table) Run(ref cache.Ref, args []byte, d protocol.Draft) (protocol.Draf
 		return nil
 	})
 	switch {
-	case err != nil: // declined, it would panic at its caller too
+	case err != nil: // not Declined, because the caller would then run the same code and panic too
 		return d, protocol.Panicked
 	case !ok || len(d.Value) > t.cfg.Gate.MaxValue():
 		return d, protocol.Declined

@@ -41,7 +41,7 @@ func (maybeDeleted) Unwrap() error { return ErrDeleted }
 // IsMiss reports whether an error says for certain that a key has no value.
 func IsMiss(err error) bool { return miss.Is(err) }
 
-// These causes are wrapped by calls of all kinds.
+// Calls of all kinds wrap these errors to say why they have failed.
 var (
 	ErrTimeout   = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
 	ErrFenced    = fmt.Errorf("%w: fewer members answer than Fence", ErrUnavailable)
@@ -67,7 +67,7 @@ func TooLarge(what string, given, limit int) error {
 	return fmt.Errorf("%w: %s of %d bytes is over the limit of %d", ErrTooLarge, what, given, limit)
 }
 
-// FirstFailure returns an error that is more than a missing value, if there is one.
+// FirstFailure returns the first error in errs that is not a miss, or nil.
 func FirstFailure(errs []error) error {
 	for _, err := range errs {
 		if err != nil && !IsMiss(err) {
@@ -93,7 +93,7 @@ func IsTemporary(err error) bool {
 	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded)
 }
 
-// IsRetried reports whether a failure is left to the caller: see WithRetries.
+// IsRetried reports whether err is a temporary failure that the caller will retry, and so is not counted: see WithRetries.
 func IsRetried(ctx context.Context, err error) bool {
 	return err != nil && IsTemporary(err) && HasRetries(ctx)
 }

@@ -17,7 +17,8 @@ type ErrorTypes struct {
 	NewKeys    func(byKey map[string]error, first error) error
 }
 
-// KeysError collects the errors of keys, but for those that say that there is nothing.
+// KeysError combines the errors of several keys into one, and ignores misses. errs[i] belongs to keys[i]. It returns
+// nil if no key has failed.
 func (t *ErrorTypes) KeysError(keys []string, errs []error) error {
 	var (
 		byKey map[string]error
@@ -66,7 +67,8 @@ func (t *ErrorTypes) JoinPartial(keys []string, errs []error) error {
 	return errors.Join(partial, failed)
 }
 
-// EndedWith reports whether err says that another reader's turn has ended with that error.
+// EndedWith reports whether err says that the awaited load of another reader has failed with reason. It compares the
+// texts, because the owner passes on only those.
 func (t *ErrorTypes) EndedWith(err, reason error) bool {
 	text, ok := t.AsLoad(err)
 	return ok && text == reason.Error()

@@ -1,5 +1,6 @@
-// Package gate decides whether a call of the application may begin, how long it may take, and when it is tried again.
-// It owns the flag that refuses calls. It reads the view, the authority and the clock, and sends nothing.
+// Package gate decides whether a call of the application may begin, how long it may take, and when it is tried
+// again. It owns the flag that refuses all calls. It reads the membership view, the node's authority and the
+// clock, and sends nothing.
 package gate
 
 import (
@@ -46,8 +47,8 @@ func (g *Gate) Shut() { g.shut.Store(true) }
 
 func (g *Gate) IsShut() bool { return g.shut.Load() }
 
-// ClosedOr returns the error of a removal, or ErrClosed if that has failed and the gate is shut. The node's own goodbye
-// ends its quorum, and any other error would promise a retry that the node can no longer make.
+// ClosedOr returns err, the result of a removal, but replaces a failure with ErrClosed once the gate is shut. A node
+// loses its quorum by leaving, and any other error would imply a background retry that the node can no longer make.
 func (g *Gate) ClosedOr(err error) error {
 	if err != nil && g.IsShut() {
 		return failure.ErrClosed
@@ -88,7 +89,7 @@ func CheckKey(key string) error {
 // MaxValue is documented at cluster.Node.MaxValue.
 func (g *Gate) MaxValue() int { return min(g.cfg.OwnMaxValue, g.cfg.Members.View().MaxValue) }
 
-// CheckValue refuses a value that not all members keep.
+// CheckValue returns an error if a value of that size exceeds the smallest MaxValue of any member.
 func (g *Gate) CheckValue(size int) error {
 	if longest := g.MaxValue(); size > longest {
 		return fmt.Errorf("%w (Config.MaxValue, or the flag -max-value)", failure.TooLarge("a value", size, longest))
@@ -120,8 +121,9 @@ func (g *Gate) QuorumError() error {
 	return failure.ErrMinority
 }
 
-// Refusal returns QuorumError if calls do not wait for the quorum, and otherwise nil. Without the fence, they wait
-// until the node has lacked it for the patience. A client refuses its calls when its members refuse theirs for that reason.
+// Refusal returns an error if calls are to fail at once for lack of a quorum, and nil if they may proceed or wait. With
+// Config.Fence they fail as soon as too few members answer. Without it, they fail once the node has been in a minority
+// for a while (Members.StaysInMinority). A client refuses its calls when its members refuse theirs for that reason.
 func (g *Gate) Refusal() error {
 	if short := g.cfg.Follower.Minority(); short != nil {
 		return fmt.Errorf("%w: the member that this client reaches misses %d of %d members", failure.ErrUnavailable, short.Missing, short.Voters)
@@ -132,7 +134,8 @@ func (g *Gate) Refusal() error {
 	return nil
 }
 
-// AwaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
+// AwaitQuorum waits until the node has its quorum, as it must after a pause, for at most the timeout of a call. It
+// returns an error if the quorum stays missing, and does so at once if Refusal does.
 func (g *Gate) AwaitQuorum(ctx context.Context) error {
 	ctx, cancel := requestctx.WithTimeout(ctx, g.Timeout(ctx))
 	defer cancel()

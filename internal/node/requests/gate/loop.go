@@ -35,7 +35,8 @@ func (g *Gate) TimingFromNow(ctx context.Context, writeTimeout time.Duration) Ti
 // Timeout is how long a call may take.
 func (g *Gate) Timeout(ctx context.Context) time.Duration { return g.TimeoutWith(ctx, 0) }
 
-// TimeoutWith is how long a call may take that waits so long for a failover, or 0 if it does not.
+// TimeoutWith returns how long a call may take: the longer of RequestTimeout and writeTimeout, but not beyond the deadline
+// of ctx. writeTimeout is how long the call may wait for a failover, or 0.
 func (g *Gate) TimeoutWith(ctx context.Context, writeTimeout time.Duration) time.Duration {
 	t := max(g.cfg.RequestTimeout, writeTimeout)
 	if d, ok := ctx.Deadline(); ok {
@@ -47,18 +48,18 @@ func (g *Gate) TimeoutWith(ctx context.Context, writeTimeout time.Duration) time
 // Outcome is how an attempt has ended. The zero outcome is final.
 type Outcome struct {
 	retry.Attempt
-	View *members.View // has the table that the attempt went by
+	View *members.View // the routing table that the attempt has used
 }
 
-// Pace is the timing of a call's next attempt, and the length of its pauses. Set only Timing.
+// Pace has the timing of a call's next attempt, and the state of its backoff. Callers set only Timing.
 type Pace struct {
 	Timing
 	pause backoff.Pause
 	view  *members.View
 }
 
-// Pause waits until the next attempt may begin, after one that went by the table of v. If there is none, it returns
-// why: the error of ctx, ErrClosed or ErrTimeout.
+// Pause waits for the next backoff interval, or until a new routing table replaces v, which the last attempt has used.
+// If no further attempt may be made, it returns why: the error of ctx, ErrClosed or ErrTimeout.
 func (g *Gate) Pause(ctx context.Context, p *Pace, v *members.View) error {
 	if v != p.view {
 		p.view, p.pause = v, backoff.New(FirstRetry, LastRetry)
@@ -74,8 +75,8 @@ func (g *Gate) Pause(ctx context.Context, p *Pace, v *members.View) error {
 	return nil
 }
 
-// Repeat is the loop of listings, counts, a client's clears, and deletions that go on in the background.
-// It returns nil after a final attempt, even a failed one, and otherwise the error of Pause.
+// Repeat calls attempt, with backoff, until its outcome is final. It then returns nil, even if that outcome is a
+// failure, and otherwise the error of Pause. Listings, counts, a client's clears and background deletions use it.
 func (g *Gate) Repeat(ctx context.Context, when Timing, attempt func(Timing) Outcome) error {
 	for pace := (Pace{Timing: when}); ; {
 		last := attempt(pace.Timing)
@@ -99,7 +100,7 @@ func (g *Gate) Interrupted(ctx context.Context) error {
 	return nil
 }
 
-// Await waits until another table replaces v, at most for that time.
+// Await waits until a new routing table replaces v, atMost has passed, ctx ends or the node closes.
 func (g *Gate) Await(ctx context.Context, v *members.View, atMost time.Duration) {
 	select {
 	case <-v.Replaced:

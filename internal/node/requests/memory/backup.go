@@ -10,15 +10,15 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// lastStretch is how long before its end a backup stops answering with an entry. It ends later at the backup
-// than at the owner, by as long as it was on its way. The stretch is 5.25 s, or the backup lease if that is longer.
+// lastStretch returns how long before an entry's expiry a backup stops answering with it. The entry expires later at
+// the backup than at the owner, by its time in transit. The margin is 5.25 s, or the backup lease if that is longer.
 func (r *Reader) lastStretch() time.Duration { return r.cfg.Leases.Lateness() }
 
 // backupHas looks a key up in a backup copy. If the result is false, hit is zero.
 //
-// The key must not be held back after the look, because the entry may be that of a write that has just arrived.
+// It checks for a write in progress after the lookup, because the entry may come from a write that has only just arrived.
 func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, access slots.Access, hit *cache.Hit) bool {
-	leaseEnd := r.cfg.Leases.Held() // first, because a later lease says nothing about what was here before it
+	leaseEnd := r.cfg.Leases.Held() // before the lookup, because a newer lease does not cover an entry that was read earlier
 	if !r.cfg.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
 		return false
 	}
@@ -35,7 +35,8 @@ func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, acce
 	return false
 }
 
-// withholds reports whether this node holds a key back as a backup. It takes the lock only if the slot has such a key.
+// withholds reports whether this backup must not answer for a key, because a write of the key is in progress. It takes the
+// slot's lock only if the slot has such a key.
 func (r *Reader) withholds(hash uint64, access slots.Access) (holds bool) {
 	if access&slots.Writing != 0 {
 		r.cfg.Slots.Look(ring.SlotOf(hash), func(slot *protocol.Slot) { holds = slot.Withholds(hash) })
@@ -43,8 +44,9 @@ func (r *Reader) withholds(hash uint64, access slots.Access) (holds bool) {
 	return holds
 }
 
-// ReadCopy reads a key that Find has missed, as its backup and under the slot's lock. The result is Found, Missing, or
-// NotMine if the owner must be asked. If the key is held back and await is not nil, that waits for the answer.
+// ReadCopy reads a key that Find has missed, as its backup and under the slot's lock. The result is Found,
+// Missing, or NotMine if the owner must be asked. If the key is being written, ReadCopy calls await, unless it is
+// nil, to wait for the answer.
 func (r *Reader) ReadCopy(ref cache.Ref, await func(now time.Duration) protocol.Answer) protocol.Answer {
 	a, held := protocol.Answer{Status: protocol.NotMine}, false
 	num := ring.SlotOf(ref.Hash)
@@ -67,8 +69,8 @@ func (r *Reader) ReadCopy(ref cache.Ref, await func(now time.Duration) protocol.
 	return a
 }
 
-// nearAnEnd reports whether an answer depends on the end of an entry, which comes at another moment at the owner.
-// The owner may also have renewed the entry just before.
+// nearAnEnd reports whether an entry is about to expire or has only just expired, so that a backup must not answer. The
+// entry expires at a slightly different time at the owner, which may also have renewed it just before.
 func (r *Reader) nearAnEnd(a *protocol.Answer, slot int, now time.Duration) bool {
 	if a.Status != protocol.Missing {
 		return a.Left > 0 && a.Left <= r.lastStretch()

@@ -18,13 +18,13 @@ func (s *Server) onClientsClear(c *wire.Conn, r wire.Request) error {
 		s.reply(c, r.ID, &protocol.Answer{Status: protocol.NotExecuted})
 		return nil
 	}
-	scope := protocol.Scope{Cache: cache.AnyCache, Tag: x.Tag} // a tag needs no room in the registry
+	scope := protocol.Scope{Cache: cache.AnyCache, Tag: x.Tag} // a tag can be invalidated even if the registry is full
 	if ns, err := s.cfg.Caches.Add(x.Cache); err == nil {
 		scope.Cache = ns.Number
 	} else if x.Tag == 0 {
 		return err
 	}
-	s.cfg.Clock.Observe(x.Seen) // the owner of such a version may be away, and its clock ahead
+	s.cfg.Clock.Observe(x.Seen) // the clear must be newer than all that the client has seen, even from an absent owner with a fast clock
 	s.cfg.Slots.Clear(slots.Caller{Waiter: c, Number: r.ID}, scope, s.cfg.Clock.Uptime()+s.timeForWrite(r))
 	return nil
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/members"
 )
 
-// manySlots is from how many slots on one look at the whole store is cheaper than a look at each.
+// manySlots is the number of slots from which one search of the whole store is cheaper than a search of each slot.
 const manySlots = cache.Slots / 8
 
-// slotState names a state of this node's slots.
+// slotState changes whenever the routing table changes, or this node begins or ceases to serve a slot.
 type slotState struct {
 	view    *members.View
 	changes uint64 // see Slots.Changes
@@ -19,8 +19,9 @@ type slotState struct {
 
 func (s *Server) slotState() slotState { return slotState{s.cfg.Members.View(), s.cfg.Slots.Changes()} }
 
-// slotsToList returns the slots of a request in which look finds something, because a small cache or a tag is asked for all
-// slots at once. That needs the checks of copiesCount to hold for all slots, before and after the look at the store.
+// slotsToList narrows the slots of a request to those that look reports as occupied, because a listing of a small
+// cache or a tag asks for all slots at once. It narrows them only if the checks of copiesCount hold for all slots,
+// before and after look.
 func (s *Server) slotsToList(x codec.ListKeys, table uint64, look func(cacheNumber uint32) []int) []int {
 	before := s.slotState()
 	if len(x.Slots) < manySlots || table != before.view.Table.MembersDigest || s.cfg.Members.AwaitsSince() != 0 || !s.servesAllItOwns(before) {

@@ -41,7 +41,7 @@ func (t *traces) unwrap(from protocol.Member, c *wire.Conn, r wire.Request) (wir
 	return r, nil
 }
 
-// answered ends the step of a request that is being answered.
+// answered tells the Observer that a traced request is being answered. It does nothing for other requests.
 func (t *traces) answered(c *wire.Conn, id uint32, err error) {
 	if t.observe == nil {
 		return

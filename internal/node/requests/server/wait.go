@@ -16,8 +16,8 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// A parked wait only tells a node when to read the key again. That read says what has happened. So
-// nothing here needs the node's authority, and ending a wait too early only costs time.
+// A parked wait is a long poll at a key's owner. It only tells the waiting node when to read the key again, and that read
+// says what has happened. So nothing here needs the node's quorum, and ending a wait too early only costs time.
 
 const (
 	// MaxParkedWaits is how many waits of other members a node keeps. Each has a goroutine.
@@ -26,13 +26,14 @@ const (
 	LongestWait = 2 * time.Minute
 )
 
-// WaitTopic returns the topic that a step of a wait wakes at its receiver.
+// WaitTopic returns the topic in Config.Topics that is woken when a message with this wait ID and step arrives.
 func WaitTopic(id uint64, step codec.WaitStep) uint64 { return ring.Mix(id) + uint64(step) }
 
 // ParkedWaits returns how many waits of other members are parked here.
 func (s *Server) ParkedWaits() int { return int(s.parkedWaits.Load()) }
 
-// onWait takes a step of a wait: as the key's owner, or as the node that waits.
+// onWait handles a message about a long poll: its start or cancellation as the key's owner, or its
+// end as the waiting node.
 func (s *Server) onWait(from protocol.Member, c *wire.Conn, r wire.Request) error {
 	w, err := codec.Decode[codec.Wait](r.Body)
 	switch {
@@ -50,13 +51,15 @@ func (s *Server) onWait(from protocol.Member, c *wire.Conn, r wire.Request) erro
 	return nil
 }
 
-// park keeps the wait of another member, and reports whether there was room.
+// park starts a goroutine that notifies another member when its key changes. It returns false if MaxParkedWaits is
+// reached, or the node is closed.
 func (s *Server) park(c *wire.Conn, w codec.Wait) bool {
 	if s.parkedWaits.Add(1) > MaxParkedWaits {
 		s.parkedWaits.Add(-1)
 		return false
 	}
-	cancelled := s.cfg.Topics.Subscribe(WaitTopic(w.ID, codec.WaitCancelled)) // before the next frame is read
+	// Subscribe before returning, because the next frame may already cancel the wait.
+	cancelled := s.cfg.Topics.Subscribe(WaitTopic(w.ID, codec.WaitCancelled))
 	release := func() {
 		cancelled.Close()
 		s.parkedWaits.Add(-1)
@@ -121,7 +124,8 @@ func (s *Server) AwaitChange(w codec.Wait, cancelled, broken <-chan struct{}) bo
 	}
 }
 
-// subscribeToEnd subscribes to what ends a value without touching its key.
+// subscribeToEnd subscribes to the events that remove a value without writing its key: a clear, or an
+// invalidation of its tags.
 func (s *Server) subscribeToEnd(sleeper *wake.Sleeper, cacheName string, tags []uint64) {
 	sleeper.Add(cache.CacheTopic(s.cfg.Caches.Get(cacheName).Number))
 	if len(tags) > 0 {
@@ -130,11 +134,12 @@ func (s *Server) subscribeToEnd(sleeper *wake.Sleeper, cacheName string, tags []
 	}
 }
 
-// subscribeToRemovals returns a function that reports whether there was a further removal which the wait watches for.
+// subscribeToRemovals subscribes to a cache's clears and tag invalidations, if the wait watches for removals. The returned
+// function reports whether the key has been removed again since w.Removals.
 func subscribeToRemovals(sleeper *wake.Sleeper, w codec.Wait, caches *registry.Registry, store *cache.Store) func() bool {
 	var ns *registry.Namespace
 	if w.Removals.Watched {
-		ns, _ = caches.Add([]byte(w.Cache)) // without room for the cache, nothing is removed from it either
+		ns, _ = caches.Add([]byte(w.Cache)) // if the registry is full, the cache has no removals here either
 	}
 	if ns == nil {
 		return func() bool { return false }
