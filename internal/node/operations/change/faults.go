@@ -14,8 +14,9 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/gate"
 )
 
-// A Change runs while its caller holds locks in the database, and its marks send readers there. These rules keep a
-// partition or a failing commit from burdening the database.
+// A Change runs while its caller holds locks in the database, and its soft locks send readers to the database. So
+// this file makes a Change fail quickly in a network partition, and releases the soft locks of a commit that was
+// certainly rolled back.
 
 var errNoMemberServes = fmt.Errorf("%w: no member serves this client", failure.ErrUnavailable)
 
@@ -31,7 +32,8 @@ func (x *change) checkInTouch() error {
 	return nil
 }
 
-// whileInTouch returns a context that ends soon after checkInTouch begins to fail. Call stop once: it returns that failure.
+// whileInTouch returns a context that is canceled soon after the node has been cut off for longer than a failover.
+// Call stop exactly once. It returns the error of checkInTouch if that has caused the cancellation.
 func (x *change) whileInTouch(ctx context.Context) (_ context.Context, stop func() error) {
 	ctx, cancel := requestctx.WithCancel(ctx)
 	result := make(chan error, 1)
@@ -76,12 +78,13 @@ func provesRollback(err error) bool {
 	if value.Kind() != reflect.Struct {
 		return false
 	}
-	// MySQL's driver has the state in a field.
+	// MySQL's driver has the SQLSTATE in a field instead of a method.
 	if field, ok := value.Type().FieldByName("SQLState"); ok && len(field.Index) == 1 {
 		state, _ := value.Field(field.Index[0]).Interface().([5]byte)
 		return isRollbackState(string(state[:]))
 	}
-	// GORM's TranslateError puts one of these beside an error of class 23, or in its place.
+	// GORM's TranslateError replaces or accompanies a constraint violation (SQLSTATE class 23) with an error
+	// of one of these texts.
 	switch err.Error() {
 	case "duplicated key not allowed", "violates foreign key constraint", "violates check constraint":
 		return true

@@ -7,14 +7,15 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// An Edit of each entry would take a goroutine and a read for each key. So a Change reads the entries of its keys with one
-// request to each owner, and writes them in a batch. Its release needs no read, because it depends on the versions that
-// it has written. A marking always reads: a wrong guess would cost round trips while the caller holds a row's lock.
+// Calling Edit for each entry of soft locks would take a goroutine and a read per key. So a Change reads the entries of
+// its keys with one request to each owner, and writes them in a batch. Its release needs no read, because it is
+// conditional on the versions that the Change has written. Locking always reads first: a wrong guess would cost round
+// trips while the caller holds a row lock.
 //
-// Only Edit combines the callers of a hot key, and lets nodes take turns. So an entry goes to Edit if another Change is
-// editing it here, if it needs a permit, or if its write in the batch is refused.
+// Only Edit combines the callers of a hot key, and is fair between nodes. So an entry goes to Edit if another Change on
+// this node is editing it, if it needs an update permit, or if its write in the batch is refused.
 
-// Seen is an entry as a Change has last read or written it.
+// Seen is an entry of soft locks as a Change has last read or written it.
 type Seen struct {
 	Key string
 	Entry
@@ -27,7 +28,7 @@ type editors struct {
 	counts map[string]int
 }
 
-// enter reports whether the caller is the entry's only editor.
+// enter counts the caller as editing an entry, and reports whether no other change is. leave must follow.
 func (e *editors) enter(entry string) (isAlone bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -46,7 +47,7 @@ func (e *editors) leave(entries []string) {
 	}
 }
 
-// editAll edits the mark in some entries. It stops at the first error.
+// editAll sets or releases the soft lock m in the given entries, as x says. It stops at the first error.
 func (m *mark) editAll(ctx context.Context, entries []string, x markEdit) error {
 	x.id, x.tags, x.lag, x.maxBytes = m.id, m.tags, m.in.lag, m.in.parts.Gate.MaxValue()
 	written := m.written
@@ -78,7 +79,8 @@ func (m *mark) editAll(ctx context.Context, entries []string, x markEdit) error 
 	return together(ctx, ways, func(ctx context.Context, edit func(context.Context) error) error { return edit(ctx) })
 }
 
-// editBatch edits entries of keys together, and then each one that the batch has left.
+// editBatch edits the soft-lock entries of several keys in one batch. It then edits those that the batch
+// could not write one by one.
 func (ms *Marks) editBatch(ctx context.Context, batch []*Seen, x markEdit) error {
 	limited, cancel := ms.withEditTimeout(ctx)
 	defer cancel()
@@ -103,7 +105,7 @@ func (ms *Marks) editEach(ctx context.Context, entries []string, x markEdit) err
 	})
 }
 
-// withEditTimeout allows for a failover during the read, and for one during the write.
+// withEditTimeout returns a context for one edit, with time for a failover during its read and another during its write.
 func (ms *Marks) withEditTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, 2*ms.store.WriteWait())
 }

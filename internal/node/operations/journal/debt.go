@@ -14,18 +14,20 @@ import (
 )
 
 const (
-	// maxOwedIDs bounds a debt. Other running changes end with their lifetime.
+	// maxOwedIDs bounds how many running changes a node remembers to end in the background. Others end when
+	// their lifetime is over.
 	maxOwedIDs = 1024
 	// lastRetry is the longest pause between two attempts in the background.
 	lastRetry = 250 * time.Millisecond
 )
 
-// debt is what a node has to announce to end some changes. An empty one only finds out whether a round can end.
+// debt is an announcement that ends some changes, and that the node retries in the background. An empty debt only tests
+// whether announcements can complete.
 type debt struct {
 	names  change
-	ids    []uint64                 // of running changes
-	caches []registry.Counts        // whose RemovalsPending counts the debt
-	told   map[protocol.Member]bool // the nodes that have all of it; the others may be out of reach for long
+	ids    []uint64                 // the running changes to end
+	caches []registry.Counts        // the caches whose RemovalsPending counts this debt
+	told   map[protocol.Member]bool // the nodes that already have the whole announcement; the others may stay unreachable for long
 }
 
 func (d debt) isEmpty() bool { return len(d.ids)+len(d.names.names) == 0 }
@@ -38,7 +40,7 @@ func (d debt) message() message {
 	return message{changes: ends}
 }
 
-// joinedWith returns a debt that has all of both. d must not be used any more.
+// joinedWith returns a debt that announces everything in d and in other. d must not be used any more.
 func (d debt) joinedWith(other debt) debt {
 	if d.isEmpty() {
 		d.told = other.told
@@ -57,17 +59,18 @@ func (d debt) joinedWith(other debt) debt {
 	return d
 }
 
-// debts keeps what is being paid apart from what has arrived since, so that a payment always lessens the debt.
+// debts has the announcement that is being retried, and separately what was queued since. So a successful announcement
+// clears exactly what it has sent.
 type debts struct {
 	paying, next debt
-	hasNext      bool // also for an empty debt
-	hasPayer     bool // a goroutine calls pay
+	hasNext      bool // something was queued in next, even if it is empty
+	hasPayer     bool // a background goroutine is running pay
 }
 
 // pending lists the caches whose RemovalsPending is 1.
 func (o *debts) pending() []registry.Counts { return slices.Concat(o.paying.caches, o.next.caches) }
 
-// owe adds to the node's debt, which it pays in the background.
+// owe queues an announcement, which the node retries in the background until it succeeds.
 func (j *Journal) owe(d debt) {
 	j.owing.Lock()
 	defer j.owing.Unlock()
@@ -79,13 +82,13 @@ func (j *Journal) owe(d debt) {
 	j.owed.next, j.owed.hasNext = j.owed.next.joinedWith(d), true
 	if !j.owed.hasPayer {
 		j.owed.hasPayer = true
-		j.cfg.Tasks.Go(func(ctx context.Context) { // ends when nothing is owed
+		j.cfg.Tasks.Go(func(ctx context.Context) { // ends when no announcement is queued
 			tasks.Retry(ctx, gate.FirstRetry, lastRetry, func() bool { return j.pay(ctx) })
 		})
 	}
 }
 
-// pay announces debts until an announcement fails. It reports whether nothing is owed.
+// pay makes the queued announcements until one fails. It reports whether none is left.
 func (j *Journal) pay(ctx context.Context) bool {
 	for {
 		r := j.newRound()
@@ -99,7 +102,8 @@ func (j *Journal) pay(ctx context.Context) bool {
 	}
 }
 
-// beginPayment returns the message for all that is owed. The round and the debt then share their record of who has it.
+// beginPayment merges all queued announcements into one message. The round r and the queue then share the set of nodes
+// that have got the message, so that a retry does not invalidate their values again.
 func (j *Journal) beginPayment(r *round) message {
 	j.owing.Lock()
 	defer j.owing.Unlock()
@@ -110,7 +114,7 @@ func (j *Journal) beginPayment(r *round) message {
 	return d.message()
 }
 
-// finishPayment forgets what is paid, and reports whether that was all.
+// finishPayment forgets the announcement that has just succeeded, and reports whether no further one is queued.
 func (j *Journal) finishPayment() bool {
 	j.owing.Lock()
 	defer j.owing.Unlock()
@@ -124,7 +128,7 @@ func (j *Journal) finishPayment() bool {
 	return !j.owed.hasNext
 }
 
-// Unfinished returns an error if the node still owes the end of a change.
+// Unfinished returns an error if the node is still retrying a failed removal from local caches.
 func (j *Journal) Unfinished() error {
 	j.owing.Lock()
 	defer j.owing.Unlock()
@@ -134,7 +138,7 @@ func (j *Journal) Unfinished() error {
 	return errors.New("cluster: a failed removal from local caches was not finished, so old values may stay")
 }
 
-// AwaitFinished returns when the node owes no end, or ctx has ended.
+// AwaitFinished returns when the node has no failed removal left to retry, or ctx has ended.
 func (j *Journal) AwaitFinished(ctx context.Context) {
 	tasks.Retry(ctx, gate.FirstRetry, gate.LastRetry, func() bool { return j.Unfinished() == nil })
 }
