@@ -15,7 +15,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// backfillsAtATime is how many keys a listing backfills at once. It is low, so that other calls get through.
+// backfillsAtATime is how many untagged values a listing tags concurrently. It is low, so that other calls get through.
 const backfillsAtATime = 16
 
 // backfill gives tags to the values of a page that have none, and returns the keys that have the tag then.
@@ -49,7 +49,7 @@ func (c *Core) backfill(ctx context.Context, keys []string, tag uint64) ([]strin
 func (c *Core) backfillKey(ctx context.Context, key string) ([]uint64, error) {
 	ctx, cancel := requestctx.WithTimeout(ctx, c.parts.RequestTimeout+c.parts.Gate.TimeoutWith(ctx, c.callWait()))
 	defer cancel()
-	for { // a write of the key has come in between
+	for { // repeats if another write of the key has come in between
 		var f calls.Found
 		ns := c.known()
 		tags, err := c.parts.Calls.ReadWhole(ctx, ns, ns.Hasher.Hash(key), key, &f)
@@ -67,8 +67,8 @@ func (c *Core) backfillKey(ctx context.Context, key string) ([]uint64, error) {
 	}
 }
 
-// addTags stores the bytes of a value again, with the same end and the tags of Options.Tags. It
-// returns these tags also if another write was faster, because the key had that value during the listing.
+// addTags stores the bytes of a value again, with the same expiry and with the tags of Options.Tags. It returns
+// these tags even if another write came first, because the key had that value during the listing.
 func (c *Core) addTags(ctx context.Context, key string, f *calls.Found) ([]uint64, error) {
 	v, err := c.values.decode(slices.Clone(f.Value))
 	if err != nil {

@@ -9,12 +9,12 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// With Options.TTLOf a value has an end that nothing may put off. Nodes share no clock, so they send the time that is left.
-// The caller works that out anew for each attempt, and the owner counts it from the arrival of the write.
-// The messages take time too, so the value ends a little early to make up for that.
+// With Options.TTLOf, a value has an expiry that nothing may extend. Nodes share no clock, so a write carries the time
+// that is left. The caller computes that anew for each attempt, and the owner counts it from the arrival of the write.
+// Messages take time too, so the value's TTL is shortened a little to make up for that.
 
 const (
-	travelShare = 100 // of a value's life
+	travelShare = 100 // a value's TTL is shortened by 1/travelShare, but by maxTravel at most
 	maxTravel   = time.Second
 )
 
@@ -38,7 +38,8 @@ func (c *Core) limitLife(key string, v Value, opts []SetOption, o *calls.WriteOp
 	}
 }
 
-// limitEdit applies Options.TTLOf to the write of an Edit. An end that was kept stays, if the new value lasts that long.
+// limitEdit applies Options.TTLOf to the write of an Edit. If the Edit has kept the old expiry, that stays
+// unless TTLOf allows less.
 func (c *Core) limitEdit(key string, v Value, w *result) {
 	if c.o.TTLOf == nil {
 		return
@@ -51,7 +52,7 @@ func (c *Core) limitEdit(key string, v Value, w *result) {
 	c.parts.Calls.Bound(&w.WriteOp, max(time.Until(w.expires), protocol.AtOnce))
 }
 
-// hasEnd reports whether a value expires. One that was never kept does not count.
+// hasEnd reports whether a value has an expiry. It is false for a loaded value that the cache could not store.
 func hasEnd(f *calls.Found) bool { return f.Expires != 0 && f.Basis != loading.UnfitBasis }
 
 // hasEnded reports whether a value has expired since the call has got it.

@@ -8,7 +8,8 @@ import (
 	"github.com/peercache/peercache/internal/node/state/registry"
 )
 
-// localValues stands in Caches.types for the values of a local cache.
+// localValues is the placeholder type that Caches.types records for a local cache, so that no shared
+// cache can take its name.
 type localValues struct{}
 
 // ReserveLocalName gives a name to a local cache, unless a shared cache of this node has it.

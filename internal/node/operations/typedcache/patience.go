@@ -13,7 +13,8 @@ func (c *Core) WriteWait() time.Duration {
 	return c.parts.Gate.WriteTimeout()
 }
 
-// callWait is WriteWait for all other calls.
+// callWait returns how long a call other than an invalidation may take. That is WriteWait, unless the program
+// has set RequestTimeout.
 func (c *Core) callWait() time.Duration {
 	if c.o.wait == nil && c.parts.LimitsCalls {
 		return c.parts.RequestTimeout
@@ -24,6 +25,7 @@ func (c *Core) callWait() time.Duration {
 // AlwaysWait lets all calls wait for a failover, whatever RequestTimeout is. Call it before the handle is used.
 func (c *Core) AlwaysWait() { c.o.wait = c.parts.Gate.WriteTimeout }
 
-// FixWait is AlwaysWait with a time that does not depend on the cluster. With 0, each call has RequestTimeout, and a write
-// whose answer is lost is not sent again. That suits a caller that repeats its calls itself.
+// FixWait lets all calls wait up to d for a failover, whatever the size of the cluster. With 0, each call
+// has only RequestTimeout, and a write whose answer is lost is not sent again. That suits a caller that
+// repeats its calls itself.
 func (c *Core) FixWait(d time.Duration) { c.o.wait = func() time.Duration { return d } }

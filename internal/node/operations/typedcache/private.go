@@ -18,13 +18,14 @@ func (c *Core) Share() {
 	c.plain = c.o.Fresh == 0
 }
 
-// original is the decoded form of a private value. It is no V, and unwrapInto turns it into a copy. So the application never has it.
+// original is the cached decoded form of a mutable value, from which each caller gets a deep copy. It is a type of its
+// own and not a V, so that it cannot be handed to the application by mistake.
 type original struct {
 	pointer any // a *V
 	plan    *deepcopy.Plan
 }
 
-// planCopies returns nil unless a copy of a value is sure to equal a second decoding.
+// planCopies returns a plan for deep-copying values, or nil unless such a copy is sure to equal a second decoding.
 func (t *valueType) planCopies() *deepcopy.Plan {
 	switch {
 	case t.json != nil:
@@ -35,26 +36,30 @@ func (t *valueType) planCopies() *deepcopy.Plan {
 	return nil
 }
 
-// canCopy reports whether form is an original that this handle can use.
+// canCopy reports whether form is a cached decoded value (an *original) of this handle's type, from which a
+// caller can get a copy.
 func (t *valueType) canCopy(form any) bool {
 	kept, ok := form.(*original)
 	return ok && t.copies != nil && reflect.TypeOf(kept.pointer) == t.pointer
 }
 
-// One decoding in keepOneIn tries to keep an original. Keeping costs almost as much as the decoding, and is in vain if
-// the value is soon replaced, or if the store has less room than its hot values need.
+// keepOneIn samples the decodings of mutable values: only one in that many tries to cache its result for copying.
+// Caching costs almost as much as a decoding, and is wasted if the value is soon replaced, or if the store has less
+// room than its hot values need.
 const keepOneIn = 8
 
-// keepOriginal keeps a copy of v, which was just decoded, if the value is hot.
+// keepOriginal caches a copy of the just decoded, mutable value v if it is hot, so that later hits can
+// copy instead of decode.
 func (c *Core) keepOriginal(ref cache.Ref, f *calls.Found, v Value) {
 	t, store := &c.values, c.parts.Store
 	if t.copies == nil || rand.N(keepOneIn) != 0 || !store.IsDecodedOften(ref, f.Version) {
 		return
 	}
-	kept := t.copies.Copy(reflect.ValueOf(t.pointerTo(v)).Elem()) // first, because a Weigher may change v
+	kept := t.copies.Copy(reflect.ValueOf(t.pointerTo(v)).Elem()) // copied first, because a Weigher may change v
 	size, _ := c.weigh(v, len(f.Value))
 	if size < 0 {
 		return
 	}
-	store.KeepDecoded(ref, f.Version, &original{kept.Interface(), t.copies}, size, false) // as an estimate, so that it goes when its hits end
+	// The size is passed as an estimate, so that the store drops the copy when it is no longer hot.
+	store.KeepDecoded(ref, f.Version, &original{kept.Interface(), t.copies}, size, false)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/failure"
 )
 
-// CountGivenUp counts the result of calls with WithRetries, if it is a failure that they have left uncounted. It returns err.
+// CountGivenUp counts err as a failed write if it is a temporary failure, which calls under failure.WithRetries leave
+// uncounted. Call it when the retries are given up. It returns err.
 func (c *Core) CountGivenUp(err error) error {
 	if failure.IsTemporary(err) {
 		c.CountFailed(err)
@@ -28,7 +29,8 @@ func (c *Core) CountFailed(err error) {
 	}
 }
 
-// CountUndecodable is for code that decodes values itself. why may be logged, so it must not contain a key or a value.
+// CountUndecodable counts a value that the caller has failed to decode itself. why may be logged, so it must not
+// contain a key or a value.
 func (c *Core) CountUndecodable(why error) {
 	ns := c.known()
 	if count := ns.Counts.Undecodable.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
