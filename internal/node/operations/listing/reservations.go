@@ -13,8 +13,9 @@ import (
 	"github.com/peercache/peercache/internal/node/state/registry"
 )
 
-// A local and a shared cache do not hear each other's invalidations, so they must not have one name. A node claims a name
-// before it asks the members about it. Of two that open it at once as different kinds, at least one therefore fails.
+// A local and a shared cache do not get each other's invalidations, so they must not have the same name. A node
+// reserves a name before it asks the members about it. So if two nodes open a name at once as different kinds, at
+// least one of them fails.
 
 // Use is the kind of cache for which an application uses a name. It goes over the wire.
 type Use string
@@ -28,18 +29,19 @@ const (
 
 // reservations has the names that the application here has opened, or is opening.
 type reservations struct {
-	mu     sync.Mutex // guards byName and the claims in it
+	mu     sync.Mutex // guards byName and the reservations in it
 	byName map[string]*reservation
 }
 
 type reservation struct {
 	use     Use
 	opening int  // calls of ReserveName that have not returned
-	isOpen  bool // one of them has succeeded
+	isOpen  bool // a call of ReserveName has succeeded
 }
 
-// ReserveName calls open, unless a member uses the name for the other kind of cache. Only the first cache of a name asks the members.
-// One that does not answer is passed over, because a hung replica must not keep the others from starting.
+// ReserveName calls open, unless a member uses the name for the other kind of cache (local or shared). It asks the
+// members only until the name has been opened here. It ignores a member that does not answer, because a hung replica
+// must not keep the others from starting.
 func (ls *Lister) ReserveName(name string, use Use, open func() error) (err error) {
 	wasOpen, err := ls.reservations.begin(name, use)
 	if err != nil {
@@ -67,7 +69,7 @@ func (ls *Lister) findOtherUse(name string, use Use) (found error) {
 	defer cancel()
 	var mu sync.Mutex // guards found
 	tasks.Each(slices.Values(ls.cfg.Members.Others()), func(m roster.Record) {
-		if !m.InTable() { // it has not started yet, so it asks this node when it opens the cache
+		if !m.InTable() { // that member has not started yet, so it will ask this node when it opens the cache
 			return
 		}
 		answer, err := ls.askKind(ctx, m.Name, name, "")

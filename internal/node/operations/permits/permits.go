@@ -1,5 +1,5 @@
-// Package permits serializes the nodes that update one key. The claims are kept with each cache in the registry.
-// It may call gate and asks, and sends requests to the key's owner.
+// Package permits serializes the nodes that update one key. The requests for permits are kept with each cache in the
+// registry. It may call gate and asks, and sends requests to the key's owner.
 package permits
 
 import (
@@ -49,7 +49,7 @@ func New(cfg Config) *Permits {
 // gives fairness: the write still depends on the version that was read. So a node goes on without
 // one if the owner is silent, is busy, or has a version without permits.
 
-// PermitService is the service of Ask that every node has for permits. A request is one of the bytes
+// PermitService is the internal Ask service that every node has for update permits. A request is one of the bytes
 // below, the three numbers of a tasks.PermitRequest, and the name of the cache. The answer to permitWanted
 // has one byte if another node was ahead, and is empty otherwise.
 const PermitService = "\x00update"
@@ -59,7 +59,8 @@ const (
 	permitReturned
 )
 
-// Permit is a claim that this node must release. The zero value is none.
+// Permit is this node's right to update a key next, or its place in the queue for that. It must be released. The
+// zero value is no permit.
 type Permit struct {
 	tasks.PermitRequest
 	namespace *registry.Namespace
@@ -82,7 +83,8 @@ func (ps *Permits) AwaitPermit(ctx context.Context, ns *registry.Namespace, hash
 	if len(answer) > 0 {
 		ns.Streaks.Contended(hash)
 	}
-	if err != nil && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // the owner does not have the claim
+	// After an error other than a timeout or a cancellation, the owner has not queued the request.
+	if err != nil && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		return Permit{}
 	}
 	return p

@@ -61,7 +61,7 @@ func (rm *Remover) clearEverywhere(ctx context.Context, scope protocol.Scope, wr
 	deadline := rm.cfg.Clock.Uptime() + timeout
 	joining, cancel := requestctx.WithTimeout(ctx, timeout)
 	defer cancel()
-	for !rm.cfg.Authority.MayAnswer() || rm.cfg.Restarts.OthersMayHaveSaved() { // the node could not confirm the clear yet
+	for !rm.cfg.Authority.MayAnswer() || rm.cfg.Restarts.OthersMayHaveSaved() { // the node could not confirm a clear yet, so wait
 		if err := rm.cfg.Gate.Refusal(); err != nil {
 			return err
 		}

@@ -34,11 +34,11 @@ type removalTarget struct {
 
 func (t removalTarget) size() int { return removalOverhead + len(t.key) }
 
-// removal is a failed call that the node goes on with.
+// removal is a failed Delete, Clear or invalidation that the node retries in the background.
 type removal struct {
 	removalTarget
 	begun   time.Duration               // when the call began
-	attempt func(context.Context) error // nil means done
+	attempt func(context.Context) error // retries the removal once; nil means that it is done
 }
 
 // removalQueue repeats removals until they succeed. Its goroutine runs while it has any.
@@ -48,7 +48,7 @@ type removalQueue struct {
 	mu      sync.Mutex // guards the fields below
 	pending map[removalTarget]*removal
 	bytes   int
-	idle    chan struct{} // closed when the goroutine has finished all; nil while there is none
+	idle    chan struct{} // closed when the goroutine has emptied the queue; nil while no goroutine runs
 }
 
 // add queues a removal. Of two for one target, the later one does the work of both.
@@ -58,7 +58,7 @@ func (q *removalQueue) add(rm *Remover, target removalTarget, begun time.Duratio
 	}
 }
 
-// insert reports whether there was room.
+// insert queues r, and starts the queue's goroutine if necessary. It returns false if the queue is full.
 func (q *removalQueue) insert(rm *Remover, r removal) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -81,7 +81,7 @@ func (q *removalQueue) insert(rm *Remover, r removal) bool {
 	return true
 }
 
-// dropRemoval counts and logs a failed call that the node cannot go on with.
+// dropRemoval counts and logs a failed removal that the node cannot retry.
 func (rm *Remover) dropRemoval(ns *registry.Namespace, why error) {
 	ns.Counts.RemovalsDropped.Add(1)
 	rm.cfg.Log.Warn("cluster: a failed removal is not repeated, so an old value may stay", "cache", ns.Name, "err", why)
