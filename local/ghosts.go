@@ -4,15 +4,15 @@ package local
 // and the high bits tell its ghosts apart. A set is seldom full, and then it forgets its oldest ghost.
 type ghosts struct {
 	table []ghost // nil before the first eviction
-	last  uint32  // the number of the latest ghost
+	last  uint32  // the sequence number of the most recently added hash
 }
 
 type ghost struct{ hash, number uint32 }
 
-// ghostSet is how many ghosts a set has. They fill one cache line.
+// ghostSet is how many hashes one set of the ghosts table holds. A set fills one CPU cache line.
 const ghostSet = 8
 
-// add remembers a hash in a table with so many places, which is a power of two. A table of a new size starts empty.
+// add remembers the hash of an evicted key. places is the table's size, a power of two. Changing it empties the table.
 func (all *ghosts) add(hash uint64, places int) {
 	if places := max(places, ghostSet); places != len(all.table) {
 		all.table = make([]ghost, places)
@@ -22,7 +22,7 @@ func (all *ghosts) add(hash uint64, places int) {
 	*g = ghost{uint32(hash >> 32), all.last}
 }
 
-// take forgets a hash, and reports whether it was among the latest count that were added.
+// take forgets the hash of an evicted key, and reports whether it was among the count most recently added hashes.
 func (all *ghosts) take(hash uint64, count int) bool {
 	if all.table == nil {
 		return false
@@ -31,11 +31,11 @@ func (all *ghosts) take(hash uint64, count int) bool {
 	if !found || uint(all.last-g.number) >= uint(count) {
 		return false
 	}
-	g.number -= 1 << 31 // too old to count, and the next to be replaced
+	g.number -= 1 << 31 // make the entry so old that it no longer counts, and is replaced next
 	return true
 }
 
-// find returns the ghost of a hash, or else the oldest one of its set.
+// find returns the table entry that holds a hash, or else the oldest entry of the hash's set, which add may replace.
 func (all *ghosts) find(hash uint64) (place *ghost, found bool) {
 	set := all.table[int(hash)&(len(all.table)-ghostSet):][:ghostSet]
 	place = &set[0]

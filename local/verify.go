@@ -12,7 +12,8 @@ import (
 // maxComparisons is how many calls of Options.Verify run at a time.
 const maxComparisons = 16
 
-// verifier has the limits of Options.Verify. They are its own, so that a function that hangs takes no place of a loader.
+// verifier samples hits for Options.Verify and limits its concurrent calls. The limit is separate from that of the loaders,
+// so a Verify that hangs cannot block loads.
 type verifier struct {
 	sampler   sampler
 	comparing chan struct{}
@@ -21,7 +22,7 @@ type verifier struct {
 
 // isToVerify reports whether a hit is chosen for a verification.
 func (c *core) isToVerify(r *record, now time.Duration) bool {
-	if c.o.Verify == nil || r.isDue(now+c.o.Fresh/10) { // it may get a refresh, and a hit must not cost two queries
+	if c.o.Verify == nil || r.isDue(now+c.o.Fresh/10) { // a refresh is due soon, and one hit must not cost two queries
 		return false
 	}
 	return c.verifier.sampler.chooses(now) && !r.isVerifying.Load()
@@ -37,13 +38,14 @@ func (c *core) verifyInBackground(ctx context.Context, chosen *record) {
 	})
 }
 
-// verify waits for a flight of addAgain. The source may just have changed, so it compares only if no change follows.
+// verify compares a cached record with the result of f, a fresh load of its key. A write may have been in progress, so it
+// first waits for ChangeTimeout, and compares only if the record has not been invalidated by then.
 func (c *core) verify(ending context.Context, cached *record, f *flight) {
 	if f == nil || cached.isVerifying.Swap(true) {
 		return
 	}
 	defer cached.isVerifying.Store(false)
-	if f.wait() != nil { // LoadFailures has counted it
+	if f.wait() != nil { // the error is already counted in LoadFailures
 		return
 	}
 	tasks.Sleep(ending, c.o.ChangeTimeout)
@@ -67,7 +69,7 @@ func (c *core) verify(ending context.Context, cached *record, f *flight) {
 func (c *core) compare(cached, loaded *record) {
 	same := cached.missing == loaded.missing
 	if same && !loaded.missing {
-		err := c.parts.Callbacks.Call("Verify", func() error { // it logs a panic
+		err := c.parts.Callbacks.Call("Verify", func() error { // Call logs a panic and returns it as an error
 			same = c.o.Verify(cached, loaded)
 			return nil
 		})
