@@ -11,7 +11,7 @@ import (
 // guarantee. Call it before your transaction, so that you hold no row locks while it waits for a slow replica. Then
 // defer [PendingChange.Rollback], run your statements, and call [PendingChange.Commit].
 //
-// Start one deadline for the call and the transaction, above Config.Failover and a little below ChangeTimeout. A
+// Use one deadline for BeginChange and the transaction, above Config.Failover and a little below ChangeTimeout. A
 // shorter one fails while a replica hangs, and with a longer one, a queue of writers may never drain. Do not queue
 // writers behind a semaphore, because each would then start just before its deadline. The manual has [an example].
 //
@@ -29,7 +29,7 @@ func (n *Node) BeginChange(ctx context.Context, targets ...Target) (*PendingChan
 // PendingChange is a change that [Node.BeginChange] has begun. It is safe for concurrent use. If you never end it, its
 // soft locks expire after twice ChangeTimeout plus any SourceLag.
 type PendingChange struct {
-	pending any // a *change.Pending, whose type would slow down the compilation of packages that name a Node
+	pending any // a *change.Pending; naming that type here would slow the compilation of packages that use Node
 }
 
 // Commit calls commit and ends the change. Use more for targets that only your statements have revealed.
@@ -47,7 +47,8 @@ func (c *PendingChange) Commit(ctx context.Context, commit func(context.Context)
 // waits for at most 1 s, or Config.RequestTimeout if that is set, and soft locks that it cannot reach expire.
 func (c *PendingChange) Rollback() { innerChange(c).Rollback() }
 
-// innerChange is no method, because its result would show the type that the field hides.
+// innerChange returns the change.Pending inside c, or a zero one. It is no method, because a method's signature would expose
+// that type to importers and slow their compilation.
 func innerChange(c *PendingChange) *change.Pending {
 	if c == nil || c.pending == nil {
 		return new(change.Pending)

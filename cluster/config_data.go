@@ -26,7 +26,7 @@ type DataWaiting struct {
 	Clock bool `json:"clock,omitempty"`
 	// Until is the latest end of the wait.
 	Until time.Time `json:"until,omitzero"`
-	// File names this node's snapshot, if it has one, for Config.DataOverride.
+	// File is the ID of this node's snapshot, if it has one. Config.DataOverride takes that ID.
 	File string `json:"file,omitempty"`
 	// Trusted is true if the node will load its snapshot after the wait, instead of setting it aside.
 	Trusted bool `json:"trusted,omitempty"`
@@ -40,7 +40,7 @@ func dataWaitingOf(w restart.Waiting) DataWaiting {
 	return waiting
 }
 
-// withDataDefaults is withDefaults for the settings of the data directory.
+// withDataDefaults validates the settings of the data directory, and returns c with their defaults filled in.
 func (c Config) withDataDefaults() (Config, error) {
 	if c.Client {
 		c.DataDir = ""

@@ -49,11 +49,11 @@ var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", 
 type EventKind uint8
 
 const (
-	// MemberJoined: a member serves, or is back.
+	// MemberJoined means that a member has begun to serve, or has come back.
 	MemberJoined EventKind = iota + 1
-	// MemberLeft: a member has left gracefully.
+	// MemberLeft means that a member has left gracefully.
 	MemberLeft
-	// MemberFailed: a member no longer answers.
+	// MemberFailed means that a member no longer answers.
 	MemberFailed
 )
 
@@ -72,10 +72,10 @@ func (k EventKind) String() string {
 // Event is something that happened to another member.
 type Event struct {
 	Kind EventKind
-	Name string // of the member
-	Peer string // its address for other nodes
+	Name string // the member's name
+	Peer string // the address at which the member takes requests from other nodes
 	Time time.Time
-	Why  string // with MemberFailed: how this was noticed
+	Why  string // for MemberFailed, how the failure was detected
 
 	_ struct{} // literals must name their fields, so that fields can be added
 }

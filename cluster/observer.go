@@ -15,14 +15,14 @@ type Observer interface {
 	Begin(ctx context.Context, s *Step) (context.Context, func(error))
 }
 
-// Step is a part of a call.
+// Step describes one traced part of a cache call, like a span in a trace.
 type Step struct {
 	Kind  StepKind
 	Name  string // what is done: "get", "set" and so on
-	Cache string // of a StepCall and a StepLoad
-	Peer  string // the name of the other node, of a StepRequest and a StepServe
-	// Trace carries up to MaxTrace bytes to the other node. Begin may set it in a StepRequest, and gets it in the
-	// StepServe.
+	Cache string // the cache's name, in a StepCall or a StepLoad
+	Peer  string // the other node's name, in a StepRequest or a StepServe
+	// Trace carries up to MaxTrace bytes of trace context to the other node. Observer.Begin may set it in a StepRequest,
+	// and receives it in the other node's StepServe.
 	Trace string
 }
 
@@ -39,7 +39,7 @@ const (
 	StepLoad
 	// StepRequest is a request to another node.
 	StepRequest
-	// StepServe is another node's request, until it is answered. Only requests with a Trace are
+	// StepServe is the handling of another node's request, until it is answered. Only requests with a Trace are
 	// observed.
 	StepServe
 )

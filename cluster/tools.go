@@ -42,11 +42,11 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	return node.Of(n).Delete(ctx, cacheName, key)
 }
 
-// Where says where a key lives.
+// Where describes which nodes hold a key. [Node.Where] returns it.
 type Where struct {
 	Slot    int      `json:"slot"`
 	Owner   string   `json:"owner"`   // empty if no member is active
-	Backups []string `json:"backups"` // by the table
+	Backups []string `json:"backups"` // the members that should hold backups, according to this node's view
 	Serving bool     `json:"serving"` // this node is the owner and active
 	Held    *Held    `json:"held"`    // the copy on this node, if any
 }
@@ -98,9 +98,9 @@ func (n *Node) Where(cacheName, key string) Where {
 	return w
 }
 
-// LocalToken returns a token for a new session whose key this node owns, which saves messages behind
-// [a sticky load balancer]. draw returns a random token and the key of its session. The choice costs up to 10 random
-// bits, so draw at least 138.
+// LocalToken picks a token for a new session so that this node owns the session's key, which saves messages behind
+// [a sticky load balancer]. draw returns a random token and the key of its session. Picking costs up to 10 bits of the
+// token's entropy, so draw tokens with at least 138 random bits.
 //
 // LocalToken calls draw at most 1,024 times. It takes the first token on a client, and on a node that is joining,
 // leaving or over half full.
