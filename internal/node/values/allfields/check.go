@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// Check returns an error if no value of a type can be kept, apart from zero and empty ones. It accepts
-// a struct that is kept while some of its fields are zero, such as a mutex or a func. The outer types contain t.
+// Check returns an error if only zero and empty values of type t could be encoded. It accepts a struct that can be encoded
+// as long as some fields, such as a mutex or a func, are zero. outer lists the types that enclose t, to stop recursion.
 func (c *Coder) Check(t reflect.Type, outer ...reflect.Type) error {
 	if slices.Contains(outer, t) {
 		return nil
 	}
 	outer = append(outer, t)
-	if _, err := c.Append(nil, reflect.New(t).Interface(), math.MaxInt); err != nil { // it has a part without any encoding
+	if _, err := c.Append(nil, reflect.New(t).Interface(), math.MaxInt); err != nil { // even the zero value fails, so some part has no encoding
 		return err
 	}
 	switch t.Kind() {
@@ -32,7 +32,7 @@ func (c *Coder) Check(t reflect.Type, outer ...reflect.Type) error {
 	return nil
 }
 
-// checkStruct accepts a struct as soon as one of its fields can be kept.
+// checkStruct returns an error if a struct has neither a usable marshaler nor an exported field that can be encoded.
 func (c *Coder) checkStruct(t reflect.Type, outer []reflect.Type) error {
 	layout := c.layoutOf(t)
 	if layout.marshaler != nil || t.Size() == 0 {
@@ -40,7 +40,7 @@ func (c *Coder) checkStruct(t reflect.Type, outer []reflect.Type) error {
 	}
 	problem := fmt.Errorf("is a %v, which has no exported field. Export its fields, or give it MarshalBinary and UnmarshalBinary%s", t, orLocal)
 	for _, field := range layout.exported {
-		if layout.isMessage() && strings.HasPrefix(field.Name, "XXX_") { // protobuf's own records
+		if layout.isMessage() && strings.HasPrefix(field.Name, "XXX_") { // protobuf's bookkeeping fields hold no data of the application
 			continue
 		}
 		err := c.Check(field.Type, outer...)

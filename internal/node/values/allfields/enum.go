@@ -10,9 +10,9 @@ import (
 	"slices"
 )
 
-// An enum is an integer type with a marshaler for text or JSON. A release may renumber its constants, so their names
-// decide. The tree has the numbers. The names follow it: for each, the offset in the tree at which its number
-// ends, and then the marshaler's bytes. Values that v0.7.0 has stored have no names.
+// An enum is an integer type with a marshaler for text or JSON. An application may renumber its constants, so the decoder
+// goes by their names. The encoded tree holds the numbers, and a list of names follows it. Each item has the offset in
+// the tree at which the number ends, and then the marshaler's bytes. Values stored by v0.7.0 have no such list.
 
 var errOtherConstant = errors.New("was stored as a constant that this release cannot read")
 
@@ -25,7 +25,8 @@ func isEnum(t reflect.Type) bool {
 	return t.PkgPath() != "" && hasJSONMarshaler(reflect.Zero(reflect.PointerTo(t)).Interface())
 }
 
-// nameOf marshals an enum. That may fail or panic for a number that is no constant.
+// nameOf returns the name that an enum's marshaler gives v. ok is false if the marshaler fails or panics, as it may for a
+// number that is not one of the constants.
 func nameOf(v reflect.Value) (text []byte, ok bool) {
 	defer func() { _ = recover() }()
 	var err error
@@ -47,7 +48,7 @@ func hasName(v reflect.Value, want []byte) bool {
 	return ok && bytes.Equal(text, want)
 }
 
-// parseName is the inverse of nameOf.
+// parseName sets the enum at pointer to the constant that nameOf names text, and reports whether its unmarshaler succeeded.
 func parseName(pointer any, text []byte) (ok bool) {
 	defer func() { _ = recover() }()
 	_, isText := pointer.(encoding.TextMarshaler)
@@ -61,7 +62,7 @@ func parseName(pointer any, text []byte) (ok bool) {
 	return hasJSONMethods(reflect.TypeOf(pointer)) && json.Unmarshal(text, pointer) == nil
 }
 
-// writeName notes the name of an integer that ends at an offset, if it has one.
+// writeName records the constant's name if v is an enum. end is the offset in the encoded tree at which v's number ends.
 func (e *encoder) writeName(v reflect.Value, end int) {
 	if !isEnum(v.Type()) {
 		return
@@ -72,7 +73,7 @@ func (e *encoder) writeName(v reflect.Value, end int) {
 	}
 }
 
-// readNames returns the names behind a tree, by their offsets. It also checks that the tree is complete.
+// readNames returns the enum names that follow the encoded tree, sorted by offset. ok is false if the input is truncated or invalid.
 func readNames(encoded []byte) (names []enumName, ok bool) {
 	r := reader{b: encoded}
 	if !r.skip() {
@@ -88,7 +89,8 @@ func readNames(encoded []byte) (names []enumName, ok bool) {
 	return names, true
 }
 
-// applyName corrects an integer that ends at an offset, if it was stored with a name that has another number now.
+// applyName updates the decoded enum v if its constant has been renumbered since it was stored. end is the offset at which
+// v's number ends in the input. It fails if the stored name no longer exists.
 func (d *decoder) applyName(v reflect.Value, end int) error {
 	if len(d.names) == 0 || !isEnum(v.Type()) {
 		return nil

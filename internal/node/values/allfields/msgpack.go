@@ -2,7 +2,7 @@ package allfields
 
 import "math"
 
-// The first bytes of MessagePack's items. The code of a number or length is followed by those for twice its width.
+// These are the type bytes with which MessagePack items begin. For a number or a length, adding 1 to the code doubles its width.
 const (
 	codeShortMap    = 0x80
 	codeShortList   = 0x90
@@ -22,7 +22,7 @@ const (
 // writer appends items of MessagePack, each in its shortest form.
 type writer []byte
 
-// put writes a code, and the lowest bytes of n.
+// put writes a type byte, followed by the lowest width bytes of n in big-endian order.
 func (w *writer) put(code byte, width int, n uint64) {
 	*w = append(*w, code)
 	for i := width - 1; i >= 0; i-- {
@@ -30,7 +30,7 @@ func (w *writer) put(code byte, width int, n uint64) {
 	}
 }
 
-// putWidened is put with the first width that holds n.
+// putWidened writes n in the smallest width, from width upward, that holds it. code is the type byte for the initial width.
 func (w *writer) putWidened(code byte, width int, n uint64) {
 	for n>>(8*width) != 0 {
 		code++
@@ -82,7 +82,7 @@ func (w *writer) putBytes(b []byte) {
 	*w = append(*w, b...)
 }
 
-// begin writes the head of a list or a map.
+// begin writes the header of a list or a map. It uses shortCode for fewer than 16 elements, and code otherwise.
 func (w *writer) begin(shortCode, code byte, length int) {
 	if length < 16 {
 		w.putCode(shortCode | byte(length))
@@ -91,7 +91,7 @@ func (w *writer) begin(shortCode, code byte, length int) {
 	}
 }
 
-// beginTagged writes the head of a list, and its tag.
+// beginTagged begins a list whose first element is tag. The caller then writes parts more elements.
 func (w *writer) beginTagged(tag int64, parts int) {
 	w.begin(codeShortList, codeList16, 1+parts)
 	w.putInt(tag)
@@ -104,7 +104,7 @@ const (
 	itemNil
 	itemBool
 	itemInt
-	itemUint // over math.MaxInt64
+	itemUint // an integer above math.MaxInt64; smaller ones are itemInt
 	itemFloat
 	itemString
 	itemBytes
@@ -112,7 +112,7 @@ const (
 	itemMap
 )
 
-// item is a plain value, or the head of a list or a map.
+// item is one decoded MessagePack token: a scalar, or the header of a string, byte string, list or map.
 type item struct {
 	kind itemKind
 	n    uint64 // the bits of a number or boolean, or a length
@@ -123,7 +123,7 @@ type reader struct {
 	at int
 }
 
-// next reads an item. No length is greater than the number of bytes that were left.
+// next reads the next token. It returns an invalid item if a length exceeds the remaining input, so callers may allocate by it.
 func (r *reader) next() item {
 	it := r.head()
 	if it.kind >= itemString && it.n > uint64(len(r.b)-r.at) {
@@ -195,7 +195,7 @@ func (r *reader) number(kind itemKind, width int) item {
 	return item{kind, n}
 }
 
-// skip passes a value with all that it contains. It reports whether the value is complete.
+// skip advances past the next value and everything nested in it. It reports whether the value was complete and valid.
 func (r *reader) skip() bool {
 	for left := uint64(1); left > 0; left-- {
 		switch it := r.next(); it.kind {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A time is stored big-endian: 8 bytes of seconds since 1970, 4 of nanoseconds, and 4 of its offset in seconds, or inUTC. The
-// marshalers of time.Time refuse or change negative offsets that have seconds, as the zero time does in London or New York.
+// timeSize is the length of an encoded time: 8 bytes of Unix seconds, 4 of nanoseconds, and 4 of the zone's offset in seconds or
+// inUTC, all big-endian. time.Time's own marshalers are not used, because they refuse or change negative offsets that have
+// seconds, which the zero time has in London or New York.
 const timeSize = 16
 
 const inUTC = math.MinInt32
@@ -25,7 +26,7 @@ func marshalTime(t *time.Time) ([]byte, error) {
 	return b, nil
 }
 
-// unmarshalTime uses the local zone if that has the offset, as package time does.
+// unmarshalTime decodes what marshalTime has written. Like package time, it uses the local zone if that has the stored offset.
 func unmarshalTime(t *time.Time, b []byte) error {
 	if len(b) != timeSize {
 		return errOtherType
@@ -40,5 +41,5 @@ func unmarshalTime(t *time.Time, b []byte) error {
 	return nil
 }
 
-// timeAt converts a pointer to a type that is defined from time.Time.
+// timeAt converts a pointer to a type that is defined from time.Time into a *time.Time.
 func timeAt(pointer reflect.Value) *time.Time { return (*time.Time)(pointer.UnsafePointer()) }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// expansion is how many times larger than its bytes a value is taken to be, if the application has decoded it.
+// expansion is the assumed ratio of a value's size in memory to its encoded size, for values that cannot be measured.
 const expansion = 4
 
 // Estimate returns the memory to charge for a value of which only the type and the encoded size are known.
@@ -16,8 +16,9 @@ func Estimate(t reflect.Type, encoded int) int64 { return int64(t.Size()) + expa
 // Of returns about how many bytes of heap *p takes, with all that it points to. A decoder has just made
 // it from that many encoded bytes, and no other goroutine has it yet.
 //
-// isForeign reports whether an unmarshaler makes the values of a type. Such a value may point to memory that the whole
-// program shares, and a map that changes during a range ends the process. So its part is estimated, and measured is false.
+// isForeign reports whether a custom unmarshaler builds the values of a type. Such a value may point to memory that the whole
+// program shares, and ranging over a map that is being written would crash the process. So the size of such a part is only
+// estimated, and measured is then false.
 func Of(p any, encoded int, isForeign func(reflect.Type) bool) (bytes int64, measured bool) {
 	w := weighing{isForeign: isForeign}
 	w.behind(reflect.ValueOf(p))
@@ -27,16 +28,16 @@ func Of(p any, encoded int, isForeign func(reflect.Type) bool) (bytes int64, mea
 	return w.bytes, !w.foreign
 }
 
-// weighing adds up the blocks of a decoded value. They form a tree, which is no deeper than its encoding.
+// weighing adds up the heap allocations of a decoded value. They form a tree no deeper than the encoding, so the walk ends.
 type weighing struct {
 	isForeign func(reflect.Type) bool
 
 	bytes   int64
-	text    int  // the encoded bytes that are known to be in strings
-	foreign bool // an unmarshaler has made a part that may point to something
+	text    int  // bytes counted in strings and byte slices, which the estimate for foreign parts leaves out
+	foreign bool // a custom unmarshaler has built a part that may hold pointers, which was not measured
 }
 
-// allocate counts a block. Go's allocator rounds it up, by a sixteenth on average.
+// allocate counts one heap allocation of the given size, rounded up about as Go's size classes do.
 func (w *weighing) allocate(size uintptr) {
 	if size > 256 {
 		size += size / 16
@@ -49,7 +50,7 @@ func (w *weighing) allocate(size uintptr) {
 
 var timeType = reflect.TypeFor[time.Time]()
 
-// behind counts what a value points to.
+// behind counts the heap memory that v points to, without v itself.
 func (w *weighing) behind(v reflect.Value) {
 	switch t, kind := v.Type(), v.Kind(); {
 	case isFlat(t) || v.IsZero():
@@ -93,7 +94,7 @@ func (w *weighing) elements(v reflect.Value) {
 	}
 }
 
-// zone counts the zone of a time, if package time makes that anew for each time that it parses.
+// zone counts the Location of the time v, if package time allocates a new one for each time that it parses with that offset.
 func (w *weighing) zone(v reflect.Value) {
 	const fixedZone = 160
 	if v.CanInterface() {
@@ -104,7 +105,7 @@ func (w *weighing) zone(v reflect.Value) {
 	}
 }
 
-// table counts a map with n entries. It has a header, and groups of 8 places with a control byte each.
+// table counts the memory of a Go map with n entries: a header, and groups of 8 slots with one control byte for each slot.
 // A map of several groups is at most 7/8 full, and doubles when it grows.
 func (w *weighing) table(n int, of reflect.Type) {
 	const header, maxInPlace = 48, 128

@@ -1,5 +1,5 @@
 // Package jsonscan steps through JSON and checks its syntax, several times as fast as encoding/json.
-// It accepts only what that accepts. Its users leave all other text to encoding/json.
+// It accepts only text that encoding/json accepts, but not all of it. So callers pass rejected text to encoding/json.
 package jsonscan
 
 import (
@@ -12,11 +12,11 @@ import (
 type Scanner struct {
 	Text  []byte
 	At    int
-	Valid bool // encoding/json has accepted the text, and so has bounded its depth
+	Valid bool // encoding/json has already accepted Text, so maxDepth does not apply
 	depth int
 }
 
-// maxDepth bounds the recursion. encoding/json reads what is nested deeper.
+// maxDepth limits the nesting that a Scanner accepts, and so its recursion. Callers leave deeper JSON to encoding/json.
 const maxDepth = 200
 
 // Peek moves past white space and returns the next byte, or 0 at the end.
@@ -32,7 +32,7 @@ func (s *Scanner) Peek() byte {
 // AtEnd reports whether only white space is left.
 func (s *Scanner) AtEnd() bool { return s.Peek() == 0 && s.At == len(s.Text) }
 
-// Take moves past c if that comes next.
+// Take skips white space, consumes the byte c if it comes next, and reports whether it did.
 func (s *Scanner) Take(c byte) bool {
 	if s.Peek() != c {
 		return false
@@ -41,7 +41,7 @@ func (s *Scanner) Take(c byte) bool {
 	return true
 }
 
-// Word moves past w if that begins here.
+// Word consumes w if the text continues with it, and reports whether it did. It skips no white space.
 func (s *Scanner) Word(w string) bool {
 	if rest := s.Text[s.At:]; len(rest) < len(w) || string(rest[:len(w)]) != w {
 		return false
@@ -50,7 +50,7 @@ func (s *Scanner) Word(w string) bool {
 	return true
 }
 
-// List moves past an array or an object, and calls element to move past each of its parts.
+// List consumes an array or an object, delimited by open and end. It calls element to consume each element or member.
 func (s *Scanner) List(open, end byte, element func() bool) bool {
 	if s.depth++; s.depth > maxDepth && !s.Valid || !s.Take(open) {
 		return false
@@ -64,7 +64,7 @@ func (s *Scanner) List(open, end byte, element func() bool) bool {
 	return true
 }
 
-// Str moves past a string and returns it with its quotes. It is plain if it is ASCII without escapes.
+// Str consumes a string and returns it with its quotes. plain is true if the string is ASCII without escapes.
 func (s *Scanner) Str() (quoted []byte, plain bool) {
 	if s.Peek() != '"' {
 		return nil, false

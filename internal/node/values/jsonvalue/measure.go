@@ -5,20 +5,21 @@ import (
 	"reflect"
 )
 
-// encoding/json has no limit on the length of its output, and writes a part once for each pointer to it. So a small
-// value can fill the memory. A value is therefore measured first, by a walk that ends at the limits of length and depth.
+// encoding/json limits nesting, but not the length of its output, and it writes a shared part once for each pointer to it. So
+// the JSON of a small value can fill the memory. Marshal therefore measures a value first, with a walk that stops at the
+// caller's length limit or at maxSteps of depth.
 
-// ErrTooLong is in the error of a value whose JSON would be longer than the caller's limit.
+// ErrTooLong is wrapped in the error for a value whose JSON would be longer than the caller's limit.
 var ErrTooLong = errors.New("contains itself, or makes the value too long")
 
-// meter is how many bytes of JSON a value may still have.
+// meter checks a value's JSON against a size limit before it is encoded. left is how many bytes of the limit remain.
 type meter struct {
 	*Type
 	left int
 }
 
-// measure subtracts the fewest bytes that v is written with. It does not look into a type with a marshaler, which may
-// leave anything out.
+// measure subtracts a lower bound of the length of v's JSON from m.left, and refuses a value that is too long or too deep.
+// It does not look into a type with a marshaler, which may omit anything.
 func (m *meter) measure(v reflect.Value, s *shape, depth int) *refusal {
 	m.left--
 	switch {
@@ -34,7 +35,7 @@ func (m *meter) measure(v reflect.Value, s *shape, depth int) *refusal {
 		m.left -= v.Len()
 	case reflect.Pointer:
 		if !v.IsNil() {
-			m.left++ // only its target is written
+			m.left++ // a pointer itself adds no byte to the JSON
 			return m.measure(v.Elem(), s.elem, depth+1)
 		}
 	case reflect.Interface:

@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// same returns a stand-in that encoding/json writes like v.
+// same returns v as an interface value that encoding/json encodes exactly as it would encode v in place. For an addressable
+// v that is a pointer, so that the pointer's marshaler still runs.
 func same(v reflect.Value) any {
 	switch {
 	case v.CanAddr():
@@ -17,7 +18,8 @@ func same(v reflect.Value) any {
 	return v.Interface()
 }
 
-// sameAt is same for a value that may be a field with the option "string".
+// sameAt returns an interface value that encoding/json encodes as it would encode v at the given place, including the
+// option "string" of a struct field.
 func sameAt(v reflect.Value, at place) any {
 	if at.quoted {
 		return quoted{v}
@@ -25,7 +27,8 @@ func sameAt(v reflect.Value, at place) any {
 	return same(v)
 }
 
-// rebuild returns a stand-in for a struct. placeholders has those of its fields, or nil.
+// rebuild returns a value to encode instead of the struct v. It has the same JSON fields, but field i is replaced by
+// placeholders[i] unless that is nil.
 func rebuild(v reflect.Value, s *shape, placeholders []any) any {
 	out := reflect.New(s.placeholder()).Elem()
 	var rest any
@@ -47,7 +50,7 @@ func rebuild(v reflect.Value, s *shape, placeholders []any) any {
 			placeholder = same(value)
 		case value.Kind() == reflect.Pointer && value.IsNil():
 			placeholder = json.RawMessage("null")
-		default: // an embedded struct with a tag, of an unexported type: only its fields can be read
+		default: // an embedded struct of an unexported type, with a tag: reflection can read only its fields
 			inner := f.shape
 			if inner.elem != nil {
 				inner = inner.elem
@@ -62,7 +65,8 @@ func rebuild(v reflect.Value, s *shape, placeholders []any) any {
 	return out.Interface()
 }
 
-// placeholderFor returns a struct type with an interface for each field. Those that are nil are not written.
+// placeholderFor returns the struct type that rebuild fills. It has a field of type any for each of the given fields, with the
+// same JSON name. Those that stay nil are omitted.
 func placeholderFor(fields []field) reflect.Type {
 	list := make([]reflect.StructField, len(fields))
 	for i := range fields {
@@ -71,7 +75,7 @@ func placeholderFor(fields []field) reflect.Type {
 	return reflect.StructOf(list)
 }
 
-// quoted stands in for a field with the option "string".
+// quoted wraps a value so that it is encoded like a struct field with the option "string".
 type quoted struct{ v reflect.Value }
 
 // MarshalJSON implements json.Marshaler.
@@ -87,10 +91,11 @@ func (q quoted) MarshalJSON() ([]byte, error) {
 	return b[len(boxStart) : len(b)-1], nil
 }
 
-// boxStart is the JSON of a box before its field's value.
+// boxStart is the JSON that precedes the field's value when a struct from newBox is encoded.
 const boxStart = `{"V":`
 
-// newBox returns a struct with one field of type t. So encoding/json treats a value as a field.
+// newBox returns a new struct whose only field has type t, and the option "string" if quoted is set. It lets encoding/json treat
+// a lone value as a struct field.
 func newBox(t reflect.Type, quoted bool) reflect.Value {
 	f := reflect.StructField{Name: "V", Type: t}
 	if quoted {

@@ -13,23 +13,23 @@ import (
 	"github.com/peercache/peercache/internal/node/values/jsonscan"
 )
 
-// The quick decoder checks and decodes in one pass, where encoding/json takes two. It either gives
-// the result of encoding/json, or gives up. It gives up at every error, and at a repeated field. Then
-// encoding/json decodes the whole value again, so all errors are its own.
+// The quick decoder validates and decodes JSON in one pass, where encoding/json takes two. It either produces the same result
+// as encoding/json, or gives up, which it does at every error and at a repeated field. Then encoding/json decodes the whole
+// value again, so callers only ever see errors of encoding/json.
 
-// decoding says who decodes the values of a type.
+// decoding says which decoder handles the values of a type: this package's one-pass decoder, the type's own, or encoding/json.
 type decoding uint8
 
 const (
 	byQuick    decoding = iota
 	byMethod            // the type's UnmarshalJSON
-	byStandard          // encoding/json, which gets this part of the text
+	byStandard          // encoding/json, which is called for this part of the text alone
 )
 
-// maxFields is how many fields of a struct the quick decoder can keep track of.
+// maxFields is how many fields a struct may have for the one-pass decoder (type quick), which tracks them in a uint64.
 const maxFields = 64
 
-// chooseDecoding sets who decodes a type whose fields and element are known.
+// chooseDecoding sets s.decoding, the decoder that handles the type. The shapes of its fields and element must be known.
 func (s *shape) chooseDecoding() {
 	t, p := s.t, reflect.PointerTo(s.t)
 	switch kind := t.Kind(); {
@@ -37,7 +37,7 @@ func (s *shape) chooseDecoding() {
 		if t.Name() != "" {
 			s.has |= oddities
 		}
-	case t.Name() == "" && p.NumMethod() > 0: // whether encoding/json calls these depends on what is around
+	case t.Name() == "" && p.NumMethod() > 0: // whether encoding/json calls an unnamed type's promoted methods depends on where the value is
 		s.has |= oddities
 	case s.readsStream, s.unusual:
 		s.decoding = byStandard
@@ -52,7 +52,7 @@ func (s *shape) chooseDecoding() {
 			}
 		}
 	case kind == reflect.Map && t.Key() == reflect.TypeFor[string](), kind == reflect.Slice && t.Elem().Kind() != reflect.Uint8:
-		if s.elem.decoding == byStandard { // one call for all elements
+		if s.elem.decoding == byStandard { // let encoding/json decode the whole collection, rather than each element separately
 			s.decoding = byStandard
 		}
 	case kind != reflect.String && kind > reflect.Float64:
@@ -60,23 +60,24 @@ func (s *shape) chooseDecoding() {
 	}
 }
 
-// foldsAcrossLevels reports whether a field at another level of embedding has the name of f in another
-// case. The versions of encoding/json differ in which of the two they prefer.
+// foldsAcrossLevels reports whether a field at another depth of embedding has the same name as f, ignoring case. Versions of
+// encoding/json differ in which of the two they fill.
 func (s *shape) foldsAcrossLevels(f *field) bool {
 	return slices.ContainsFunc(s.fields, func(other field) bool {
 		return len(other.declared.Index) != len(f.declared.Index) && strings.EqualFold(other.name, f.name)
 	})
 }
 
-// quick is the state of the quick decoder. Its methods decode the next value into v, which is zero and
-// settable. They return false to give up.
+// quick is a one-pass JSON decoder for common types. Its methods decode the next value into v, which must be zero and
+// settable. They return false to give up, and encoding/json then decodes the whole text.
 type quick struct {
 	jsonscan.Scanner
-	// unchecked says that an object may be incomplete, see Fit.
+	// unchecked says that a JSON object may lack fields of its struct, so Read must run Type.fit to find out.
 	unchecked bool
 }
 
-// decodeQuickly decodes b into the zero value v. If it gives up, v is zero again.
+// decodeQuickly tries to decode b into the zero value v in one pass. If done is false, v is zero again, and the caller must use
+// encoding/json. unchecked says that a JSON object may have lacked fields of its struct.
 func (t *Type) decodeQuickly(b []byte, v reflect.Value) (done, unchecked bool) {
 	if t.root.has&oddities != 0 || t.root.decoding != byQuick {
 		return false, true
@@ -93,7 +94,7 @@ func (q *quick) decode(v reflect.Value, s *shape) bool {
 	switch s.decoding {
 	case byMethod:
 		text := q.Value()
-		if s.raw { // as its method does
+		if s.raw { // copy the text, as json.RawMessage's UnmarshalJSON does
 			v.SetBytes(append([]byte(nil), text...))
 			return text != nil
 		}
@@ -171,7 +172,7 @@ func (q *quick) object(v reflect.Value, s *shape) bool {
 			required = 1<<len(s.fields) - 1
 			return q.Value() != nil
 		}
-		if seen&(1<<i) != 0 { // encoding/json merges the two values
+		if seen&(1<<i) != 0 { // a repeated field: give up, because encoding/json merges the two values
 			return false
 		}
 		seen, next = seen|1<<i, i+1
@@ -184,14 +185,15 @@ func (q *quick) object(v reflect.Value, s *shape) bool {
 	return ok
 }
 
-// A slice of small elements begins with room for several, which saves a short list two allocations.
+// A decoded slice whose elements have at most maxSmallElement bytes starts with room for firstElements, which saves a short
+// list two allocations.
 const (
 	firstElements   = 4
 	maxSmallElement = 64
 )
 
 func (q *quick) slice(v reflect.Value, s *shape) bool {
-	if s.elem.t == reflect.TypeFor[string]() && q.plainStrings(v) { // these are common, and often long
+	if s.elem.t == reflect.TypeFor[string]() && q.plainStrings(v) { // a fast path, because lists of strings are common, and often long
 		return true
 	}
 	n := 0
@@ -210,13 +212,13 @@ func (q *quick) slice(v reflect.Value, s *shape) bool {
 	return ok
 }
 
-// maxShared limits the text that one string of a list keeps in memory.
+// maxShared is the longest JSON list whose decoded strings share one allocation. It bounds the memory that one of them can retain.
 const maxShared = 4 << 10
 
-// plainStrings decodes a short list of plain strings, such as permissions, with one allocation for all of
-// them. If the list is of another kind, it returns false and does not move.
+// plainStrings decodes a short list of ASCII strings without escapes, such as permissions, with one allocation for all their
+// text. For any other list it returns false and consumes nothing.
 func (q *quick) plainStrings(v reflect.Value) bool {
-	type span struct{ from, to uint16 } // of a string's content, from the start of the list
+	type span struct{ from, to uint16 } // the offsets of a string's content from the start of the list
 	spans, ahead := make([]span, 0, 128), q.Scanner
 	ok := ahead.List('[', ']', func() bool {
 		quoted, plain := ahead.Str()

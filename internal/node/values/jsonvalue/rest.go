@@ -7,12 +7,12 @@ import (
 	"github.com/peercache/peercache/internal/node/values/jsonscan"
 )
 
-// The rest of a struct is a map or a jsontext.Value with the option "embed". encoding/json writes its members beside
-// the fields, and gives it each member that no field takes. It does not notice if a member has a field's name, so
-// that member would come back as the field.
+// The rest of a struct is its catch-all field: a map or a jsontext.Value with the option "embed". encoding/json writes its
+// members beside the struct's fields, and decodes into it each member that matches no field. It does not notice if a member
+// has the name of a field, so that member would be decoded into the field instead.
 
-// restType returns the type as which encoding/json treats a field with the option "embed", or nil if it cannot be a rest.
-// A map's own methods are never called.
+// restType returns the type that encoding/json effectively uses for a catch-all field (one with the option "embed"), or nil if
+// the declared type cannot be one. For a map that is the unnamed map type, because the map's own methods are never called.
 func restType(declared reflect.Type) reflect.Type {
 	t := pointee(declared)
 	switch {
@@ -26,7 +26,8 @@ func restType(declared reflect.Type) reflect.Type {
 	return reflect.MapOf(t.Key(), t.Elem())
 }
 
-// checkRest refuses a rest of the struct if it would not come back as the rest.
+// checkRest refuses the value of a struct's catch-all field (option "embed") if it is no JSON object, or if one of its members
+// has the name of another field and would be decoded into that.
 func (s *shape) checkRest(rest reflect.Value) *refusal {
 	names, ok := quotedNames(reflect.Indirect(rest))
 	if !ok {
@@ -40,7 +41,8 @@ func (s *shape) checkRest(rest reflect.Value) *refusal {
 	return nil
 }
 
-// quotedNames returns the names of a map, or of a raw value if that is empty or an object.
+// quotedNames returns the keys of a map, or the member names of a raw JSON object, as quoted JSON strings. ok is false for raw
+// JSON that is neither empty nor an object.
 func quotedNames(rest reflect.Value) (names [][]byte, ok bool) {
 	if rest.Kind() == reflect.Map {
 		for key := range rest.Seq() {
@@ -58,7 +60,7 @@ func quotedNames(rest reflect.Value) (names [][]byte, ok bool) {
 	return names, ok
 }
 
-// withRest returns a stand-in that has the fields of a struct and the members of a rest.
+// withRest returns a value that is encoded as one JSON object, with the fields of the struct fields and the members of rest.
 func withRest(fields, rest any) any {
 	both := reflect.New(reflect.StructOf([]reflect.StructField{
 		{Name: "Fields", Type: reflect.TypeOf(fields), Tag: `json:",embed"`},

@@ -14,13 +14,13 @@ import (
 const onV2 = true
 
 type (
-	// MarshalerTo is that of encoding/json/v2, under a name that every build has.
+	// MarshalerTo is an alias for the interface of encoding/json/v2, so that code can name it in builds without that package.
 	MarshalerTo = jsonv2.MarshalerTo
-	// UnmarshalerFrom is that of encoding/json/v2, under a name that every build has.
+	// UnmarshalerFrom is an alias for the interface of encoding/json/v2, so that code can name it in builds without that package.
 	UnmarshalerFrom = jsonv2.UnmarshalerFrom
 )
 
-// declines reports whether a marshaler leaves its value to encoding/json.
+// declines reports whether m's MarshalJSONTo returns errors.ErrUnsupported, which tells encoding/json to encode m without it.
 func declines(m MarshalerTo) bool {
 	return errors.Is(m.MarshalJSONTo(jsontext.NewEncoder(io.Discard, json.DefaultOptionsV1())), errors.ErrUnsupported)
 }
