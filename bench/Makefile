@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all update bench-quick tables one beside turns recovery base build node micro vet
+.PHONY: bench bench-all update vendure bench-quick tables one beside turns recovery base build node micro vet
 
 bench: build node ## all published tables and charts, in 30 minutes at most, or 47 with TRACES; rewrites results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -at-most $(if $(TRACES),46m30s -traces "$(TRACES)",30m) -node $(BIN)/peercache $(ARGS)
@@ -11,6 +11,9 @@ bench-all: build ## everything, 5 rounds; writes results/all/
 
 update: build node ## replaces the tables of some benchmarks in results/ and both READMEs: make update BENCH=features,delay
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -update -bench $(or $(BENCH),$(error set BENCH to names, with commas between)) $(if $(TRACES),-traces "$(TRACES)") -node $(BIN)/peercache $(ARGS)
+
+vendure: ## replaces only the table of the Vendure shop; needs Node.js 26
+	$(MAKE) update BENCH=vendure
 
 bench-quick: build ## one short round of everything (5 minutes); writes results/quick/
 	$(BIN)/bench -quick -out results/quick $(ARGS)

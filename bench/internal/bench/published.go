@@ -41,6 +41,7 @@ func Published() []Step {
 		{Name: "views12", Takes: 35 * time.Second, turn: medium},
 		{Name: "service", Takes: 80 * time.Second, turn: time.Second},
 		{Name: "delay", Takes: 55 * time.Second, turn: short},
+		{Name: "vendure", Takes: 150 * time.Second, turn: 4 * time.Second},
 	}
 }
 

@@ -35,6 +35,7 @@ var summaries = []summary{
 		{"CPU µs per call", cpuFigure}, {"stale reads per million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
 	}),
 	{"replay", []string{"replay"}, replaySummary},
+	{"vendure", []string{"vendure"}, vendureSummary},
 	{"resident", []string{"resident"}, residentSummary},
 	listing("delay", label, []shown{
 		{"read, p50 µs", "read_p50_us"},

@@ -9,12 +9,11 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 cd "$e2e/../../.."
-platform=$(node -p 'process.platform + "-" + process.arch')
-"${MAKE:-make}" vendure-packages PLATFORMS="$platform" OUT="$work/packages"
 "${GO:-go}" build -o "$work/peercache" ./cmd/peercache
 
-packages=("$work"/packages/*.tgz)
+packages=()
 if [ "${PEERCACHE_TESTS:-}" = long ]; then
+	platform=$(node -p 'process.platform + "-" + process.arch')
 	mkdir "$work/released"
 	git archive 532e9e99 | tar -x -C "$work/released"
 	"${MAKE:-make}" -C "$work/released" vendure-packages PLATFORMS="$platform" OUT="$work/released/packages"
@@ -22,14 +21,8 @@ if [ "${PEERCACHE_TESTS:-}" = long ]; then
 	packages+=("released-node@$work/released/packages/peercache-vendure-$platform-0.1.0.tgz")
 fi
 
-mkdir "$work/shop"
+"$e2e/install.sh" "$work" ${packages[@]+"${packages[@]}"}
 cd "$work/shop"
-cp -R "$e2e"/*.json "$e2e"/*.ts "$e2e/cases" "$e2e/harness" "$e2e/shop" .
-# Install scripts download programs, and the shop needs none of them.
-npm ci --prefer-offline --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error
-# npm reads the list of versions of the peer dependency, which is not in a fresh cache.
-npm install --prefer-offline --no-save --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error "${packages[@]}"
-node_modules/.bin/tsc
 
 # The tests keep all their files in TMPDIR. PostgreSQL may run as another user, who must get there.
 chmod a+x "$work"

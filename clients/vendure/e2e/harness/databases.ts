@@ -32,7 +32,7 @@ export class MariaDB implements Database {
         const files = ['--no-defaults', `--datadir=${data}`, `--tmpdir=${this.directory}`];
         const program = existsSync('/usr/sbin/mariadbd') ? '/usr/sbin/mariadbd' : 'mariadbd';
         const flags = [`--socket=${this.address.socketPath}`, '--skip-networking', '--skip-grant-tables', '--innodb-flush-log-at-trx-commit=0'];
-        const server = new Child('mariadb', 'sh', ['-c', endsWithInput, 'sh', program, ...files, ...flags], options);
+        const server = new Child('mariadb', 'sh', ['-c', endsWithInput('QUIT'), 'sh', program, ...files, ...flags], options);
         this.server = server;
         await server.until('accepts connections', () => server.lines.some(line => line.includes('ready for connections')));
     }

@@ -8,7 +8,7 @@ import type { Probe } from '../shop/probe';
 import { Child } from './child';
 import { deadlineMs } from './until';
 
-type Cache = Pick<Settings, 'plugin' | 'redis'> & { package?: string };
+type Cache = Pick<Settings, 'plugin' | 'redis' | 'redisCachePlugin'> & { package?: string };
 
 export interface Reply<T> {
     /** Undefined if the shop has answered FORBIDDEN. */
@@ -64,7 +64,7 @@ export class Instance {
         ];
         this.history.push(
             new Child(this.name, process.execPath, args, {
-                env: { VENDURE_DISABLE_TELEMETRY: 'true', PLUGIN: this.cache.package },
+                env: { VENDURE_DISABLE_TELEMETRY: 'true', NODE_ENV: process.env.NODE_ENV, PLUGIN: this.cache.package },
                 stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
                 serialization: 'advanced', // keeps a Date a Date, and a string a string
             }),

@@ -8,8 +8,10 @@ import type { Database } from './databases';
 /** PostgreSQL refuses to run as root. This is the id of the user and the group "nobody". */
 export const nobody = 65534;
 
-/** Stops the server when the standard input ends, so that it ends with the test, however that ends. */
-export const endsWithInput = '"$@" & trap "" INT TERM HUP; read -r _; kill -QUIT $!; wait';
+/** A script that signals the server when the standard input ends, so that it ends with the test, however that ends. */
+export function endsWithInput(signal: 'QUIT' | 'TERM'): string {
+    return `"$@" & trap "" INT TERM HUP; read -r _; kill -${signal} $!; wait`;
+}
 
 /** A PostgreSQL server with an empty database. It listens only on a socket in its own directory. */
 export class Postgres implements Database {
@@ -20,7 +22,7 @@ export class Postgres implements Database {
         username: 'shop',
         database: 'postgres',
     };
-    private server?: Child;
+    server?: Child;
 
     async start(): Promise<void> {
         const { host: cwd, port, username, database } = this.address;
@@ -34,7 +36,7 @@ export class Postgres implements Database {
 
         const postgres = [join(programs, 'postgres'), '-D', 'data', '-h', '', '-k', cwd, '-p', String(port), '-F'];
         const quiet = ['-c', 'log_min_messages=fatal'];
-        this.server = new Child('postgres', 'sh', ['-c', endsWithInput, 'sh', ...postgres, ...quiet], { cwd, ...user });
+        this.server = new Child('postgres', 'sh', ['-c', endsWithInput('QUIT'), 'sh', ...postgres, ...quiet], { cwd, ...user });
         await this.server.until('accepts connections', () =>
             run(join(programs, 'pg_isready'), ['-h', cwd, '-p', String(port), '-U', username, '-d', database]).then(
                 () => true,

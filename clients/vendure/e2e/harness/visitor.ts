@@ -13,6 +13,7 @@ export interface Cart {
 export class Visitor {
     token = '';
     requests = 0;
+    private refusals = 0;
     private readonly email = `${randomUUID()}@shop.example`;
 
     constructor(private readonly shop: Shop) {}
@@ -22,6 +23,7 @@ export class Visitor {
         this.requests++;
         const { data, token } = await instance.request<T>(this.token || undefined, query, 'shop');
         this.token = token || this.token;
+        this.refusals += data ? 0 : 1;
         return data;
     }
 
@@ -78,5 +80,6 @@ export class Visitor {
         await browse(2, true, 0);
         await this.mutate(next(), 'logout', 'Success');
         await browse(1, false, 0);
+        assert.equal(this.refusals, 0, 'a refused page only looks like that of a guest');
     }
 }

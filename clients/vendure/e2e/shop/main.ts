@@ -10,6 +10,7 @@ import {
     LogLevel,
     type PasswordHashingStrategy,
     RandomBytesApiKeyStrategy,
+    RedisCachePlugin,
     type VendureConfig,
 } from '@vendure/core';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
@@ -29,6 +30,8 @@ export interface Settings {
     plugin?: Parameters<typeof PeercachePlugin.init>[0];
     /** The shop keeps its sessions at this Redis address. */
     redis?: { host: string; port: number };
+    /** The shop uses Vendure's own plugin for Redis, with these options. */
+    redisCachePlugin?: Parameters<typeof RedisCachePlugin.init>[0];
     superadmin: { identifier: string; password: string };
 }
 
@@ -73,7 +76,11 @@ function configure(settings: Settings, queries: SessionQueries): VendureConfig {
         },
         logger: new DefaultLogger({ level: LogLevel.Warn, timestamp: false }),
         paymentOptions: { paymentMethodHandlers: [dummyPaymentHandler] },
-        plugins: [DefaultSchedulerPlugin.init(), ...(settings.plugin ? [PeercachePlugin.init(settings.plugin)] : [])],
+        plugins: [
+            DefaultSchedulerPlugin.init(),
+            ...(settings.plugin ? [PeercachePlugin.init(settings.plugin)] : []),
+            ...(settings.redisCachePlugin ? [RedisCachePlugin.init(settings.redisCachePlugin)] : []),
+        ],
         // The task that cleans sessions would be counted if it ran during a test.
         schedulerOptions: { tasks: [] },
     };
