@@ -112,7 +112,8 @@ func (l *Log) release(number int) {
 // stops when it has regained enough bytes, or has emptied tidySegments segments.
 func (l *Log) compact(share, enough int) {
 	for range tidySegments {
-		if enough <= 0 || l.dead <= max(l.used/share, l.cfg.SegmentBytes) { // more than a segment's worth cannot all be in the tail, which is never compacted
+		// The tail is never compacted. With more than a segment's worth of deleted bytes, some are in other segments.
+		if enough <= 0 || l.dead <= max(l.used/share, l.cfg.SegmentBytes) {
 			return
 		}
 		number, gaps := l.emptiest()
