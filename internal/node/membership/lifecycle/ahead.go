@@ -15,25 +15,26 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Before members join or leave, the next holders copy entries from the owners, which go on
-// serving. Then the switch to the new table is short.
+// Before members join or leave, the future holders of each slot copy its entries ahead from the owner, which goes on
+// serving. That keeps the switch to the new routing table short.
 
-// stagedFor is how long a node keeps what it has copied for a table that does not come.
+// stagedFor is how long a node keeps the entries that it has copied ahead, if the expected routing table does not come.
 const stagedFor = time.Minute
 
-const mostFruitless = 3 // attempts to copy from one owner
+const mostFruitless = 3 // how many attempts to copy from one owner may bring nothing before the copier gives up
 
-// copier copies ahead. It remembers the slots that it has, so a change of the next ring only costs the difference.
+// copier copies the entries of this node's future slots before a join or leave takes effect. It remembers the slots that
+// it has, so when the planned ring changes, it copies only the difference.
 type copier struct {
 	cfg    *Config
-	pieces atomic.Uint64             // that have arrived
-	latest atomic.Pointer[ring.Ring] // for which it has copied last
+	pieces atomic.Uint64             // counts the pieces of entries that have arrived
+	latest atomic.Pointer[ring.Ring] // the planned ring of the latest call of copyFor
 
 	mu      sync.Mutex              // guards what follows; taken before a slot's lock, and never held across the network
-	copied  map[int]protocol.Member // by slot: the owner that has sent it; nil if nothing is staged
-	running int                     // calls of copyFor
+	copied  map[int]protocol.Member // maps each copied slot to the owner that sent it; nil if nothing is copied ahead
+	running int                     // how many calls of copyFor are running
 	usedAt  time.Duration
-	job     *copyJob // the last one that a leader has ordered
+	job     *copyJob // the last copy that a wave's leader has ordered
 }
 
 type copyJob struct {
@@ -42,8 +43,8 @@ type copyJob struct {
 	done          atomic.Bool
 }
 
-// follow copies for the ring next in the background, and reports whether that is done. It stops the copying for another
-// ring first, so the caller has to ask again.
+// follow copies this node's slots of the ring next in the background, and reports whether that is done. If a copy for
+// another ring is running, follow only stops it, so the caller has to call again.
 func (c *copier) follow(v *members.View, next *ring.Ring) (done bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,7 +68,7 @@ func (c *copier) follow(v *members.View, next *ring.Ring) (done bool) {
 	return false
 }
 
-// stop ends the copying of follow after the pieces that are on their way.
+// stop ends the background copy that follow has started, once the pieces in flight have arrived.
 func (c *copier) stop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,8 +77,8 @@ func (c *copier) stop() {
 	}
 }
 
-// copyFor copies the slots that this node will hold by the ring next, from all their owners at the same time. Only
-// a wave gives stopped, and has the time to try again after an attempt that has brought nothing.
+// copyFor copies the slots that this node will hold in the ring next, from all their owners in parallel. stopped is nil
+// outside a wave, and then copyFor gives up on an owner after the first attempt that brings nothing.
 func (c *copier) copyFor(ctx context.Context, v *members.View, next *ring.Ring, stopped *atomic.Bool) {
 	c.latest.Store(next)
 	c.count(1)
@@ -140,7 +141,7 @@ func (c *copier) note(owner protocol.Member, slots []int) {
 	}
 }
 
-// lacking lists, by their owners, the slots that are still to be copied.
+// lacking returns this node's slots of the ring next that are not copied yet, grouped by their present owner.
 func (c *copier) lacking(v *members.View, next *ring.Ring) map[*peers.Peer][]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,7 +158,7 @@ func (c *copier) lacking(v *members.View, next *ring.Ring) map[*peers.Peer][]int
 	return from
 }
 
-// dropExcept frees the memory of the slots that were copied for another ring than next. The caller holds mu.
+// dropExcept frees the slots that were copied ahead and that this node does not hold in the ring next. The caller holds mu.
 func (c *copier) dropExcept(next *ring.Ring) {
 	for slot := range c.copied {
 		if !next.Holds(c.cfg.Name, slot) {
@@ -167,7 +168,7 @@ func (c *copier) dropExcept(next *ring.Ring) {
 	}
 }
 
-// tick frees all that is left of the last copying, once that is long ago.
+// tick frees the entries that were copied ahead, once the copier has been idle for stagedFor.
 func (c *copier) tick(now time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -181,7 +182,7 @@ func (c *copier) tick(now time.Duration) {
 	}
 }
 
-// awaited lists what the last copying still lacks.
+// awaited returns the slots that the latest copyFor has yet to copy, grouped by their owner.
 func (c *copier) awaited(v *members.View) map[*peers.Peer][]int {
 	next := c.latest.Load()
 	if next == nil {

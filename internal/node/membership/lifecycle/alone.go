@@ -13,10 +13,10 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A node that gets into no wave prepares its step as if it were the only one.
+// A wave is a group of nodes that join or leave together. A node that gets into none prepares as if it were the only one.
 
-// copyForJoin copies what this node will hold when it has joined. It returns false if the
-// members have changed meanwhile: then it has to be done again.
+// copyForJoin copies the slots that this node will hold when it has joined. It returns false if the members have changed
+// meanwhile, and the caller then has to call it again.
 func (j *Joiner) copyForJoin(ctx context.Context) bool {
 	v, self := j.cfg.Members.View(), j.cfg.Members.Self()
 	j.ahead.copyFor(ctx, v, j.cfg.Members.RingAfter(v, waves.StepOf(&self, roster.Active)), nil)
@@ -37,8 +37,8 @@ func (w *Waves) prepareAlone(ctx context.Context) {
 	})
 }
 
-// OnPrepare copies what this node will hold when the sender has left, and then calls done.
-// Its goroutine ends then.
+// OnPrepare handles the request of a member that is about to leave. In the background, it copies the slots that this node
+// will hold afterwards, and then calls done.
 func (w *Waves) OnPrepare(from protocol.Member, timeout time.Duration, done func()) {
 	w.restarts.noteLeaving(from)
 	started := w.cfg.Tasks.Single(task{"prepare", from}, func(ctx context.Context) {

@@ -20,22 +20,23 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Restarts starts and stops a node with a data folder. Its restart.Machine decides, and it adds the lock, the clock, the
-// requests and the files. The roster's lock guards all but saving and dropping.
+// Restarts starts and stops a node with a data directory. Its restart.Machine decides, and Restarts adds the lock, the
+// clock, the requests and the files. The roster's lock guards all fields but saving and dropping.
 type Restarts struct {
 	cfg    *Config
 	joiner *Joiner
 	leaver *Leaver
 
-	machine     *restart.Machine // without a folder it gets no event, and only answers questions
-	unmerged    *datadir.Image   // the restored copies that the cluster has yet to merge, or nil
-	takingOver  bool             // a member has begun to leave
-	unfitBefore uint64           // see logUnfit
+	machine     *restart.Machine // without a data directory, it gets no events and only answers queries
+	unmerged    *datadir.Image   // the restored snapshot that the cluster has yet to merge, or nil
+	takingOver  bool             // a leaving member is handing its entries over
+	unfitBefore uint64           // the result of unfit when takingOver became true
 	saving      atomic.Bool      // see Saving
 	dropping    sync.Mutex       // held during dropOnce
 }
 
-// NextRun returns the number of a folder and of the run that begins, for the node's record. Without a folder both are 0.
+// NextRun returns the ID of the data directory and the number of the run that begins, for the node's roster record. Both
+// are 0 if dataDir is nil.
 func NextRun(dataDir *datadir.Dir) (number, run uint64) {
 	if dataDir == nil {
 		return 0, 0
@@ -44,18 +45,19 @@ func NextRun(dataDir *datadir.Dir) (number, run uint64) {
 	return manifest.DirID, manifest.Run + 1
 }
 
-// open makes the machine.
+// open creates the restart.Machine from the manifest in the data directory.
 func (rs *Restarts) open() {
 	cfg := restart.Config{DataWait: rs.cfg.DataWait, Lineage: 1 + rand.Uint64N(math.MaxUint64)}
 	if rs.cfg.Dir != nil {
 		cfg.Found, cfg.Fault = rs.cfg.Dir.Found()
 		cfg.OverridesAside = rs.cfg.Dir.NamesAside()
-		rs.cfg.Clock.Observe(cfg.Found.Clock) // so its deletions are newer than the entries of a late file
+		// Advance the clock past the last run, so that new tombstones are newer than the entries of a snapshot merged later.
+		rs.cfg.Clock.Observe(cfg.Found.Clock)
 	}
 	rs.machine = rs.cfg.Steps.NewRestart(cfg)
 }
 
-// present returns the machine, which knows the time then. The roster's lock is held.
+// present updates the machine's clocks and counters, and returns it. The caller holds the roster's lock.
 func (rs *Restarts) present() *restart.Machine {
 	now := &rs.machine.Now
 	now.Uptime, now.Version, now.Present = rs.cfg.Clock.Uptime(), rs.cfg.Clock.Now(), rs.cfg.Clock.Present()
@@ -66,7 +68,7 @@ func (rs *Restarts) present() *restart.Machine {
 	return rs.machine
 }
 
-// tell gives the machine an event under the roster's lock, and then carries out the effects.
+// tell runs event on the restart.Machine under the roster's lock, and then carries out the machine's effects.
 func (rs *Restarts) tell(event func(*restart.Machine)) {
 	rs.carryOut(rs.cfg.Steps.TellRestart(func() restart.Effects {
 		event(rs.present())
@@ -80,7 +82,8 @@ func ask[T any](rs *Restarts, event func(*restart.Machine) T) (result T) {
 	return result
 }
 
-// carryOut drops the entries that other runs have deleted without a trace, or may have. Then it tells the other members.
+// carryOut drops the restored entries that other nodes may have deleted without leaving a tombstone. Then it exchanges
+// statuses with the members in e.Tell.
 func (rs *Restarts) carryOut(e restart.Effects) {
 	for _, missed := range e.Missed {
 		memory := rs.memory()
@@ -97,7 +100,8 @@ func (rs *Restarts) carryOut(e restart.Effects) {
 	}
 }
 
-// DropUpTo drops the entries up to a version, also on a node without a folder. Package peers passes that on to all members.
+// DropUpTo drops all entries up to a version, also on a node without a data directory. Package peers passes the version on
+// to all members.
 func (rs *Restarts) DropUpTo(version uint64) {
 	if version == 0 {
 		return
@@ -114,31 +118,33 @@ func (rs *Restarts) DropUpTo(version uint64) {
 	}
 }
 
-// dropOnce returns when the entries are gone. Every member reports the same version, and only the first has an effect.
+// dropOnce drops the entries up to version, and returns their number. Every member reports the same version, so later
+// calls only wait until the first has finished.
 func (rs *Restarts) dropOnce(version uint64) (count int) {
 	rs.dropping.Lock()
 	defer rs.dropping.Unlock()
 	if version <= rs.cfg.Store.DroppedUpTo() {
 		return 0
 	}
-	rs.cfg.Clock.Raise(version) // or the store would refuse this node's next writes
+	rs.cfg.Clock.Raise(version) // otherwise this node's next writes would get versions that the store refuses
 	count = rs.cfg.Store.DropUpTo(version)
 	rs.cfg.Extensions.CancelAll()
 	return count
 }
 
-// memory returns the parts of the node that a folder saves.
+// memory returns the parts of the node that a snapshot saves and restores.
 func (rs *Restarts) memory() datadir.Memory {
 	return datadir.Memory{Store: rs.cfg.Store, Caches: rs.cfg.Caches, Slots: rs.cfg.Slots, Clock: rs.cfg.Clock, Ends: rs.cfg.Ends}
 }
 
-// Outcome returns what has become of the file. It is empty without a folder.
+// Outcome returns what has become of the node's snapshot. It is empty without a data directory.
 func (rs *Restarts) Outcome() restart.Outcome { return ask(rs, (*restart.Machine).Outcome) }
 
-// Absent is restart.Machine.Absent.
+// Absent returns the former members that a restart would need, if all members stopped now. See restart.Machine.Absent.
 func (rs *Restarts) Absent() []datadir.Need { return ask(rs, (*restart.Machine).Absent) }
 
-// OnEffects is members.Config.OnEffects.
+// OnEffects passes a change of membership to the restart.Machine, and returns until when the store must keep its
+// tombstones. It implements members.Config.OnEffects.
 func (rs *Restarts) OnEffects(e *roster.Effects) (keepUntil time.Duration) {
 	if rs.cfg.Dir == nil {
 		return 0
@@ -153,14 +159,14 @@ func (rs *Restarts) OnEffects(e *roster.Effects) (keepUntil time.Duration) {
 	return keepUntil
 }
 
-// OnTick is members.Config.OnTick.
+// OnTick updates which nodes a restart would wait for. It implements members.Config.OnTick.
 func (rs *Restarts) OnTick() {
 	if rs.cfg.Dir != nil {
 		rs.present().Track()
 	}
 }
 
-// dropUnmerged drops the restored copies that are not merged yet. The roster's lock is held.
+// dropUnmerged drops the restored slots that the cluster has not merged yet. The caller holds the roster's lock.
 func (rs *Restarts) dropUnmerged() {
 	if count := rs.unmerged.DropUnmerged(); count > 0 {
 		const why = "a node that has served since the stop went away during the merge"
@@ -170,20 +176,21 @@ func (rs *Restarts) dropUnmerged() {
 	rs.unmerged = nil
 }
 
-// NoteListing is restart.Machine.Listed.
+// NoteListing records a listing of keys by tag for the snapshots that may still come. It returns false if the listing must
+// be repeated. See restart.Machine.Listed.
 func (rs *Restarts) NoteListing(x *codec.ListTagged, found []uint64) bool {
 	return rs.cfg.Dir == nil || x.OnlyShown || ask(rs, func(m *restart.Machine) bool { return m.Listed(x, found) })
 }
 
-// OthersMayHaveSaved reports whether no member is active, and the last ones save their entries. Their files would miss a
-// clear that this node confirms.
+// OthersMayHaveSaved reports whether this node has a data directory and sees no active member. The last members may then
+// have saved snapshots, which would miss a clear that this node confirms.
 func (rs *Restarts) OthersMayHaveSaved() bool {
 	return rs.cfg.Dir != nil && len(rs.cfg.Members.View().Table.Active) == 0
 }
 
 var errNoDataDir = errors.New("cluster: this node has no data folder")
 
-// OnDataDir takes the status of another node, and answers with this node's.
+// OnDataDir handles a request with another node's datadir.Status, and answers with this node's.
 func (rs *Restarts) OnDataDir(from protocol.Member, body []byte) ([]byte, error) {
 	theirs, err := datadir.DecodeStatus(from, body)
 	if err != nil {
@@ -197,7 +204,7 @@ func (rs *Restarts) OnDataDir(from protocol.Member, body []byte) ([]byte, error)
 	return mine.Append(nil), nil
 }
 
-// swapStatus tells a node this one's status, and reports whether it has answered with its own.
+// swapStatus sends this node's status to p, and reports whether p has answered with its own.
 func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
 	mine := ask(rs, (*restart.Machine).Status)
 	b, err := p.Call(ctx, codec.KindFolder, mine.Append(nil), members.TellFor)
@@ -213,7 +220,7 @@ func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
 	return true
 }
 
-// swapStatusWithAll swaps statuses with all others that have a folder, and returns those that have answered.
+// swapStatusWithAll exchanges statuses with all other nodes that have a data directory, and returns those that answered.
 func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protocol.Member]bool) {
 	var mu sync.Mutex // guards answered
 	answered = make(map[protocol.Member]bool)
@@ -227,7 +234,8 @@ func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protoco
 	return answered
 }
 
-// OnJoined swaps statuses with a member, and tries until it has answered or is gone. The goroutine ends then.
+// OnJoined exchanges statuses with a member if both have a data directory. It retries in the background until the member
+// has answered or is gone.
 func (rs *Restarts) OnJoined(o *roster.Record) {
 	if rs.cfg.Dir == nil || o.Folder == 0 {
 		return

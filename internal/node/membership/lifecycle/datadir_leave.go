@@ -14,20 +14,21 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A node with a data folder stops in two calls. Between them it still serves, and runs the application's functions.
+// A node with a data directory stops in two calls. Between them it still serves, and runs the application's functions.
 //
-// HandOver lingers, so that members that are stopped together hear of each other. Then it hands the entries over to the
-// members that stay. If none stays, all leave together, and each keeps its entries.
+// HandOver first waits, so that members that are stopped together learn of each other. Then it hands the entries over to
+// the members that stay. If none stays, all leave together, and each keeps its entries.
 //
-// Stop notes what the next start must know, says goodbye, hangs up, saves what the node still has, and logs the result.
+// Stop collects what the next start must know, sends the leave notice, closes the connections, saves what the node still
+// has, and logs the result.
 
-// HandOver is Leaver.HandOver for a node with a data folder. ctx must have a deadline.
+// HandOver is Leaver.HandOver for a node with a data directory. ctx must have a deadline.
 func (rs *Restarts) HandOver(ctx context.Context) error {
 	if rs.cfg.Steps.QuitJoining() {
 		return nil
 	}
 	rs.linger(ctx)
-	awaiting, stopAwaiting := halfOf(ctx) // the rest is for the file
+	awaiting, stopAwaiting := halfOf(ctx) // the other half of the time is kept for saving the snapshot
 	defer stopAwaiting()
 	rs.leaver.awaitSuccessor(awaiting)
 
@@ -49,7 +50,8 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 	return rs.leaver.becomeLeaving(ctx, awaiting)
 }
 
-// linger goes through the waits of restart.Machine.NextWait. The node serves meanwhile.
+// linger delays the leave, so that joining nodes can finish and members that stop together learn of each other. The node
+// serves meanwhile. restart.Machine.NextWait defines the waits.
 func (rs *Restarts) linger(ctx context.Context) {
 	isOver := func() bool {
 		successors := rs.leaver.successors()
@@ -65,18 +67,18 @@ func (rs *Restarts) linger(ctx context.Context) {
 
 // Node is what Stop needs of the node.
 type Node struct {
-	DataDir     string // as the application has named it
+	DataDir     string // the path as the application has configured it
 	HasServed   func() bool
 	RefuseCalls func()
-	HangUp      func() // no other node reaches this one afterwards
-	LogGivenUp  func() // warns of the entries that the node still has
+	HangUp      func() // closes the connections, so that no other node reaches this one
+	LogGivenUp  func() // logs a warning about the entries that were not handed over
 }
 
 var errNotLast = errors.New("cluster: entries were not handed over, and another member may still serve")
 
-// Stop does the rest of leaving after HandOver, whose error it gets, and returns the result of both. A node saves what it
-// still has when no other node reaches it any more. It calls LogGivenUp unless the node is among the last, and its entries
-// are saved.
+// Stop finishes leaving after HandOver, whose error is handover, and returns the result of both. It saves the remaining
+// entries once no other node can reach this one. It calls node.LogGivenUp, unless the node is among the last to leave and
+// has saved its entries.
 func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 	farewell := rs.farewell(ctx)
 	node.RefuseCalls()
@@ -112,10 +114,10 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 	return errors.Join(handover, err)
 }
 
-// Saving reports whether the node is among the last, and has begun to write its file.
+// Saving reports whether the node is among the last to leave, and has begun to write its snapshot.
 func (rs *Restarts) Saving() bool { return rs.saving.Load() }
 
-// farewell returns what this node knows at the end of its run.
+// farewell returns what this node writes into its data directory. After a pause, it first waits until the node has caught up.
 func (rs *Restarts) farewell(ctx context.Context) restart.Farewell {
 	rs.cfg.Members.Until(ctx, func() bool { return !rs.cfg.Authority.Behind() })
 	rs.cfg.Members.HearLeaveNotices()
@@ -144,7 +146,7 @@ func (rs *Restarts) logSaved(saved datadir.Result, needs []datadir.Need) {
 	}
 }
 
-// noteLeaving notes that a member has begun to leave.
+// noteLeaving records that a member has begun to leave, and starts counting the entries that this node has no room for.
 func (rs *Restarts) noteLeaving(id protocol.Member) {
 	if rs.cfg.Dir == nil {
 		return
@@ -158,12 +160,13 @@ func (rs *Restarts) noteLeaving(id protocol.Member) {
 	rs.cfg.Members.NoteProgress()
 }
 
-// unfit counts the entries for which this node has had no room, and a few that have ended during a take.
+// unfit counts the entries for which this node has had no room. It also includes a few that ended during a handoff.
 func (rs *Restarts) unfit() uint64 {
 	return rs.cfg.Store.Stats().Owned.Evictions + rs.cfg.Slots.Lacked()
 }
 
-// logUnfit says what a handover to this node has cost, once no member hands over any more, or at the end. The roster's lock is held.
+// logUnfit warns if entries were dropped for lack of memory while members handed theirs over. Call it when those handoffs
+// are over, or when this node stops. The caller holds the roster's lock.
 func (rs *Restarts) logUnfit() {
 	rs.takingOver = false
 	st := rs.cfg.Store.Stats()

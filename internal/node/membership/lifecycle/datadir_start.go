@@ -15,23 +15,23 @@ import (
 )
 
 const (
-	askEvery    = 50 * time.Millisecond // between two rounds of questions
-	searchEvery = 2 * time.Second       // between two searches for the seeds
+	askEvery    = 50 * time.Millisecond // the pause between two rounds of status requests
+	searchEvery = 2 * time.Second       // the pause between two searches for the seeds
 )
 
-// opener is the state of openWithDataDir. Only that goroutine uses it.
+// opener is the state of one call of openWithDataDir. Only that call's goroutine uses it.
 type opener struct {
 	*Restarts
-	image    *datadir.Image  // nil unless a file is loaded
-	waiting  restart.Waiting // as last reported
+	image    *datadir.Image  // nil unless a snapshot is loaded
+	waiting  restart.Waiting // what the node waits for, as last passed to report
 	searched time.Duration
 }
 
 func (rs *Restarts) hasSnapshot() bool   { return ask(rs, (*restart.Machine).HasSnapshot) }
 func (rs *Restarts) expectsOthers() bool { return ask(rs, (*restart.Machine).ExpectsOthers) }
 
-// openWithDataDir returns when the node may turn active, and its folder is void. If it has yet to prepare for joining a
-// cluster that serves, it returns again instead.
+// openWithDataDir returns when the node may turn active, and its snapshot is marked as used. It returns early with again
+// set if a cluster serves and the node has yet to copy its future slots. The caller must then start the join over.
 func (rs *Restarts) openWithDataDir(ctx context.Context) (again bool, err error) {
 	if rs.cfg.Dir == nil {
 		return false, nil
@@ -78,7 +78,7 @@ func (rs *Restarts) openWithDataDir(ctx context.Context) (again bool, err error)
 	return false, rs.joiner.notJoined(ctx)
 }
 
-// exchangeWithAll learns the members and the clears, and reports whether all have answered.
+// exchangeWithAll fetches the member list and the clears from every other node, and reports whether all have answered.
 func (r *opener) exchangeWithAll(ctx context.Context) bool {
 	var failed atomic.Bool
 	tasks.Each(slices.Values(r.cfg.Members.Others()), func(o roster.Record) {
@@ -96,12 +96,14 @@ func (r *opener) dropImage() {
 	}
 }
 
-// wait is the pause between two rounds of questions.
+// wait pauses between two rounds of status requests. It reports what the node waits for, and searches the seeds now and then.
 func (r *opener) wait(ctx context.Context, w restart.Waiting) {
-	if w.Clock || len(w.Nodes) > 0 { // otherwise it is short, and the last reason may be back in the next round
+	// A wait without a reason is brief. Keep the last report then, because its reason may be back in the next round.
+	if w.Clock || len(w.Nodes) > 0 {
 		r.report(w)
 	}
-	if now := r.cfg.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
+	// Keep searching, because a needed node that has no Join setting does not look for this one.
+	if now := r.cfg.Clock.Uptime(); now >= r.searched+searchEvery {
 		r.searched = now
 		r.cfg.Members.Gossip().Search()
 	}
@@ -134,7 +136,7 @@ func (r *opener) report(w restart.Waiting) {
 	r.cfg.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
 }
 
-// open voids the folder, gives the slots their copies if there are any, and says what has become of the file.
+// open marks the snapshot as used, restores the slots if a snapshot is loaded, and logs the outcome.
 func (r *opener) open(ctx context.Context, d restart.Decision) error {
 	if len(d.Without) > 0 {
 		r.cfg.Log.Warn("cluster: using the snapshot without nodes that stopped with this one: their snapshots are merged if they come", "nodes", strings.Join(d.Without, ","))
@@ -146,7 +148,8 @@ func (r *opener) open(ctx context.Context, d restart.Decision) error {
 	} else if fault != nil {
 		r.cfg.Log.Warn("cluster: starting without saved entries: "+fault.Why, "cause", string(fault.Cause))
 	}
-	r.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it counts a run
+	// The other nodes must learn which data this node brings, before MarkUsed increments its run number.
+	r.swapStatusWithAll(ctx)
 
 	last := ask(r.Restarts, (*restart.Machine).Manifest)
 	if err := r.cfg.Dir.MarkUsed(&last, d.Unused); err != nil {
@@ -159,7 +162,7 @@ func (r *opener) open(ctx context.Context, d restart.Decision) error {
 	return nil
 }
 
-// loadAside adds the entries of the file that was set aside, if the override names it.
+// loadAside adds the entries of the set-aside snapshot to r.image, if DataOverride selects that snapshot.
 func (r *opener) loadAside(ctx context.Context) (loaded bool, unreadable *datadir.Fault) {
 	if !r.cfg.Dir.NamesAside() {
 		return false, nil
@@ -181,7 +184,7 @@ func (r *opener) loadAside(ctx context.Context) (loaded bool, unreadable *datadi
 	return true, nil
 }
 
-// restore gives the slots their copies.
+// restore hands the loaded snapshot's entries to the slots, and records whether the cluster still has to merge them.
 func (r *opener) restore(usesAside bool) {
 	values := r.image.Restore()
 	r.cfg.Log.Info("cluster: entries are restored from the data directory", "entries", values)
@@ -195,10 +198,11 @@ func (r *opener) restore(usesAside bool) {
 	})
 }
 
-// asideAtLeast is how long a node keeps a file that has expired by its clock, which may be wrong after a boot.
+// asideAtLeast is the least time for which a starting node keeps a set-aside snapshot, even an expired one, because the
+// clock may be wrong after a boot.
 const asideAtLeast = 10 * time.Minute
 
-// keepAside notes the name of the file that is set aside, if there is one, and removes that file when it expires.
+// keepAside reports the set-aside snapshot to the operator, if there is one, and deletes it in the background when it expires.
 func (rs *Restarts) keepAside() {
 	name, left := rs.cfg.Dir.Aside()
 	if name == "" {
@@ -208,7 +212,7 @@ func (rs *Restarts) keepAside() {
 	left = max(left, asideAtLeast)
 	rs.cfg.Log.Warn("cluster: an unused file is set aside: a later start with -data-override (Config.DataOverride) and its name "+
 		"brings its entries back, once, and may undo deletions since then", "file", name, "for", left.Round(time.Minute))
-	rs.cfg.Tasks.Go(func(ctx context.Context) { // ends with the file
+	rs.cfg.Tasks.Go(func(ctx context.Context) { // ends when the snapshot expires, or with the node
 		for left > 0 && ctx.Err() == nil {
 			tasks.Sleep(ctx, left)
 			_, left = rs.cfg.Dir.Aside()
@@ -224,7 +228,7 @@ func (rs *Restarts) keepAside() {
 	})
 }
 
-// hasMerged reports whether the cluster has merged this node's file, if it had to.
+// hasMerged reports whether the cluster has merged this node's restored snapshot, or no merge was needed.
 func (rs *Restarts) hasMerged() bool {
 	image := ask(rs, func(*restart.Machine) *datadir.Image { return rs.unmerged })
 	if image != nil && !image.Merged() {

@@ -11,8 +11,8 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Progress returns a number that reaches a new height whenever the join gets on. A new connection counts, a piece of a
-// copy, a slot that is served, and an order of the leader, whose waves all end.
+// Progress returns a number that reaches a new maximum whenever the join makes progress. It counts connections, copied
+// pieces, served slots, and the orders of a wave's leader, because every wave ends eventually.
 func (j *Joiner) Progress() uint64 {
 	count := j.cfg.Slots.Served()
 	for _, p := range j.cfg.Peers.All() {
@@ -23,7 +23,7 @@ func (j *Joiner) Progress() uint64 {
 	return j.ahead.pieces.Load() + j.waves.joinOrders.Load() + j.cfg.Contents.Fetched() + uint64(count)
 }
 
-// slowPart says what this node is waiting for. It is empty if the node knows no other.
+// slowPart describes what the join is waiting for, for an error message. It is empty if the node knows no other node.
 func (j *Joiner) slowPart() string {
 	v := j.cfg.Members.View()
 	switch state := j.cfg.Members.Self().State; {
@@ -52,7 +52,7 @@ func (j *Joiner) slowPart() string {
 	return "it waits for the members and for other nodes that join or leave now"
 }
 
-// lateDonors lists the members that this node's takes wait for.
+// lateDonors lists the members from which this node still awaits the handoff of a slot.
 func (j *Joiner) lateDonors() []protocol.Member {
 	late := make(map[protocol.Member]bool)
 	for slot := range cache.Slots {
@@ -65,7 +65,7 @@ func (j *Joiner) lateDonors() []protocol.Member {
 	return slices.Collect(maps.Keys(late))
 }
 
-// namesOf names the first few of these members.
+// namesOf returns the sorted names of these members as one string, shortened after the first five.
 func (j *Joiner) namesOf(ids []protocol.Member) string {
 	const most = 5
 	var names []string

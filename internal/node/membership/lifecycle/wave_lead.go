@@ -14,7 +14,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// leader runs the waves while this node is the first active member of its table.
+// leader coordinates the waves of joins and leaves, while this node is the active member with the lowest ID.
 type leader struct {
 	cfg   *Config
 	waves *Waves
@@ -24,7 +24,8 @@ type leader struct {
 	running bool
 }
 
-// enlist puts a node on the list for a wave. It returns false if this node does not lead, or does not know the other yet.
+// enlist adds a node's join or leave to the next wave. It returns false if this node is not the leader, or does not know
+// that node yet.
 func (l *leader) enlist(step waves.Step) bool {
 	v := l.cfg.Members.View()
 	if v.WaveLeader() != l.cfg.ID || !slices.Contains(v.Table.Reach, step.ID) {
@@ -56,7 +57,7 @@ func (l *leader) run(ctx context.Context) {
 	}
 }
 
-// next returns an order and the nodes that get it. Without any, this node has stopped leading.
+// next returns the planner's next order and the nodes to send it to. If there are no nodes, this node has stopped leading.
 func (l *leader) next(v *members.View) (waves.Order, []protocol.Member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -74,7 +75,8 @@ func (l *leader) next(v *members.View) (waves.Order, []protocol.Member) {
 	return order, slices.Compact(nodes)
 }
 
-// poll sends an order to the nodes. It does not wait for joiners outside the wave, which may have been left out for being slow.
+// poll sends an order to the nodes, and returns which answered yes. It does not wait for joiners outside the wave, which
+// may have been left out for being slow.
 func (l *leader) poll(ctx context.Context, v *members.View, nodes []protocol.Member, order waves.Order) (yes map[protocol.Member]bool) {
 	l.mu.Lock()
 	timeout := cmp.Or(l.planner.ClosesIn(l.cfg.Clock.Uptime()), members.TellFor)
@@ -101,7 +103,7 @@ func (l *leader) report(v *members.View, order waves.Order, yes map[protocol.Mem
 	return l.planner.Report(l.cfg.Clock.Uptime(), v.Table, order, yes)
 }
 
-// launch lets the nodes of a wave make their steps, and returns when the table has changed.
+// launch tells the nodes of a wave to join or leave now, and waits until the routing table shows it, or a timeout.
 func (l *leader) launch(ctx context.Context, order waves.Order) {
 	var movers []protocol.Member
 	for _, s := range order.Steps {
@@ -126,7 +128,8 @@ func (l *leader) launch(ctx context.Context, order waves.Order) {
 	l.planner.Done(order)
 }
 
-// pollPause returns the time until a question is repeated. It adds an eighth at most to the wait so far.
+// pollPause returns the pause before the next poll: an eighth of the time waited so far, between 1 ms and
+// members.LongestPollPause.
 func pollPause(waited time.Duration) time.Duration {
 	return min(max(waited/8, time.Millisecond), members.LongestPollPause)
 }

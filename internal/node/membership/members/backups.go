@@ -2,14 +2,12 @@ package members
 
 import "slices"
 
-// complete reports whether this node serves and backs up all that its table gives it. The caller
-// holds mu.
+// complete reports whether every slot that this node owns is served and fully backed up. The caller holds mu.
 func (m *Members) complete() bool {
 	return m.cfg.Slots.SafeCount() == m.View().Owned && m.cfg.Slots.Lost() == 0
 }
 
-// BackedUp counts the slots that are served here and whose backups have all of
-// them and can be reached.
+// BackedUp counts the slots that this node serves and whose backups are all complete and connected.
 func (m *Members) BackedUp(v *View) int {
 	there := v.connected()
 	count := 0
@@ -21,12 +19,12 @@ func (m *Members) BackedUp(v *View) int {
 	return max(count-m.cfg.Slots.Lost(), 0)
 }
 
-// WithoutBackup counts the owned slots that no connected member is known to have all of.
+// WithoutBackup counts this node's own slots of which no connected member is known to have a full copy.
 func (m *Members) WithoutBackup(v *View) int {
 	return m.without(v, func(h *Holder) bool { return h.Peer != nil })
 }
 
-// InOneZone counts the owned slots that no connected member of another zone is known to have all of. It
+// InOneZone counts this node's own slots of which no connected member in another zone is known to have a full copy. It
 // returns 0 if this node has no zone.
 func (m *Members) InOneZone(v *View) int {
 	if m.cfg.Zone == "" {
@@ -35,7 +33,7 @@ func (m *Members) InOneZone(v *View) int {
 	return m.without(v, func(h *Holder) bool { return h.zone != "" && h.zone != m.cfg.Zone })
 }
 
-// without counts the owned slots that lack a full copy at a connected holder of some kind.
+// without counts this node's own slots that have no full copy at a connected holder for which counts returns true.
 func (m *Members) without(v *View, counts func(*Holder) bool) int {
 	there := v.connected()
 	count := v.Owned
@@ -47,7 +45,7 @@ func (m *Members) without(v *View, counts func(*Holder) bool) int {
 	return max(count, 0)
 }
 
-// connected tells for each holder whether it is this node, or has a connection to it.
+// connected reports for each element of v.Holders whether it is this node or is connected to this node.
 func (v *View) connected() []bool {
 	there := make([]bool, len(v.Holders))
 	for i, h := range v.Holders {

@@ -9,18 +9,18 @@ import (
 )
 
 // While a slot moves, its last owner answers reads (protocol/frozen.go). The table may change several times before the
-// move is over, so a reader remembers several earlier owners: the givers. Asking a wrong one only costs a request.
+// move is over, so a reader remembers several earlier owners: the donors. Asking a wrong one only costs a request.
 
 const (
-	maxDonors = 8 // of one slot
-	// donorsFor is how long givers are asked after the last change of an owner. A backup lease shows earlier
-	// that all slots have arrived, but clients and clusters without backups have none.
+	maxDonors = 8 // how many earlier owners are remembered for each slot
+	// donorsFor is how long the earlier owners of a slot are still asked after the last change of owners. A backup lease
+	// proves sooner that all handoffs are over, but clients and clusters without backups get none.
 	donorsFor = 30 * time.Second
 )
 
-// donors are the earlier owners that have stayed in the table. It never changes.
+// donors lists for each slot its earlier owners that are still in the routing table. It is immutable.
 type donors struct {
-	all    []*Holder               // slot after slot, the oldest first
+	all    []*Holder               // the lists of all slots, concatenated; each has the oldest owner first
 	starts [cache.Slots + 1]uint32 // where each slot begins in all
 	until  time.Duration
 }
@@ -34,7 +34,8 @@ func (v *View) Donors(slot int, now time.Duration) []*Holder {
 	return slices.Clip(g.all[g.starts[slot]:g.starts[slot+1]])
 }
 
-// inheritDonors is called before v replaces old.
+// inheritDonors gives the new view v the earlier owners of each slot: those in old, plus old's owner. Call it before v is
+// published.
 func (m *Members) inheritDonors(v, old *View) {
 	if v.Ring == old.Ring && v.Table.Digest == old.Table.Digest {
 		v.donors.Store(old.donors.Load())

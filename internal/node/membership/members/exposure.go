@@ -12,23 +12,25 @@ import (
 )
 
 const (
-	// lostCountFor is how long lost members keep a node exposed. A partition shrinks the table before it ends the quorum.
+	// lostCountFor is how long a node stays exposed (see exposure) after it has lost members, because a network partition
+	// shrinks the routing table before it ends the quorum.
 	lostCountFor = time.Minute
-	// longestDeploy is how long a cluster may have too many members for its Backups without a warning.
+	// longestDeploy is how long a cluster may have too many members for its Backups, as during a deploy, before a warning.
 	longestDeploy = 10 * time.Minute
 )
 
-// exposure tracks whether a quorum may lack all copies of an entry, see authority/locks.go.
+// exposure tracks whether the node is exposed: the cluster has more members than Fence plus Backups, so that a quorum may
+// lack all copies of an entry. See authority/locks.go.
 type exposure struct {
 	m         *Members
-	lostUntil time.Duration // lost members keep the node exposed until then; Members.mu guards it
+	lostUntil time.Duration // the node stays exposed until then because of lost members; Members.mu guards it
 
 	// Only Tick uses these.
-	coveredAt time.Duration // when there was last no reason to advise more backups
+	coveredAt time.Duration // the last time at which the cluster had as many backups as advised
 	warned    bool
 }
 
-// backupsNeeded returns with how many backups each quorum has a copy of every entry.
+// backupsNeeded returns how many backups it takes for every quorum to have a copy of every entry, or 0 without Fence.
 func (x *exposure) backupsNeeded(v *View) int {
 	if x.m.cfg.Fence == 0 {
 		return 0
@@ -36,7 +38,7 @@ func (x *exposure) backupsNeeded(v *View) int {
 	return len(v.Table.Members) - x.m.cfg.Fence
 }
 
-// noteView returns until when the node is exposed under its next view.
+// noteView returns until when a quorum may lack all copies of an entry, once next replaces old.
 func (x *exposure) noteView(old, next *View) (until time.Duration) {
 	isLost := func(id protocol.Member) bool { return !next.Has(id) && !next.HasLeft(id) }
 	if old.Backups < x.backupsNeeded(old) && slices.ContainsFunc(old.Table.Members, isLost) {
@@ -48,7 +50,7 @@ func (x *exposure) noteView(old, next *View) (until time.Duration) {
 	return x.lostUntil
 }
 
-// warnOnce logs that shared entries have too few backups.
+// warnOnce logs a warning, once, if the cluster has had too few backups for its Fence for longestDeploy.
 func (x *exposure) warnOnce(now time.Duration) {
 	cfg, v := &x.m.cfg, x.m.View()
 	needed := x.backupsNeeded(v)

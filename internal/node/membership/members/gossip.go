@@ -16,7 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/roster"
 )
 
-// StartGossip begins to look for members, and to watch for stops of the process.
+// StartGossip begins to look for members, and starts the goroutines that send heartbeats and detect pauses of the process.
 // cfg has the addresses, the label and the keys. The caller closes the result.
 func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 	self := m.Self()
@@ -35,7 +35,7 @@ func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 	}
 	g, err := gossip.Start(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("cluster: %w", err) // names the field
+		return nil, fmt.Errorf("cluster: %w", err) // err already names the setting that is wrong
 	}
 	m.gossip.Store(g)
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
@@ -48,11 +48,12 @@ func (m *Members) StartGossip(cfg gossip.Config) (*gossip.Gossip, error) {
 	return g, nil
 }
 
-// Gossip returns nil before StartGossip, and on a client.
+// Gossip returns the node's gossip. It is nil before StartGossip, and on a client.
 func (m *Members) Gossip() *gossip.Gossip { return m.gossip.Load() }
 
-// LeaveGossip tells gossip that this node has left. Members that are too old have no connection to it, and their writes
-// would wait as after a crash. They get only its signed goodbye, because gossip spreads no metadata of a node that has left.
+// LeaveGossip tells gossip that this node has left. Members whose protocol is too old to connect to it would otherwise take
+// it for crashed, and delay their writes. If there are any, LeaveGossip pushes its signed leave notice instead of leaving,
+// because gossip spreads no metadata of a node that has left.
 func (m *Members) LeaveGossip(ctx context.Context) error {
 	g := m.gossip.Load()
 	if Query(m, (*roster.Roster).TooOld) == nil {
@@ -71,7 +72,7 @@ func (m *Members) LeaveGossip(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// moveTo changes the host of both advertised addresses, and returns it. No member knows this node yet.
+// moveTo changes the host of both advertised addresses, and returns it. Call it only while no member knows this node yet.
 func (m *Members) moveTo(host netip.Addr) netip.Addr {
 	self := m.Self()
 	at := func(addr string) string {
@@ -85,12 +86,12 @@ func (m *Members) moveTo(host netip.Addr) netip.Addr {
 	return host
 }
 
-// GossipID is the name that a member has in gossip: another one in each run.
+// GossipID returns a member's name in gossip. It includes the member's ID, so it differs after each restart.
 func GossipID(r *roster.Record) string {
 	return r.Name + "/" + strconv.FormatUint(uint64(r.ID), 16)
 }
 
-// OnGossip takes an event of gossip.
+// OnGossip handles gossip's report that a member has joined, changed, left or failed.
 func (m *Members) OnGossip(e gossip.Event) {
 	m.cfg.Stall()
 	m.hear(e)
@@ -110,19 +111,21 @@ func (m *Members) hear(e gossip.Event) {
 	}
 	rec.Gossip = e.Member.Addr
 	m.reach.NoteRecord(&rec)
-	// Anybody can say that a member has left: only the record is signed.
+	// Anybody can forge gossip's leave event. So treat it as a suspected failure, unless the signed record says Left too.
 	if e.Kind == gossip.Failed || e.Kind == gossip.Left && rec.State != roster.Left {
 		m.detector.confirmDead(rec.ID)
 		return
 	}
 	heard := func(r *roster.Roster, now time.Duration) { r.Heard(now, roster.FromGossip, rec) }
-	if rec.State == roster.Left { // gossip's next event may be a failure, which must not wait
+	// Deliver a leave notice in the background: it may be delayed, and gossip's next event may be an urgent failure.
+	if rec.State == roster.Left {
 		tell := m.news.addLeaveNotice(heard)
 		m.cfg.Tasks.Go(func(context.Context) { tell() })
 		return
 	}
 	m.news.add(heard)
-	if e.Kind == gossip.Joined { // one exchange may have named many, and gossip reports them one by one
+	// Gossip reports joins one by one. Delivering them in the background lets a burst of them make one routing table.
+	if e.Kind == gossip.Joined {
 		m.cfg.Tasks.Go(func(context.Context) { m.Update(m.news.tell) })
 		return
 	}
@@ -140,8 +143,8 @@ func (m *Members) GossipListsMember() bool {
 	})
 }
 
-// OnGossipState takes in what a neighbour tells by gossip: how often caches were cleared, and
-// how it has opened its caches.
+// OnGossipState merges the state that another node has sent by gossip: how often each cache was cleared, and with which
+// options that node has opened its caches.
 func (m *Members) OnGossipState(b []byte) {
 	d := codec.NewDecoder(b)
 	gens := codec.DecodeGenerations(&d, m.cfg.Caches)
@@ -160,7 +163,7 @@ func (m *Members) OnGossipState(b []byte) {
 // spreadState puts this node's record into its gossip metadata. One caller does so at a time,
 // so that the newest record comes last.
 func (m *Members) spreadState() {
-	m.spreading <- struct{}{} // not for long
+	m.spreading <- struct{}{} // acquire the lock, which is only held briefly
 	defer func() { <-m.spreading }()
 	me := m.Self()
 	if err := m.gossip.Load().SetMeta(me.Append(nil, m.cfg.Peers.Credentials())); err != nil {

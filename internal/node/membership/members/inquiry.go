@@ -11,16 +11,16 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// The roster inquires into a departure that this node has not witnessed. This file asks its questions. The roster
-// repeats one that has failed, and decides when the inquiry ends.
+// When a member has gone while this node could not observe it, the roster starts an inquiry to learn whether it left or
+// failed. This file sends the requests. The roster repeats those that fail, and decides when the inquiry ends.
 
-// The pauses after a question and after a lookup that have failed.
+// The pauses before a failed request to a member, or a failed lookup of the seeds, is reported and so repeated.
 const (
 	questionPause = 50 * time.Millisecond
 	lookupPause   = 500 * time.Millisecond
 )
 
-// inquireOf asks a member for all that it knows, and for its terms. The goroutine ends with the answers.
+// inquireOf exchanges member lists and roster.Terms with a member in the background, and tells the roster whether it answered.
 func (dt *detector) inquireOf(id protocol.Member, round uint64) {
 	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
 		p := dt.m.cfg.Peers.Get(id)
@@ -32,7 +32,8 @@ func (dt *detector) inquireOf(id protocol.Member, round uint64) {
 	})
 }
 
-// lookUpJoin tries the addresses to which Join leads now, except those of members. The goroutine ends when all are tried.
+// lookUpJoin resolves Join again and contacts the addresses that belong to no member, in the background. Then it tells the
+// roster whether it could try them all.
 func (dt *detector) lookUpJoin(round uint64) {
 	dt.m.cfg.Tasks.Go(func(ctx context.Context) {
 		known := slices.DeleteFunc(Query(dt.m, (*roster.Roster).Others), func(o roster.Record) bool { return !o.InTable() })
@@ -40,7 +41,8 @@ func (dt *detector) lookUpJoin(round uint64) {
 			return slices.ContainsFunc(known, func(o roster.Record) bool { return o.Gossip == addr })
 		}
 		complete := dt.m.gossip.Load().TrySeeds(isKnown)
-		for _, member := range dt.m.gossip.Load().Members() { // gossip's own events may come after the end of the inquiry
+		// Read gossip's members now, because its events may arrive only after the inquiry has ended.
+		for _, member := range dt.m.gossip.Load().Members() {
 			dt.m.hear(gossip.Event{Kind: gossip.Updated, Member: member})
 		}
 		if !complete {

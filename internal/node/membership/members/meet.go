@@ -14,18 +14,19 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// Two active members compare their terms before either is in the other's table. Package
-// roster says why.
+// Two active members meet before either adds the other to its table: they exchange roster.Terms, which show whether they
+// have served apart, as across a network partition. Package roster explains the rules.
 
-// Meetings asks for terms and tells them. The roster keeps the results.
+// Meetings exchanges roster.Terms with other members, to find out whether they have served apart. The roster keeps the results.
 type Meetings struct {
 	m *Members
-	// behind has the members whose last terms said so, with the Record.Resets that they had at first. Members.mu guards it.
+	// behind maps each member that is still catching up after a pause or partition (Terms.Behind) to its Record.Resets when it
+	// first said so. Members.mu guards it.
 	behind map[protocol.Member]uint64
 }
 
-// expectsReturns reports whether further members of a crowd are back, and will each make a table that takes slots anew.
-// Either they are not admitted yet, or they have yet to offer their copies. It is called with Members.mu held.
+// expectsReturns reports whether, in a large cluster, more members are about to return, each causing another merge of the
+// slots. They are either not admitted yet, or still catching up. The caller holds Members.mu.
 func (mt *Meetings) expectsReturns(v *View) bool {
 	others := mt.m.cfg.Peers.All()
 	maps.DeleteFunc(mt.behind, func(id protocol.Member, _ uint64) bool { return others[id] == nil })
@@ -37,21 +38,21 @@ func (mt *Meetings) expectsReturns(v *View) bool {
 	return len(v.Table.Members) > timing.FewNodes && (lacksSome || slices.ContainsFunc(v.Records(), isBehind))
 }
 
-// expectsDrops reports whether this node is back in a crowd from which it was cut off. The members tell it one by one that
-// they had dropped it, and each makes a table.
+// expectsDrops reports whether this node has just returned to a large cluster that went on without it. More routing tables
+// will then follow, because the members report one by one that they had dropped it.
 func (mt *Meetings) expectsDrops(t *roster.Table) bool {
 	return t.Resume.Bypassed && !mt.m.cfg.Authority.Behind() && len(t.Members) > timing.FewNodes
 }
 
-// terms returns this node's record and what it tells a member.
+// terms returns this node's record, and the roster.Terms that it sends to the member id.
 func (mt *Meetings) terms(id protocol.Member) (roster.Record, roster.Terms) {
 	mt.m.mu.Lock()
 	defer mt.m.mu.Unlock()
 	return mt.m.roster.Self(), mt.m.roster.Terms(id, mt.m.cfg.Slots.EverServed(), mt.m.cfg.Authority.Behind())
 }
 
-// met lets a member into the table that has told its terms. It returns this node's record
-// and terms.
+// met passes another member's record and roster.Terms to the roster, which may then admit it to the table. It returns this
+// node's record and Terms for the answer.
 func (mt *Meetings) met(rec roster.Record, theirs roster.Terms) (self roster.Record, mine roster.Terms) {
 	for {
 		mt.m.Update(func(r *roster.Roster, now time.Duration) {
@@ -63,21 +64,20 @@ func (mt *Meetings) met(rec roster.Record, theirs roster.Terms) (self roster.Rec
 				mt.behind[rec.ID] = rec.Resets
 			}
 		})
-		// A slot may have become active before the slots had the new table.
+		// Repeat if this node began to serve its first slot during the update, because mine.Served is then out of date.
 		if mt.m.cfg.Slots.EverServed() == mine.Served {
 			return self, mine
 		}
 	}
 }
 
-// meetSoon asks a member for its terms until it has answered or is gone. The goroutine
-// ends then.
+// meetSoon exchanges roster.Terms with a member in the background, and retries until it has answered or is gone.
 func (mt *Meetings) meetSoon(id protocol.Member) {
 	mt.m.cfg.Tasks.Go(func(ctx context.Context) {
 		tasks.Retry(ctx, 10*time.Millisecond, time.Second, func() bool {
 			p := mt.m.cfg.Peers.Get(id)
 			if p != nil && mt.meetOnce(ctx, p, TellFor) {
-				mt.m.pinger.pings(p) // until now it may have refused them
+				mt.m.pinger.pings(p) // the member may have ignored this node's pings before the meeting
 				return true
 			}
 			return p == nil
@@ -85,8 +85,8 @@ func (mt *Meetings) meetSoon(id protocol.Member) {
 	})
 }
 
-// meetOnce asks a member for its terms. It returns false if that has to be repeated: there
-// was no answer, or this node has served its first slot meanwhile.
+// meetOnce exchanges roster.Terms with p. It returns false if that has to be repeated, because there was no answer, or
+// because this node has served its first slot meanwhile.
 func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Duration) bool {
 	self, mine := mt.terms(p.ID)
 	reply, err := p.Call(ctx, codec.KindMeet, mine.Append(self.Append(nil, mt.m.cfg.Peers.Credentials())), timeout)
@@ -107,12 +107,13 @@ func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Du
 	return mt.m.cfg.Slots.EverServed() == mine.Served
 }
 
-// SendLeaveNotice tells a member that this node has left. Advance comes first.
+// SendLeaveNotice tells a member that this node has left. Call Steps.Advance(roster.Left) first.
 func (mt *Meetings) SendLeaveNotice(ctx context.Context, p *peers.Peer) {
 	mt.meetOnce(ctx, p, LeaveNoticeFor)
 }
 
-// OnMeet takes another member's terms and answers with this node's. Or the other says goodbye.
+// OnMeet handles a request with another member's roster.Terms, and answers with this node's. A request whose record has
+// the state Left is that member's leave notice.
 func (mt *Meetings) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 	rec, theirs, err := mt.saidBy(from, body)
 	if err != nil {
@@ -124,14 +125,15 @@ func (mt *Meetings) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 		return nil, nil
 	}
 	if p := mt.m.cfg.Peers.Get(from); p != nil {
-		p.NoteAlive() // after a pause the member relies on this answer, so it must not be dropped for that pause
+		// A member that resumes from a pause relies on this answer, so this node must not drop it for that pause afterwards.
+		p.NoteAlive()
 	}
 	self, mine := mt.met(rec, theirs)
 	reply := mine.Append(self.Append(nil, mt.m.cfg.Peers.Credentials()))
 	return mt.m.awaiting.appendLossReport(reply), nil
 }
 
-// saidBy reads what a member says about itself: its record, and its terms.
+// saidBy decodes a member's own record and roster.Terms, and checks that the sender has written the record.
 func (mt *Meetings) saidBy(from protocol.Member, b []byte) (rec roster.Record, theirs roster.Terms, err error) {
 	d := codec.NewDecoder(b)
 	return mt.decodeSaidBy(from, &d)
@@ -145,14 +147,15 @@ func (mt *Meetings) decodeSaidBy(from protocol.Member, d *codec.Decoder) (rec ro
 	return rec, theirs, err
 }
 
-// OnState takes what a member says about itself.
+// OnState handles a one-way message in which a member announces its own record and roster.Terms.
 func (mt *Meetings) OnState(from protocol.Member, b []byte) {
 	rec, theirs, err := mt.saidBy(from, b)
 	switch {
 	case err != nil:
 		mt.m.cfg.Peers.NoteMalformed(from, err)
 	case rec.State == roster.Active && theirs.Known:
-		if _, mine := mt.met(rec, theirs); mine.Drops > 0 { // this message gets no answer, and the member must hear that it was dropped
+		// This node had dropped the member, which must learn that. The message has no answer, so start a meeting.
+		if _, mine := mt.met(rec, theirs); mine.Drops > 0 {
 			mt.meetSoon(from)
 		}
 	default:

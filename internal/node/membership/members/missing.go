@@ -7,18 +7,20 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A missing member may be cut off, paused, or late with its file. It comes back with old copies in each case, so the
-// others keep the same things for the merge.
+// A missing member may be behind a network partition, paused, or late with its snapshot. In each case it comes back with
+// old copies, so the other members keep the same records for the merge: tombstones, expired entries and ended sessions.
 
-// keepForMissing says whether a member is missing, before the slots get the table without it. mu is held.
+// keepForMissing turns on or off the keeping of the records that a merge with a missing member needs. Call it with mu
+// held, before the slots get the table without that member.
 func (m *Members) keepForMissing(missing bool) {
 	m.cfg.Store.KeepDeletions(missing)
 	m.cfg.Store.KeepExpired(missing)
-	m.cfg.Ends.Keep(missing || !m.Seated()) // a starting node does not know yet
+	m.cfg.Ends.Keep(missing || !m.Seated()) // a starting node does not know yet whether a member is missing
 }
 
-// NoteEnd remembers the sessions that a listing ends. Call it before the listing, so that each session that a merge brings is
-// either listed or deleted in that merge. It returns false if the caller has another table, which may miss other members.
+// NoteEnd records that the sessions with a tag are being ended. Call it before listing their keys, so that each session that
+// a merge brings is either listed or deleted by that merge. It returns false if the caller has another routing table,
+// because its listing may then miss members.
 func (m *Members) NoteEnd(x *codec.ListTagged) bool {
 	if m.View().Table.MembersDigest != x.Digest {
 		return false

@@ -8,26 +8,26 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/roster"
 )
 
-// A new table visits all slots under the roster's lock, and the connections' readers wait for that lock with each
-// heartbeat. So the records and goodbyes that arrive during one switch make one further table together.
+// Switching to a new table visits all slots under the roster's lock, and the connections' readers wait for that lock with
+// each heartbeat. So all records and leave notices that arrive during one switch are batched into one further table.
 
-// news are the events that wait for the roster. Each has a goroutine that will call Update, which bounds their number.
+// news queues membership events for the roster. Each event has a goroutine that will call Update, which bounds the queue.
 type news struct {
 	m         *Members
-	restUntil time.Duration // goodbyes wait until then; Members.mu guards it
+	restUntil time.Duration // leave notices are held back until then; Members.mu guards it
 
 	mu     sync.Mutex // guards events; no other lock is taken under it
 	events []func(r *roster.Roster, now time.Duration)
 }
 
-// add notes an event. An Update with tell must follow.
+// add queues an event. The caller must then call Members.Update with n.tell.
 func (n *news) add(event func(r *roster.Roster, now time.Duration)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.events = append(n.events, event)
 }
 
-// tell gives the roster all events that wait, in their order.
+// tell applies all queued events to the roster, in order.
 func (n *news) tell(r *roster.Roster, now time.Duration) {
 	n.mu.Lock()
 	events := n.events
@@ -38,24 +38,25 @@ func (n *news) tell(r *roster.Roster, now time.Duration) {
 	}
 }
 
-// LeaveNoticeFor bounds the goodbye to every member, and then that by gossip. One that has not
-// heard it notices that the node is gone.
+// LeaveNoticeFor is the timeout for sending the leave notice to the members, and again for spreading it by gossip. A member
+// that misses the notice finds out by itself that the node is gone.
 const LeaveNoticeFor = time.Second
 
-// The goodbyes of a wave can arrive as fast as a starved node switches tables. The roster's lock would then never be
-// free, and all calls would wait behind heartbeats. So a rest follows each switch, in which goodbyes
-// are only collected. Any other news takes them along at once, so a failover does not wait.
+// When many nodes leave together, their leave notices can arrive as fast as an overloaded node switches tables. The
+// roster's lock would then never be free, and all calls would wait behind heartbeats. So each switch is followed by a rest,
+// in which leave notices are only queued. Any other event delivers them at once, so a failover does not wait.
 const (
-	restPerSwitch = 3 // times as long as the switch took
+	restPerSwitch = 3 // a rest lasts this many times as long as the table switch took
 	maxRest       = LeaveNoticeFor / 4
 )
 
-// beginRest is called with Members.mu held. A member that has left answers no pings, so the rest is at most one heartbeat.
+// beginRest holds leave notices back for a while after a table switch, but for one lease renewal at most, because a member
+// that has left answers no pings. The caller holds Members.mu.
 func (n *news) beginRest(switchTook time.Duration) {
 	n.restUntil = n.m.cfg.Clock.Uptime() + min(restPerSwitch*switchTook, maxRest, n.m.View().Times.Renew)
 }
 
-// addLeaveNotice adds a goodbye to the news. The caller must run tell, which returns when the roster has heard it.
+// addLeaveNotice queues the event of a leave notice. The caller must run tell, which returns once the roster has applied it.
 func (n *news) addLeaveNotice(event func(r *roster.Roster, now time.Duration)) (tell func()) {
 	told := false // guarded by Members.mu
 	n.add(func(r *roster.Roster, now time.Duration) {
@@ -80,5 +81,6 @@ func (n *news) addLeaveNotice(event func(r *roster.Roster, now time.Duration)) (
 	}
 }
 
-// HearLeaveNotices comes before a step that must not take a member that has left for failed, or for present.
+// HearLeaveNotices applies the queued leave notices at once. Call it before any step that must not mistake a member that
+// has left for a failed or a present one.
 func (m *Members) HearLeaveNotices() { m.Update(m.news.tell) }

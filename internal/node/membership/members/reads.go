@@ -9,21 +9,21 @@ import (
 )
 
 // Each holder of a key evicts by itself, and sees only some of the key's reads. So the requests for a lease report reads
-// to the owner. While any member fills up, they report them to the backups too.
+// to the owner. While any member's memory is filling up, they report them to the backups too.
 
 const (
-	// fillingFrom is the used part of its memory from which a node fills up.
+	// fillingFrom is the fraction of its memory above which a node asks that reads be reported to the backups too.
 	fillingFrom = 0.5
-	// reportsForBackups is how many reports go to the backups too, after a member has said that.
+	// reportsForBackups is how many reports of reads also go to the backups, after a member has said that its memory fills up.
 	reportsForBackups = 8
 )
 
-// copyReads has some of the keys that were read since the last report. Keys compete for the places. The more
-// often a key is read, the more likely it is reported.
+// copyReads samples the hashes of the keys that were read since the last report to their holders. It has a fixed number of
+// buckets, and the first key in each stays. So the more often a key is read, the more likely it is reported.
 type copyReads struct {
 	hashes     atomic.Pointer[[codec.MaxRead]atomic.Uint64] // nil before the first read
 	any        atomic.Bool
-	salt       atomic.Uint64 // changes with each report, so that no key always loses its place to the same hotter one
+	salt       atomic.Uint64 // changes with each report, so that no key always shares its bucket with the same hotter one
 	forBackups atomic.Int32  // how many more reports go to the backups
 }
 
@@ -35,7 +35,7 @@ func (bl *BackupLeases) NoteCopyRead(hash uint64) {
 		r.hashes.CompareAndSwap(nil, new([codec.MaxRead]atomic.Uint64))
 		list = r.hashes.Load()
 	}
-	if place := &list[ring.Mix(hash+r.salt.Load())%codec.MaxRead]; place.Load() == 0 { // others read this memory, so write it seldom
+	if place := &list[ring.Mix(hash+r.salt.Load())%codec.MaxRead]; place.Load() == 0 { // write only into an empty bucket, because other CPUs read this cache line
 		place.Store(hash)
 		if !r.any.Load() {
 			r.any.Store(true)
@@ -50,7 +50,7 @@ func (bl *BackupLeases) NoteOwnRead(hash uint64) {
 	}
 }
 
-// byHolder returns the hashes, and forgets them.
+// byHolder returns the sampled key hashes, grouped by the member to report them to, and clears the sample.
 func (r *copyReads) byHolder(v *View) map[protocol.Member][]uint64 {
 	forBackups := r.forBackups.Load() > 0
 	if forBackups {
@@ -79,7 +79,7 @@ func (r *copyReads) byHolder(v *View) map[protocol.Member][]uint64 {
 	return lists
 }
 
-// touch counts the reads that a member reports.
+// touch marks the keys that another member has read as used, so that this node evicts them later.
 func (bl *BackupLeases) touch(read []uint64) {
 	for _, hash := range read {
 		bl.m.cfg.Store.Touch(hash)

@@ -10,28 +10,27 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// LongestPollPause is the most time between two looks at a condition.
+// LongestPollPause is the longest pause between two checks of a condition that is polled.
 const LongestPollPause = 100 * time.Millisecond
 
-// Until waits for a condition. It looks whenever something has changed that may matter, and
-// from time to time.
+// Until waits until f returns true or ctx ends. It calls f after NoteProgress, and otherwise polls.
 func (m *Members) Until(ctx context.Context, f func() bool) {
 	for !f() && ctx.Err() == nil {
 		m.Pause(ctx, 5*time.Millisecond)
 	}
 }
 
-// Pause waits until something about the members or the slots has changed, for d at most. Among many nodes it may wait longer.
+// Pause waits until NoteProgress is called or d has passed. In a large cluster, d is stretched up to LongestPollPause.
 func (m *Members) Pause(ctx context.Context, d time.Duration) {
 	tasks.Doze(ctx, max(d, min(m.View().scaled(d), LongestPollPause)), m.changed)
 }
 
-// NoteProgress wakes the goroutine that is in Pause.
+// NoteProgress wakes a goroutine that waits in Pause or Until, because the members or the slots have changed.
 func (m *Members) NoteProgress() {
 	tasks.Signal(m.changed)
 }
 
-// OnConnected is told when a member has a connection to this one, which is no client.
+// OnConnected handles a new connection to a member: it announces this node, and renews the leases. A client does not call it.
 func (m *Members) OnConnected(p *peers.Peer) {
 	m.reach.OnConnected(p.Name)
 	m.NoteProgress()
@@ -40,7 +39,7 @@ func (m *Members) OnConnected(p *peers.Peer) {
 	tasks.Signal(m.backupLeases.connected)
 }
 
-// OnServing is told how many slots are served here, whenever one more is.
+// OnServing is called with the number of served slots whenever it rises. It wakes Until when all owned slots are served.
 func (m *Members) OnServing(slots int) {
 	if slots == m.View().Owned {
 		m.NoteProgress()
@@ -53,7 +52,8 @@ type task struct {
 	member protocol.Member
 }
 
-// scaled returns the pause between questions that all nodes ask. In a crowd it grows with the number of pairs.
+// scaled stretches the pause between requests that all nodes send to each other. Above timing.FewNodes nodes, it grows
+// with the number of pairs, up to a second.
 func (v *View) scaled(pause time.Duration) time.Duration {
 	nodes := len(v.Table.Reach)
 	if nodes <= timing.FewNodes {
