@@ -15,7 +15,7 @@ import (
 // advertised is where the other nodes reach this one. Port 0 means the port that it listens on.
 type advertised struct {
 	gossip, peer netip.AddrPort
-	guessed      bool // no setting names the host
+	guessed      bool // no setting gives the host, so it was chosen automatically
 }
 
 // ParseAdvertise reads a Config.Advertise: "ip", "ip:gossip" or "ip:gossip,peer".
@@ -44,7 +44,7 @@ func (c Config) advertised(ctx context.Context) (advertised, error) {
 		return advertised{gossip: gossip, peer: peer}, err
 	}
 	peer := boundHost(c.Peer)
-	if peer.IsLoopback() { // only a proxy in front of it makes that reachable
+	if peer.IsLoopback() { // ignore it, because other hosts could reach it only through a proxy
 		peer = netip.Addr{}
 	}
 	gossip := cmp.Or(boundHost(c.Bind), peer)
@@ -58,7 +58,7 @@ func (c Config) advertised(ctx context.Context) (advertised, error) {
 	return advertised{netip.AddrPortFrom(gossip, 0), netip.AddrPortFrom(cmp.Or(peer, gossip), 0), guessed}, nil
 }
 
-// boundHost returns the address in a host:port. It is invalid if that means all addresses.
+// boundHost returns the IP address of a host:port to listen on. The result is invalid for a wildcard or a bad address.
 func boundHost(listen string) netip.Addr {
 	a, err := net.ResolveTCPAddr("tcp", listen)
 	if err != nil || a.IP.IsUnspecified() {

@@ -10,7 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// reportWait tells the application what the node waits for.
+// reportWait calls Config.OnDataWait with what the starting node waits for.
 func (n *Node) reportWait(w restart.Waiting) {
 	if n.Config.OnDataWait == nil {
 		return

@@ -8,8 +8,8 @@ import (
 
 var errDiscoverHangs = errors.New("the function has not returned")
 
-// discoverer returns Config.Discover as gossip needs it: it returns when its context ends, and does not
-// panic. Only one call of the application's function runs at a time. Without that function the result is nil.
+// discoverer wraps Config.Discover for gossip, or returns nil if there is none. The wrapper returns when its context ends,
+// recovers panics, and runs only one call of the application's function at a time.
 func (n *Node) discoverer() func(ctx context.Context, self string) ([]string, error) {
 	if n.Config.Discover == nil {
 		return nil

@@ -21,15 +21,15 @@ const (
 // Event is something that happened to another member.
 type Event struct {
 	Kind EventKind
-	Name string // of the member
-	Peer string // its address for other nodes
+	Name string // the member's name
+	Peer string // the member's address for requests from other nodes
 	Time time.Time
-	Why  string // with MemberFailed: how this was noticed
+	Why  string // for MemberFailed: how the failure was detected
 
-	missing string // the members that were lost together, if there were too many of them
+	missing string // the names of the lost members, if their loss may have taken all copies of an entry
 }
 
-// maxEvents is how many events a listener may be behind. It misses older ones.
+// maxEvents is how many events a listener's channel buffers. When it is full, the oldest event is dropped.
 const maxEvents = 256
 
 // events hands events to the listeners.
@@ -53,7 +53,7 @@ func (e *events) departed(d roster.Departure, tooMany []string) {
 	e.tell(ev)
 }
 
-// tell does not block, so it may be called with any lock held.
+// tell sends ev to all listeners. It does not block, so it may be called with any lock held.
 func (e *events) tell(ev Event) {
 	ev.Time = time.Now()
 	e.mu.Lock()
@@ -86,8 +86,8 @@ func Events[E any](n *Node, convert func(Event) E) (<-chan E, func()) {
 	l.tell = func(ev Event) {
 		if len(ch) == cap(ch) {
 			select {
-			case <-ch: // the oldest
-			default: // the listener was faster
+			case <-ch: // drop the oldest event
+			default: // the listener has made room meanwhile
 			}
 		}
 		ch <- convert(ev) // only tell sends, with events.mu held, so there is room

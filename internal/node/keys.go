@@ -19,7 +19,8 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 		return err
 	}
 	ns := n.Caches.GetOrUnlisted(cacheName)
-	if ns.Number == registry.Unlisted { // a mistyped name must not take a place in the registry
+	// Read the key before adding an unknown cache, so that a mistyped name does not use up a place in the registry.
+	if ns.Number == registry.Unlisted {
 		_, err := n.calls.SendRead(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), new(protocol.Answer))
 		if err == nil {
 			ns, err = n.Caches.Add([]byte(cacheName))
@@ -31,8 +32,8 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	return n.calls.DeleteAll(ctx, ns, []string{key}, 0)
 }
 
-// wantsKeys reports whether the node should own more than its share of new keys. One that gets most logins would
-// otherwise evict sessions while the others have room.
+// wantsKeys reports whether newly generated keys should be chosen so that this node owns them. It stops at half of Memory,
+// because a node that gets most logins would otherwise evict sessions while the others have room.
 func (n *Node) wantsKeys() bool {
 	staying := n.hasServed() && !n.quit.Load() && !n.Gate.IsShut()
 	return staying && n.Members.View().Owned > 0 && n.Store.Used() <= 0.5

@@ -43,8 +43,8 @@ func (n *Node) runOnLeave(ctx context.Context) {
 	}
 }
 
-// finishCancelledRemovals gives the time of one call to the removals that a function of OnLeave has cut short.
-// It leaves half of the time of ctx to the handover.
+// finishCancelledRemovals waits for the removals that go on in the background after an OnLeave function has canceled them.
+// It waits one RequestTimeout at most, and leaves half of the time of ctx for the handoff.
 func (n *Node) finishCancelledRemovals(ctx context.Context) {
 	end, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, min(n.Config.RequestTimeout, time.Until(end)/2))

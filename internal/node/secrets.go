@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// dataDirKeys is the label of the keys of the data folder.
+// dataDirKeys is the label with which the data directory's keys are derived from the secrets. Saved files depend on it.
 const dataDirKeys = "peercache data folder"
 
 // GossipKeys derives the keys of gossip from the secrets. It returns an error if one of them can
@@ -47,7 +47,7 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 		return fmt.Errorf("cluster: %w", err)
 	}
 	if n.dataDir != nil {
-		derived, _ := deriveKeys(dataDirKeys, secret, old) // GossipKeys has checked them
+		derived, _ := deriveKeys(dataDirKeys, secret, old) // cannot fail, because GossipKeys has checked the same secrets
 		n.dataDir.SetSecrets(derived)
 	}
 	if n.Config.Client {

@@ -13,8 +13,8 @@ import (
 	"github.com/peercache/peercache/internal/node/state/slots"
 )
 
-// Start starts a node and returns when it serves. ctx must have a deadline. Without progress it gives up at stuckAt. See
-// cluster.Start.
+// Start starts a node and returns when it serves. ctx must have a deadline. Start gives up at stuckAt unless the join makes
+// progress. See cluster.Start.
 func Start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 	opening, cancel := context.WithDeadline(ctx, stuckAt)
 	defer cancel()
@@ -110,7 +110,7 @@ func (n *Node) open(ctx context.Context) error {
 // gossipConfig returns the settings of gossip that members and clients share.
 func (n *Node) gossipConfig() (cfg gossip.Config, err error) {
 	cfg = gossip.Config{Join: n.Config.Join, Discover: n.discoverer(), Label: peers.Label(n.Config.Cluster), Resolver: n.Config.Env.Resolver}
-	if n.Config.Cluster == "" { // otherwise the name tells this cluster from others
+	if n.Config.Cluster == "" { // a cluster with a name needs no history to tell itself from other clusters
 		cfg.History = new(gossip.History)
 	}
 	if n.Config.Secret != "" {
@@ -128,7 +128,7 @@ func (n *Node) join(ctx context.Context) error {
 	if err := join(ctx); err != nil {
 		return err
 	}
-	n.logServing() // first: a node that leaves says so only after it
+	n.logServing() // log before closing joined, so that "serving" comes before any "leaving"
 	close(n.joined)
 	return nil
 }

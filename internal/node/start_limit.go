@@ -10,13 +10,14 @@ import (
 const (
 	// StartFor is how long Start waits without any progress.
 	StartFor = 30 * time.Second
-	// ProgressFor is how much longer a Start may take that makes progress.
+	// ProgressFor is how much longer than StartFor a Start may take while it keeps making progress.
 	ProgressFor = 10 * time.Minute
 
 	progressEvery = 250 * time.Millisecond
 )
 
-// whileJoinProgresses returns a context that ends when the join is stuck, and not before stuckAt. It leaves the time for closing.
+// whileJoinProgresses returns a context that ends closeFor before stuckAt. Whenever the join makes progress, stuckAt moves
+// to at least StartFor from then.
 func (n *Node) whileJoinProgresses(ctx context.Context, stuckAt time.Time) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	n.Tasks.Go(func(context.Context) { // ends with ctx
@@ -37,11 +38,11 @@ func (n *Node) whileJoinProgresses(ctx context.Context, stuckAt time.Time) (cont
 	return ctx, func() { cancel(nil) }
 }
 
-// undoFor bounds the handover of a node with a data folder whose start has failed before it had any copy.
+// undoFor is the time for leaving after a failed start, for a node that has a data directory and holds no slots yet.
 const undoFor = 4 * time.Second
 
-// undoJoin leaves after a join that has failed or was canceled. It returns when a data folder is in order, because the
-// node may have begun to read its file.
+// undoJoin leaves after a join that has failed or was canceled. With a data directory, it waits until the leave is over,
+// because the node may have begun to read its snapshot, and must record that the snapshot is still usable.
 func (n *Node) undoJoin(ctx context.Context) {
 	ctx, cancel := n.undoContext(ctx)
 	defer cancel()
@@ -51,8 +52,8 @@ func (n *Node) undoJoin(ctx context.Context) {
 	}
 }
 
-// undoContext gives a node with copies all the time of a Leave, even if ctx has ended. The other holders may be in
-// its wave, and give up too.
+// undoContext returns the context for leaving after a failed join. A node that already holds slots gets the full time of a
+// Leave, even if ctx has ended, because the other holders may have joined with it and be giving up too.
 func (n *Node) undoContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	hasCopies := n.Slots.Held() > 0
 	switch {

@@ -1,3 +1,3 @@
-// Package membership tracks the members, their joins and their leaves: lifecycle takes those steps, contents copies the
-// entries, members notices failures, and peers keeps the connections. The state machines are roster, waves and restart.
+// Package membership groups the packages that track the members. lifecycle joins and leaves, contents copies the entries,
+// members notices failures, and peers keeps the connections. The state machines are roster, waves and restart.
 package membership

@@ -14,7 +14,8 @@ import (
 	"github.com/peercache/peercache/internal/base/tasks"
 )
 
-// filterBits sizes the filter. With 10,000 topics, one Wake in 14 of other topics takes the lock.
+// filterBits sizes the counting filter that lets Wake skip the lock. With 10,000 subscribed topics, 1 in 14 calls for other
+// topics takes the lock.
 const filterBits = 17
 
 type filter [1 << filterBits]atomic.Int32
@@ -26,7 +27,7 @@ func (f *filter) of(topic uint64) *atomic.Int32 {
 // Topics has the sleepers of a node. The zero value works. All methods may be called from any
 // goroutine, and under any lock.
 type Topics struct {
-	// filter counts the topics that have sleepers, by a hash. It is nil before the first one.
+	// filter counts the subscribed topics in each hash bucket. It is nil before the first subscription.
 	filter atomic.Pointer[filter]
 
 	mu    sync.Mutex            // guards woken, and the changes of filter
@@ -35,7 +36,7 @@ type Topics struct {
 
 // Sleeper is the subscriptions of one goroutine. It must be closed.
 type Sleeper struct {
-	// Woken has a value if a topic was woken since the last one was received.
+	// Woken is signalled when a subscribed topic is woken. Wake-ups that come before the next receive are merged into one.
 	Woken  chan struct{}
 	topics *Topics
 	links  []link
@@ -88,7 +89,7 @@ func (s *Sleeper) Close() {
 	s.links = nil
 }
 
-// Wake wakes the sleepers of a topic. It does not wait for them. Without any, it seldom takes a lock.
+// Wake signals the sleepers of a topic without blocking. If the topic has none, it seldom takes a lock.
 func (t *Topics) Wake(topic uint64) {
 	if f := t.filter.Load(); f == nil || f.of(topic).Load() == 0 {
 		return

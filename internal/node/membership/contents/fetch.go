@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	fetchesAtATime = 128     // slots, each with one piece of about 32 kB in flight
-	maxHave        = 1 << 17 // entries that a Fetch names
+	fetchesAtATime = 128     // how many slots are fetched at once, each with one piece of about 32 kB in flight
+	maxHave        = 1 << 17 // how many entries a Fetch request may list as already present
 	// The pause before a fetch is tried again. Each one is twice as long as the last.
 	firstRetry = 10 * time.Millisecond
 	lastRetry  = 100 * time.Millisecond
 )
 
-// fetch returns when all entries of a slot are here, or the protocol does not want them any more.
+// fetch gets a slot's entries from another member, and retries until all are here or the protocol no longer wants them.
 func (c *Contents) fetch(ctx context.Context, f protocol.Fetch) {
 	tasks.Retry(ctx, firstRetry, lastRetry, func() bool {
 		select {
@@ -30,7 +30,7 @@ func (c *Contents) fetch(ctx context.Context, f protocol.Fetch) {
 			return true
 		}
 		err := c.tryFetch(ctx, f)
-		<-c.fetches // while this slot waits, others may be fetched
+		<-c.fetches // release the semaphore, so that other slots are fetched during the backoff
 		if err != nil {
 			c.cfg.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
 		}
@@ -71,7 +71,7 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 	}
 }
 
-// staged names the entries of a slot that were copied ahead.
+// staged returns the IDs of a slot's entries that were copied ahead, so that they are not sent again. It adds them to coming.
 func (c *Contents) staged(slot int, coming arrivals) []codec.EntryID {
 	var items []cache.Item
 	c.cfg.Slots.Look(slot, func(*protocol.Slot) { items = c.cfg.Store.AppendWithoutValues(nil, slot, cache.StagedOnly) })
@@ -105,7 +105,7 @@ func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.
 			delete(coming, id)
 		}
 	}
-	for _, g := range got.Generations { // the giver may have cleared a cache since its grant
+	for _, g := range got.Generations { // the donor may have cleared a cache since its handoff response
 		c.cfg.Caches.Merge(g.Scope, g.Generation)
 	}
 	return piece, got.Next, nil
@@ -131,15 +131,16 @@ func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err er
 		}
 		w.piece = w.piece[:0]
 		done := c.fill(w, f.Slot, 0, &part)
-		// The floor and the generations are read after the entries were listed.
+		// Read the floors (watermarks) and the generations after listing the entries, so that they cover all that was removed.
 		piece := codec.FetchPiece{Last: done, Next: part.From, Floor: c.cfg.Store.Floors(f.Slot), Deletions: c.cfg.Store.ForgottenDeletions(f.Slot), Items: w.piece}
 		if c.cfg.Caches.Digest() != f.Clears {
 			piece.Generations = c.cfg.Caches.List()
 		}
-		if f.From == 0 { // the first piece says what is gone
+		if f.From == 0 { // the first piece lists the entries that the requester has and this node has not
 			piece.Gone = slices.Collect(maps.Keys(have))
 		}
-		c.cfg.Slots.Look(f.Slot, func(s *protocol.Slot) { // last, so that it covers all that was read
+		// Check last that this node's copy of the slot was not replaced, so that the check covers everything read above.
+		c.cfg.Slots.Look(f.Slot, func(s *protocol.Slot) {
 			if s.Replaced(f.Term) {
 				piece = codec.FetchPiece{Last: true, Replaced: true}
 			}

@@ -7,23 +7,24 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A piece that was asked for cannot be overtaken on its connection. So a node runs only as many fetches as keep the link
-// busy, and the others wait here, where an urgent one can pass them. The number follows the delay of the pieces.
+// Pieces of slots arrive in the order in which they were requested on a connection. So a node runs only as many fetches as
+// keep the link busy, and queues the others, where an urgent one can pass them. That window adapts to the pieces' latency.
 
 const (
 	leastWindow = 4
-	mostWindow  = fetchesAtATime * 3 / 4 // so a member that hangs leaves room for the others
-	// queueDelay is how much longer than one and a half times the fastest piece another may take, before the window shrinks.
+	mostWindow  = fetchesAtATime * 3 / 4 // below the total limit, so that a member that hangs leaves room for the others
+	// queueDelay is the latency that counts as congestion: the window shrinks if a piece takes longer than 1.5 times the
+	// fastest piece plus queueDelay.
 	queueDelay = 10 * time.Millisecond
 )
 
-// donor has the fetches from one member. Contents.mu guards it.
+// donor queues the fetches of slots from one member. Contents.mu guards it.
 type donor struct {
 	waiting map[protocol.Fetch]bool
-	order   []protocol.Fetch // of their arrival; it also has some that were urgent and have begun
+	order   []protocol.Fetch // the queue, oldest first; it may still list fetches that Hurry has started
 	running int
-	window  int           // with so many running, only an urgent fetch starts
-	fastest time.Duration // of its pieces
+	window  int           // how many fetches may run at once; only Hurry exceeds it
+	fastest time.Duration // the shortest time that a piece from this member has taken
 }
 
 // Fetch gets the entries of a slot that this node lacks, after the fetches that are queued. It does not wait.
@@ -49,7 +50,7 @@ func (c *Contents) Hurry(f protocol.Fetch) {
 	}
 }
 
-// fillWindow starts as many fetches as there is room for. The caller holds mu.
+// fillWindow starts queued fetches from g until its window is full. The caller holds mu.
 func (c *Contents) fillWindow(g *donor) {
 	for len(g.order) > 0 {
 		if g.running >= g.window {
@@ -63,7 +64,7 @@ func (c *Contents) fillWindow(g *donor) {
 	}
 }
 
-// startFetch starts a fetch that waits. The caller holds mu.
+// startFetch starts the queued fetch f in a goroutine. The caller holds mu.
 func (c *Contents) startFetch(g *donor, f protocol.Fetch) {
 	delete(g.waiting, f)
 	started := c.cfg.Go(func(ctx context.Context) { // ends with the fetch
@@ -86,14 +87,14 @@ func (c *Contents) endFetch(from protocol.Member) {
 	}
 }
 
-// adjustWindow is told how long a piece of a running fetch has taken.
+// adjustWindow grows or shrinks the number of parallel fetches from a member, given how long a piece from it has taken.
 func (c *Contents) adjustWindow(from protocol.Member, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	g := c.givers[from]
 	g.fastest = min(g.fastest, took)
 	if g.running <= leastWindow {
-		g.fastest = took // so few fetches are not the cause of a delay
+		g.fastest = took // reset the baseline, because so few fetches cannot have caused a delay
 	}
 	if took > g.fastest*3/2+queueDelay {
 		g.window = max(g.window-1, leastWindow)

@@ -9,14 +9,14 @@ import (
 
 const (
 	pieceBytes = 32 << 10
-	// copyBytes is how long a piece of a Copy may get to finish its last slot. A slot that is cut
-	// has to be listed and sorted again for each piece.
+	// copyBytes is how large a piece of a Copy may grow in order to finish its last slot. A slot that is split over several
+	// pieces has to be listed and sorted again for each.
 	copyBytes = 128 << 10
-	pieceFor  = 5 * time.Second // how long one may take
+	pieceFor  = 5 * time.Second // the timeout of a request for one piece
 )
 
-// fill adds entries of a slot to the worker's piece, and reports whether none is left. If copier is not 0, that
-// member is sent each change from now on. Then fill adds nothing if this node does not serve the slot.
+// fill adds entries of a slot to the worker's piece, and reports whether none is left. If copier is not 0, that member copies
+// the slot ahead: it is sent each later change, and gets nothing unless this node serves the slot.
 func (c *Contents) fill(w *worker, slot int, copier protocol.Member, p *cache.Piece) (done bool) {
 	w.held = w.held[:0]
 	c.cfg.Slots.Look(slot, func(s *protocol.Slot) {

@@ -6,13 +6,13 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A new owner may have no room for the entries that it fetches. So its slot is told which ones it should have, and
-// counts the rest as evicted.
+// A new owner may have no room for the entries that it fetches. So its slot is told which entries it should have, and
+// counts those that are missing as evicted.
 
 // arrivals are the entries that a slot should have when its fetch is over, without their values.
 type arrivals map[codec.EntryID]cache.Item
 
-// addPiece adds the items of a piece. The last piece gets all earlier ones.
+// addPiece adds the items of a fetched piece to a. If p is the last piece, it first copies all earlier items into p.Earlier.
 func (c *Contents) addPiece(a arrivals, p *protocol.Piece) {
 	if p.Last {
 		for _, it := range a {

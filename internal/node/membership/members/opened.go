@@ -9,16 +9,15 @@ import (
 	"github.com/peercache/peercache/internal/node/state/registry"
 )
 
-// Neighbours tell each other how their applications have opened the caches, every ten seconds or
-// so. They log what differs. No node is refused for that: during a rolling update the options differ
-// for a while. A cache is compared once it was written to on both sides.
+// About every ten seconds, nodes tell each other by gossip with which options they have opened their caches, and log what
+// differs. No node is refused for that, because the options differ for a while during a rolling update. A cache is
+// compared once it was written to on both sides.
 
-// Reserves travel in the same list, because a member holds the entries of caches that it has not
-// opened. Such a row has no name. It has the part as a part of a
-// second where others have the TTL, and the cache's name where others have the codec's.
+// Memory reserves travel in the same list, because a member also holds the entries of caches that it has not opened. The
+// row of a reserve has an empty name. Its TTL field has the reserved fraction, as that fraction of a second, and its
+// codec field has the cache's name.
 
-// gossipState is what this node tells a neighbour: generations, its name, and how it has
-// opened its caches.
+// gossipState encodes what this node sends by gossip: the caches' generations, its name, and the options of its open caches.
 func (df *Differences) gossipState() []byte {
 	b := codec.AppendGenerations(nil, df.m.cfg.Caches.List(), df.m.cfg.Caches)
 	b = codec.AppendString(b, df.m.cfg.Name)
@@ -34,7 +33,7 @@ func (df *Differences) gossipState() []byte {
 	return df.AppendReserves(b)
 }
 
-// AppendReserves appends the rows of the reserves that the application here has asked for.
+// AppendReserves appends a row for each memory reserve that this node's application has configured.
 func (df *Differences) AppendReserves(b []byte) []byte {
 	for name, part := range df.m.cfg.Caches.OwnReserves() {
 		b = codec.AppendString(b, "")
@@ -44,9 +43,9 @@ func (df *Differences) AppendReserves(b []byte) []byte {
 	return b
 }
 
-// CompareOpened reads how a neighbour has opened its caches.
+// CompareOpened reads another node's cache options from d. It logs those that differ, and adopts that node's memory reserves.
 func (df *Differences) CompareOpened(member string, d *codec.Decoder) {
-	for range codec.MaxCaches + cache.MaxReserves + 1 { // nobody has more
+	for range codec.MaxCaches + cache.MaxReserves + 1 { // no valid list has more rows
 		if !d.More() {
 			break
 		}
@@ -76,8 +75,8 @@ func (df *Differences) CompareOpened(member string, d *codec.Decoder) {
 	}
 }
 
-// encoding returns the name under which a codec is compared. That of package session stores the shop's
-// JSON byte for byte, as a node does for Redis clients.
+// encoding returns the name under which a codec is compared between nodes. Package session's codec counts as "none", because
+// it stores JSON byte for byte, as a node does for Redis clients.
 func encoding(codecName string) string {
 	if codecName == "session.codec" {
 		return "none"

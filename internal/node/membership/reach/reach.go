@@ -1,8 +1,8 @@
 // Package reach finds out whether the others reach this node at the addresses that it advertises.
 //
-// Every node dials every member that gossip names. An exchange of gossip state with another node
-// proves that this one runs and knows of us, whichever side has dialed. If such exchanges go on and
-// that node never connects, it cannot reach us. This needs no message of its own, so it works with
+// Every node dials every member that gossip names. An exchange of gossip state with another node, a witness,
+// proves that it runs and knows of this node, whichever side has dialed. If such exchanges go on and the
+// witness never connects, it cannot reach this node. This needs no message of its own, so it works with
 // members of any version.
 //
 // A partition or a pause stops the exchanges too, and a relayed connection counts like a direct
@@ -29,13 +29,13 @@ import (
 )
 
 const (
-	// Exchanges count only if they are exchangeGap apart. A burst after a pause counts once.
+	// exchangeGap is the least time between two exchanges of gossip state that both count, so a burst after a pause counts once.
 	exchangeGap = 900 * time.Millisecond
-	// How many exchanges prove that an address is not reached.
+	// How many exchanges of gossip state without an incoming connection prove that an address of this node is unreachable.
 	peerExchanges   = 5
-	sharedExchanges = 2  // if the other node advertises the same address
-	gossipExchanges = 15 // a member probes this node only now and then
-	// exchangesFor is how long exchanges count after the last one. Seeds are asked every 15 s.
+	sharedExchanges = 2  // for the peer address, if the other node advertises the same one
+	gossipExchanges = 15 // for the gossip address, which members probe only now and then
+	// exchangesFor is how long after the last exchange of gossip state the count is reset. Seeds are asked every 15 s.
 	exchangesFor = time.Minute
 	maxWitnesses = 4096
 )
@@ -59,15 +59,15 @@ func (e *exchanges) add(now time.Duration) {
 	}
 }
 
-// witness is another node, in all its runs under one name.
+// witness is the evidence on whether one other node can reach this one. It is kept by name, across that node's restarts.
 type witness struct {
 	exchanges
-	state     roster.State // this and peer are from its last record
+	state     roster.State // state and peer are from the node's last gossip record
 	peer      string
-	seen      time.Duration // when it was last heard of
+	seen      time.Duration // when the node was last heard of
 	reachedUs bool
 	weReached bool
-	logged    bool // that this node cannot reach it
+	logged    bool // this node has logged that it cannot reach the witness
 }
 
 // Config is what Reach needs of the node.
@@ -76,26 +76,27 @@ type Config struct {
 	Log    *slog.Logger
 	Now    func() time.Duration
 	Peers  *peers.Peers
-	Self   func() roster.Record // has the advertised addresses
+	Self   func() roster.Record // returns this node's record, which has the advertised addresses
 	Gossip func() *gossip.Gossip
-	Stall  func() // lets a test hold up a goroutine, as if the process were stopped
+	Stall  func() // lets a test hold up a goroutine, as if the process were paused
 }
 
-// Reach is the evidence on who reaches whom. Its own mu guards it.
+// Reach collects the evidence on whether other nodes can reach this one. It is safe for concurrent use.
 type Reach struct {
 	cfg Config
 
 	mu        sync.Mutex          // guards all below; no other lock is taken with it
 	witnesses map[string]*witness // by name, because gossip state has only that
-	all       exchanges           // with any witness
-	last      string              // the witness of the last exchange
-	reached   bool                // some witness has connected
+	all       exchanges           // counts the exchanges with all other nodes together
+	last      string              // the name of the node in the last exchange
+	reached   bool                // some other node has connected to this one
 }
 
 // New returns a Reach without evidence.
 func New(cfg Config) *Reach { return &Reach{cfg: cfg, witnesses: make(map[string]*witness)} }
 
-// witness changes what is known about another node.
+// witness calls change under the lock with the record of the named node, which it creates if needed. It ignores this node's
+// own name and invalid names.
 func (r *Reach) witness(name string, change func(w *witness, now time.Duration)) {
 	if name == r.cfg.Name || name == "" || len(name) > roster.MaxName {
 		return
@@ -113,8 +114,8 @@ func (r *Reach) witness(name string, change func(w *witness, now time.Duration))
 	change(w, now)
 }
 
-// makeRoomForWitness forgets the older half of the witnesses if there are too many. It keeps the
-// members: they have connected long ago, and would not do it again.
+// makeRoomForWitness forgets the older half of the known nodes if there are maxWitnesses. It keeps the members, because they
+// connected long ago and would not connect again, so they would seem unable to.
 func (r *Reach) makeRoomForWitness() {
 	all := r.witnesses
 	if len(all) < maxWitnesses {
@@ -157,8 +158,8 @@ func (r *Reach) OnConnected(name string) {
 
 // AddressError returns an error if other nodes cannot reach this one at what it advertises.
 //
-// If some node has reached this one, a joining node that cannot is no reason. That one does not
-// start, and must not make a whole cluster unready. Nor must a member that was dropped because it answers only gossip.
+// Once some node has reached this one, only an active member that cannot reach it causes the error. A joining node that
+// cannot just fails to start, and must not make a whole cluster unready. Nor must a dropped member that answers only gossip.
 func (r *Reach) AddressError() error {
 	self, now := r.cfg.Self(), r.cfg.Now()
 	r.mu.Lock()
@@ -194,8 +195,8 @@ func (r *Reach) isPeer(name string) bool {
 	return false
 }
 
-// Watch logs what the evidence says, until ctx ends. Gossip exchanges state only every ten
-// seconds, so it asks for more exchanges while it is in doubt.
+// Watch logs unreachable addresses until ctx ends. Gossip exchanges state only every ten seconds, so Watch triggers more
+// exchanges while the evidence is inconclusive.
 func (r *Reach) Watch(ctx context.Context, beat *timing.Beat) {
 	logged := false
 	for range beat.Ticks(ctx, time.Second) {
@@ -233,7 +234,8 @@ func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 			w.logged, unreached[name] = true, w.peer
 		}
 	}
-	if r.reached && len(r.cfg.Peers.All()) > timing.FewNodes { // the others are most likely busy, and further exchanges would add to that
+	// In a large cluster, a node that has not connected yet is most likely busy, and further exchanges would add to its load.
+	if r.reached && len(r.cfg.Peers.All()) > timing.FewNodes {
 		doubt = false
 	}
 	return doubt, unreached

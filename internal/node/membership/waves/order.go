@@ -10,17 +10,18 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Step is a node that joins or leaves. It has all that the next ring needs, because the receiver may not know the node yet.
+// Step is one node's join or leave. It has all that is needed to compute the next ring, because the receiver may not know
+// the node yet.
 type Step struct {
 	ID      protocol.Member
 	To      roster.State // Active or Leaving
 	Name    string
 	Zone    string
 	Backups int
-	Within  time.Duration // how soon the copying must begin, because the node has a deadline; 0: it has none
+	Within  time.Duration // how soon a node with a deadline needs the copying to begin, or 0
 }
 
-// StepOf returns the step with which a node turns Active or Leaving.
+// StepOf returns the Step that takes node to the state to, which is Active or Leaving.
 func StepOf(node *roster.Record, to roster.State) Step {
 	return Step{ID: node.ID, To: to, Name: node.Name, Zone: node.Zone, Backups: node.Backups}
 }
@@ -28,7 +29,7 @@ func StepOf(node *roster.Record, to roster.State) Step {
 // Joins reports whether the node is about to turn active.
 func (s Step) Joins() bool { return s.To == roster.Active }
 
-// isPending reports whether the node is still in its old state.
+// isPending reports whether the routing table t still has the node in its state from before the step.
 func (s Step) isPending(t *protocol.Table) bool {
 	if s.Joins() {
 		return slices.Contains(t.Reach, s.ID) && !slices.Contains(t.Members, s.ID)
@@ -39,30 +40,30 @@ func (s Step) isPending(t *protocol.Table) bool {
 // Op says what a request of codec.KindWave asks for. The answer comes at once, and says yes or no.
 type Op uint8
 
-// The requests. Those from Gather to Go come from the leader.
+// The requests. Those from Gather to Go come from the wave's leader.
 const (
-	Enlist  Op = iota + 1 // the sender wants to make the one step
-	Gather                // stop copying; do you serve all your slots?
-	Copy                  // copy for the ring after the steps; are you done?
-	Expect                // the steps are about to happen
-	Go                    // make your step
-	GiveUp                // the sender has no time to wait for the other steps
-	Settled               // are all your slots served and backed up?
+	Enlist  Op = iota + 1 // asks the leader to add the sender's join or leave to a wave
+	Gather                // stop copying ahead, and answer whether all own slots are served
+	Copy                  // copy ahead for the ring after the steps, and answer whether that is done
+	Expect                // the steps are about to happen, so make one routing table for all of them
+	Go                    // join or leave now
+	GiveUp                // stop waiting for the wave's remaining steps, because the sender has no time left
+	Settled               // answer whether all own slots are served and backed up
 )
 
-// Order is such a request.
+// Order is a request of codec.KindWave, with which nodes coordinate a wave of joins and leaves.
 type Order struct {
 	Op    Op
 	Table uint64 // the digest of the sender's table
 	Steps []Step
 }
 
-// Has reports whether a node makes one of the steps.
+// Has reports whether the node id joins or leaves in one of the order's steps.
 func (o Order) Has(id protocol.Member) bool {
 	return slices.ContainsFunc(o.Steps, func(s Step) bool { return s.ID == id })
 }
 
-// IsPending reports whether a table lacks one of the steps.
+// IsPending reports whether one of the order's joins or leaves has not taken effect in the routing table t.
 func (o Order) IsPending(t *protocol.Table) bool {
 	return slices.ContainsFunc(o.Steps, func(s Step) bool { return s.isPending(t) })
 }

@@ -1,8 +1,8 @@
 // Package waves decides which nodes join and leave together. Such a wave copies ahead for the ring that its nodes make
 // together, and changes the table once. So an autoscaler or a deploy moves each entry about once.
 //
-// One member leads. Its Planner is a plain state machine: the leader sends the order of Next to all nodes, and
-// gives their answers to Report. No promise depends on that. A lost leader, or a second one, only costs copying.
+// One member leads. Its Planner is a plain state machine: the leader sends the order of Next to all nodes, and gives
+// their answers to Report. Correctness does not depend on waves. A lost leader, or a second one, only costs copying.
 package waves
 
 import (
@@ -17,29 +17,30 @@ import (
 const (
 	maxJoiners = 24
 	maxLeavers = 256
-	// Among more than manyNodes, the takes of a full wave would delay the heartbeats.
+	// In a cluster of more than manyNodes, a wave has fewer joiners, because their handoffs would delay the heartbeats.
 	manyNodes        = 32
 	joinersAmongMany = 8
 )
 
 const (
-	// quietFor is how long several nodes wait for a further one before they copy. A lone node copies at once.
+	// quietFor is how long a wave of several nodes waits for another one to enlist before it copies. A lone node copies at once.
 	quietFor = 500 * time.Millisecond
-	// gatherFor bounds that wait. Later nodes still get into the wave, but the copying goes on.
+	// gatherFor bounds the total wait for more nodes to enlist. Later nodes still get into the wave, but the copying goes on.
 	gatherFor = 3 * time.Second
-	// settleFor is how long a wave waits for the takes of the last table, which a new table would void.
+	// settleFor is how long a wave waits for the handoffs of the last routing table, which a new table would restart.
 	settleFor = 10 * time.Second
-	// stragglersFor is how long a ready node waits for the others, or as long as it has copied itself if that is more.
+	// stragglersFor is how long the first ready node of a wave waits for the slower ones. If its own copying took longer than
+	// that, it waits as long again.
 	stragglersFor = 5 * time.Second
 
-	// RenewEvery is how often a waiting node enlists again.
+	// RenewEvery is how often a node that waits for a wave repeats its Enlist request to the leader.
 	RenewEvery  = time.Second
 	enlistedFor = 10 * RenewEvery
 )
 
-// Planner makes one wave after another. The zero value is ready to use.
+// Planner groups the nodes that want to join or leave into waves, one after another. The zero value is ready to use.
 type Planner struct {
-	waiting   []*mover // in the order of their arrival
+	waiting   []*mover // the nodes that have enlisted, oldest first
 	arrivedAt time.Duration
 	wave      *wave // nil between two waves
 }
@@ -52,15 +53,15 @@ type mover struct {
 type wave struct {
 	began     time.Duration
 	settled   bool
-	copiesAt  time.Duration // when the last order to gather was answered
+	copiesAt  time.Duration // when the copying began: the time of the last answers to Gather
 	wereReady map[protocol.Member]bool
-	// From closesAt on, the wave has only the nodes that were ready. They copy for their smaller ring until goesAt.
+	// From closesAt on, the wave excludes the nodes that were not ready. The rest copy for their smaller ring until goesAt.
 	closesAt, goesAt time.Duration
 }
 
 func (w *wave) closed(now time.Duration) bool { return len(w.wereReady) > 0 && now >= w.closesAt }
 
-// ClosesIn returns how much longer the wave waits for stragglers, and so for their answers. It is 0 unless it does.
+// ClosesIn returns how much longer the wave waits for nodes that are slow to copy, or 0 if it is not waiting for any.
 func (p *Planner) ClosesIn(now time.Duration) time.Duration {
 	if p.wave == nil {
 		return 0
@@ -68,7 +69,7 @@ func (p *Planner) ClosesIn(now time.Duration) time.Duration {
 	return max(p.wave.closesAt-now, 0)
 }
 
-// Enlist notes that a node wants to make a step.
+// Enlist records that a node wants to join or leave, or renews its earlier request.
 func (p *Planner) Enlist(now time.Duration, step Step) {
 	i := slices.IndexFunc(p.waiting, func(m *mover) bool { return m.ID == step.ID })
 	if i >= 0 && p.waiting[i].To == step.To {
@@ -120,7 +121,8 @@ func (p *Planner) gathers(now time.Duration, t *protocol.Table) bool {
 	if p.allLeave(t) || slices.ContainsFunc(p.waiting, isUrgent) {
 		return false
 	}
-	if len(t.Members) > len(t.Active) && now < w.began+quietFor { // each goodbye makes a table
+	// Wait for the members that are leaving, because each leave notice changes the routing table.
+	if len(t.Members) > len(t.Active) && now < w.began+quietFor {
 		return true
 	}
 	if !w.settled && now < w.began+settleFor {
@@ -130,7 +132,7 @@ func (p *Planner) gathers(now time.Duration, t *protocol.Table) bool {
 	return len(p.waiting) > 1 && expectsMore && now < w.began+gatherFor
 }
 
-// lacksJoiner reports whether a node has started, and has not enlisted yet.
+// lacksJoiner reports whether the routing table shows a joining node that has not enlisted yet.
 func (p *Planner) lacksJoiner(t *protocol.Table) bool {
 	return len(p.waiting)-p.leavers() < len(t.Reach)-len(t.Members)
 }
@@ -149,7 +151,7 @@ func (p *Planner) allLeave(t *protocol.Table) bool {
 	return len(t.Reach) == len(t.Members) && len(p.waiting) == len(t.Active)
 }
 
-// steps returns those of the present wave.
+// steps returns the joins and leaves of the present wave, within the limits on its size.
 func (p *Planner) steps(now time.Duration, t *protocol.Table) (steps []Step) {
 	mostJoiners := p.mostJoiners(t)
 	joiners := make(map[string]bool)
@@ -168,7 +170,8 @@ func (p *Planner) steps(now time.Duration, t *protocol.Table) (steps []Step) {
 	return steps
 }
 
-// mostJoiners lets as many nodes join as leave, if possible, so that the next ring has room for the entries.
+// mostJoiners returns how many nodes may join in one wave. If possible, that is at least as many as leave, so that the next
+// ring has room for the entries.
 func (p *Planner) mostJoiners(t *protocol.Table) int {
 	if len(t.Reach) <= manyNodes {
 		return maxJoiners
@@ -176,8 +179,8 @@ func (p *Planner) mostJoiners(t *protocol.Table) int {
 	return min(max(joinersAmongMany, p.leavers()), maxJoiners)
 }
 
-// Report takes the nodes that have answered an order with yes. It returns true if the order's steps are to be made now.
-// The leader calls Done afterwards.
+// Report records which nodes have answered the order o with yes. It returns true if the wave's nodes are to join or leave
+// now. The leader calls Done afterwards.
 func (p *Planner) Report(now time.Duration, t *protocol.Table, o Order, yes map[protocol.Member]bool) (goes bool) {
 	w := p.wave
 	isLate := func(id protocol.Member) bool { return !yes[id] }
@@ -196,7 +199,7 @@ func (p *Planner) Report(now time.Duration, t *protocol.Table, o Order, yes map[
 		switch {
 		case s.Joins() && isLate(s.ID):
 			allReady = false
-		case s.Joins(), stayersReady && len(staying) > 0: // without the joiners, a leaver needs members that stay
+		case s.Joins(), stayersReady && len(staying) > 0: // a leaver is ready once the members that stay are, if there are any
 			w.noteReady(now, s.ID)
 		}
 	}
@@ -212,7 +215,7 @@ func (w *wave) noteReady(now time.Duration, id protocol.Member) {
 	w.wereReady[id] = true
 }
 
-// Done ends the wave whose steps were made.
+// Done ends the wave after the joins and leaves in o have happened, and forgets their nodes.
 func (p *Planner) Done(o Order) {
 	p.wave = nil
 	p.forget(func(m *mover) bool { return slices.Contains(o.Steps, m.Step) })

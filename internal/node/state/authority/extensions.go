@@ -10,16 +10,17 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// Extensions are the extension of near copies that this node holds, and those that it has given. Package protocol says
-// what they are for (extension.go). A node holds it like the near lease: from all members, and for the copies since its last lapse.
+// Extensions tracks the lease extensions that this node holds and has granted. An extension renews all near copies of a node
+// at once (protocol/extension.go). As with NearLeases, a node needs it from all members, and it covers only the copies
+// requested since it last lapsed.
 //
-// A giver cancels an extension by raising the epoch that its answers name. The holder then extends none of its earlier copies.
+// A member cancels an extension by raising the epoch in its answers. The holder then extends none of its earlier copies.
 //
 // All methods may be called from any goroutine, also under a slot's lock. The zero value has no extensions.
 type Extensions struct {
 	mu     sync.Mutex // guards all fields
 	held   NearLeases
-	epochs map[protocol.Member]uint64 // of each member's last answer
+	epochs map[protocol.Member]uint64 // the epoch in each member's last answer
 	given  map[protocol.Member]extension
 }
 
@@ -28,7 +29,8 @@ type extension struct {
 	epoch uint64
 }
 
-// SetTable takes the members of a new table, and cancels the extensions of all other nodes. anew is as for NearLeases.Welcome.
+// SetTable sets the members of a new routing table, and cancels the extensions granted to all other nodes. anew is as for
+// NearLeases.Welcome.
 func (e *Extensions) SetTable(members []protocol.Member, self protocol.Member, anew bool, now time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -45,7 +47,7 @@ func (e *Extensions) SetTable(members []protocol.Member, self protocol.Member, a
 	}
 }
 
-// Answered notes that a member has given an extension, in answer to the request of the time sent.
+// Answered records that member m has granted an extension, in answer to the request that this node sent at sent.
 func (e *Extensions) Answered(m protocol.Member, sent time.Duration, epoch uint64, now time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -59,7 +61,7 @@ func (e *Extensions) Answered(m protocol.Member, sent time.Duration, epoch uint6
 	e.held.Answered(m, sent, timing.Extension, now)
 }
 
-// Give notes that a member gets an extension now, and returns the epoch for the answer.
+// Give records that member m is granted an extension now, and returns the epoch for the answer.
 func (e *Extensions) Give(m protocol.Member, now time.Duration) (epoch uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -67,7 +69,8 @@ func (e *Extensions) Give(m protocol.Member, now time.Duration) (epoch uint64) {
 		e.given = make(map[protocol.Member]extension)
 	}
 	x, known := e.given[m]
-	if known && x.until <= now { // the holder has not noticed the lapse if its machine was suspended
+	// The last extension has lapsed. Raise the epoch, because a holder whose machine was suspended may not have noticed.
+	if known && x.until <= now {
 		x.epoch++
 	}
 	x.until = now + timing.Extension
@@ -75,22 +78,22 @@ func (e *Extensions) Give(m protocol.Member, now time.Duration) (epoch uint64) {
 	return x.epoch
 }
 
-// Until is documented at protocol.Extensions.
+// Until returns when the extension granted to member m ends. It implements protocol.Extensions.
 func (e *Extensions) Until(m protocol.Member) time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.given[m].until
 }
 
-// Cancel is documented at protocol.Extensions.
+// Cancel keeps m's present near copies from being extended beyond the time that it returns. It implements protocol.Extensions.
 func (e *Extensions) Cancel(m protocol.Member) time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.cancel(m)
 }
 
-// CancelAll cancels the extension of every member. Call it after entries were dropped without revokes, even
-// if none was found: a near copy outlives an eviction.
+// CancelAll cancels the extension of every member. Call it after dropping entries without revoking their near copies, even
+// if no entry was found, because a near copy may outlive an evicted entry.
 func (e *Extensions) CancelAll() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -107,9 +110,9 @@ func (e *Extensions) cancel(m protocol.Member) (until time.Duration) {
 	return x.until
 }
 
-// Extended says which of this node's near copies are extended: those that it has asked for since a time, until another.
+// Extended says which of this node's near copies are extended: those requested at or after since stay valid until until.
 func (l *Leases) Extended() (since, until time.Duration) {
 	held := &l.Extensions.held
-	until = min(held.held(), l.Near.held()) // first, see NearLeases.renew
+	until = min(held.held(), l.Near.held()) // read until before since, because NearLeases.renew writes them in the other order
 	return time.Duration(max(held.since.Load(), l.Near.since.Load())), until
 }

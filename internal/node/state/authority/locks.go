@@ -5,21 +5,22 @@ import (
 	"time"
 )
 
-// A node is exposed while its cluster has more members than Fence plus Backups. A quorum may then lack all copies of
-// a lock, and give it out again as soon as this node's quorum lease has ended. So the node's locks end with that lease.
+// A node is exposed while its cluster has more members than Fence plus Backups. A quorum may then lack all copies of a
+// distributed lock, and grant it again as soon as this node's quorum lease has ended. So the node's locks end with that lease.
 
 // Forever is a time that never comes.
 const Forever time.Duration = math.MaxInt64
 
-// SetExposed says until when the node is exposed.
+// SetExposed sets until when a quorum may lack all copies of a lock, so that this node's locks end with its quorum lease.
 func (a *Authority) SetExposed(until time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.exposedUntil = until
 }
 
-// LockLease returns how long the node's locks are safe without another answer or table, which is Forever unless it is exposed.
-// lapses rises after that time has run out, so a holder notices a gap that it has slept through.
+// LockLease returns how long this node's distributed locks stay safe: the rest of its quorum lease while a quorum may lack
+// all copies of a lock, and otherwise Forever. lapses rises after that time has run out, so a holder can detect a gap that
+// happened between two calls.
 func (a *Authority) LockLease() (left time.Duration, lapses uint64) {
 	if !a.fenced {
 		return Forever, 0
@@ -29,7 +30,7 @@ func (a *Authority) LockLease() (left time.Duration, lapses uint64) {
 	return a.lockLeaseLeft(), a.lapses
 }
 
-// lockLeaseLeft is called with mu held.
+// lockLeaseLeft returns the duration that LockLease reports. The caller holds mu.
 func (a *Authority) lockLeaseLeft() time.Duration {
 	now := a.clock.Uptime()
 	if now >= a.exposedUntil {

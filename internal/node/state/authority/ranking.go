@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// ranking has one value for each member, such as the end of its lease, in ascending order. An answer moves only its own
-// value, so that it need not look at all members. The owner remembers which value each member has.
+// ranking has one value for each member, such as the end of its lease, in ascending order. So finding the value that a
+// quorum has reached needs no scan. The caller remembers which value belongs to which member.
 type ranking[T cmp.Ordered] []T
 
-// raise lifts a member's value to at least another one, and returns the result. old must be in the ranking.
+// raise replaces the value old with to if that is higher, keeps the order, and returns the higher. old must be in r.
 func (r ranking[T]) raise(old, to T) T {
 	if to <= old {
 		return old

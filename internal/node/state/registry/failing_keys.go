@@ -7,13 +7,14 @@ import (
 )
 
 const (
-	// fewKeys is how many keys can fail because of their own rows or queries. With more, the source is taken to fail.
+	// fewKeys is how many keys may fail to load for reasons of their own, such as a bad row. If more fail, the source is
+	// assumed to be down.
 	fewKeys = 3
-	// failingFor is how long a key counts as one of them after its last failure.
+	// failingFor is how long a key counts as failing after its last failed read.
 	failingFor = 5 * time.Minute
 )
 
-// failingKeys are the last keys of a cache whose reads have failed. There is room for one more than a few.
+// failingKeys are the last keys of a cache whose reads have failed. It holds fewKeys+1, to tell when fewKeys is exceeded.
 type failingKeys struct {
 	mu   sync.Mutex // guards keys
 	keys [fewKeys + 1]failingKey
@@ -24,7 +25,7 @@ type failingKey struct {
 	until time.Time
 }
 
-// admit notes a key's failure, and reports whether only a few keys have failed lately.
+// admit records a key's failure, and reports whether at most fewKeys keys have failed within failingFor.
 func (f *failingKeys) admit(hash uint64, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -42,7 +43,8 @@ func (f *failingKeys) admit(hash uint64, now time.Time) bool {
 	return slices.ContainsFunc(f.keys[:], func(key failingKey) bool { return now.After(key.until) })
 }
 
-// NoteFailedKey is told of a read with a loader that counts in FailedReads.
+// NoteFailedKey records a failed read with a loader, which the caller has counted in FailedReads. It also counts the read
+// in FailedOnFewKeys if only a few keys fail.
 func (c Counts) NoteFailedKey(hash uint64) {
 	if c.failing.admit(hash, time.Now()) {
 		c.FailedOnFewKeys.Add(1)

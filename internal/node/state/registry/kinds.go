@@ -16,7 +16,7 @@ func IsOwn(name string) bool {
 	return name == ProbeCache || name == listenerCache || name == MarksCache || name == SessionEndsCache
 }
 
-// Known returns the caches that are listed, or that the application here has opened.
+// Known returns the caches in the registry, and the unlisted ones that this node's application has opened.
 func (r *Registry) Known() []*Namespace { return append(r.AllUnlisted(), r.All()...) }
 
 // IsLocal reports whether the application here has opened a local cache of this name.
@@ -27,14 +27,16 @@ func (r *Registry) HasEntries(s *Namespace) bool {
 	return s.Number != Unlisted && r.store.Usage(s.Number).Entries > 0
 }
 
-// NoteValue notes that this node's HTTP API has written a value. A name is listed by a mere delete too, so that tells nothing of its kind.
+// NoteValue records that this node's HTTP API has written a value to the cache. Being in the registry does not show that,
+// because a mere delete adds a cache too.
 func (s *Namespace) NoteValue() {
 	if !s.Counts.hadValue.Load() {
 		s.Counts.hadValue.Store(true)
 	}
 }
 
-// HadValue reports whether NoteValue was called. That may have been a mistaken write to the name of a local cache.
+// HadValue reports whether NoteValue was called. That does not prove a shared cache: the write may have gone to the name of
+// a local cache by mistake.
 func (s *Namespace) HadValue() bool { return s.Counts.hadValue.Load() }
 
 // IsShared reports whether this node knows that a name is that of a shared cache.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A period of measuring ends when it has enough calls, within these times.
+// IsReadMostly measures in periods. A period ends after periodCalls calls, but lasts between shortestPeriod and longestPeriod.
 const (
 	periodCalls    = 256
 	shortestPeriod = time.Second
@@ -15,7 +15,7 @@ const (
 
 // callMix compares the reads and the writes of a cache, period by period.
 type callMix struct {
-	writtenOften atomic.Bool // in the last period
+	writtenOften atomic.Bool // the cache was not read-mostly in the last period
 	nextLook     atomic.Int64
 
 	mu                    sync.Mutex // guards what follows
@@ -24,7 +24,7 @@ type callMix struct {
 }
 
 // IsReadMostly reports whether this node has lately read the cache at least twice as often as all nodes have written it.
-// A cache with few writes counts too.
+// It is also true for a cache with few writes.
 func (c Counts) IsReadMostly(members int, now time.Duration) bool {
 	if int64(now) >= c.mix.nextLook.Load() && c.mix.mu.TryLock() {
 		c.measureMix(uint64(members), now)
@@ -40,9 +40,9 @@ func (c Counts) measureMix(members uint64, now time.Duration) {
 	allReads := owned + near + backup + c.FromPeers.Load() + c.Misses.Load()
 	allWrites, allServed := c.Writes.Load(), c.WritesServed.Load()
 	reads := allReads - m.reads
-	writes := allWrites - m.writes + (allServed-m.served)*members // each member serves about as many
+	writes := allWrites - m.writes + (allServed-m.served)*members // assumes that each member serves about as many writes
 
-	isFirst := m.began == 0 // the writes before the first read have only filled the cache
+	isFirst := m.began == 0 // ignore the first period, whose writes have only filled the cache
 	if !isFirst && reads+writes < periodCalls && now < m.began+longestPeriod {
 		return
 	}

@@ -6,12 +6,12 @@ import (
 	"github.com/peercache/peercache/internal/node/formats/codec"
 )
 
-// MaxUnlisted is how many unlisted caches have counters of their own. An application may make names
-// from what its users send, so all further ones share one set of counters.
+// MaxUnlisted is how many unlisted caches (opened or read, but not in the registry) have counters of their own. All further
+// ones share one set, because an application may make cache names from what its users send.
 const MaxUnlisted = codec.MaxCaches
 
-// GetOrUnlisted returns the cache of that name. If the registry does not have it, the result is
-// unlisted. The cache keeps its counters when it is added later.
+// GetOrUnlisted returns the cache of that name. If the registry does not have it, it is not added, and the result has the
+// number Unlisted. The cache keeps its counters when it is added later.
 func (r *Registry) GetOrUnlisted(name string) *Namespace {
 	if s := r.Get(name); s != nil {
 		return s
@@ -21,16 +21,16 @@ func (r *Registry) GetOrUnlisted(name string) *Namespace {
 	if s := r.unlisted[name]; s != nil {
 		return s
 	}
-	if s := r.Get(name); s != nil { // Add was faster
+	if s := r.Get(name); s != nil { // a concurrent Add has added the cache meanwhile
 		return s
 	}
-	s := newNamespace(strings.Clone(name), Unlisted, &r.UnlistedCalls) // the name may be part of a long request
+	s := newNamespace(strings.Clone(name), Unlisted, &r.UnlistedCalls) // clone, so that the name does not keep a large request alive
 	if len(r.unlisted) < MaxUnlisted {
 		s.Counts = newCounts()
 		r.unlisted[s.Name] = s
 		return s
 	}
-	if r.unlisted[""] == nil { // no cache has that name
+	if r.unlisted[""] == nil { // the empty name, which no cache has, holds the shared counters
 		r.unlisted[""] = newNamespace("", Unlisted, &r.UnlistedCalls)
 		r.unlisted[""].Counts = newCounts()
 	}
@@ -38,8 +38,8 @@ func (r *Registry) GetOrUnlisted(name string) *Namespace {
 	return s
 }
 
-// AllUnlisted returns the unlisted caches that the application has opened. One with an empty name
-// stands for those beyond MaxUnlisted.
+// AllUnlisted returns the caches that the application has opened but that are not in the registry. An element with an empty
+// name has the shared counters of those beyond MaxUnlisted.
 func (r *Registry) AllUnlisted() (list []*Namespace) {
 	r.unlistedMu.Lock()
 	defer r.unlistedMu.Unlock()
@@ -61,7 +61,7 @@ func (r *Registry) publish(s *Namespace) {
 		s.Counts = before.Counts
 		delete(r.unlisted, s.Name)
 	}
-	list := append(r.All(), s) // readers of the old list do not look beyond its length
+	list := append(r.All(), s) // appending in place is safe: readers of the old list stay within its length
 	r.list.Store(&list)
 	r.names.Store(s.Name, s)
 }

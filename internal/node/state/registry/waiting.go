@@ -10,15 +10,15 @@ import (
 // so that a loader that hangs does not stop the other caches.
 type Waiting struct {
 	calls   atomic.Int64
-	refused atomic.Int64 // refusals without a yield that no ended call has made up for
+	refused atomic.Int64 // refusals that have not yielded the CPU, minus refusalsPerCall for each ended call
 }
 
-// CallsPerProcessor is how many calls may wait for each processor that this process has.
+// CallsPerProcessor is how many calls of one cache may wait for owners, multiplied by GOMAXPROCS.
 const CallsPerProcessor = 1024
 
-// A caller may retry at once, so a refusal must let the calls in flight run. But if each one yielded, all refused
-// requests would stay in the run queue with their stacks, ahead of the readers of the connections.
-// So each call that ends allows a few refusals without a yield.
+// refusalsPerCall is how many calls may be refused without runtime.Gosched for each call that ends. A refused caller may
+// retry at once, so refusals must yield to the calls in flight. But if each one yielded, all refused requests would stay in
+// the run queue with their stacks, ahead of the readers of the connections.
 const refusalsPerCall = 4
 
 // Enter reports whether there is room for a call. If so, Leave must follow.
@@ -34,7 +34,7 @@ func (w *Waiting) Enter() bool {
 	return false
 }
 
-// IsHalfFull reports whether calls should stop waiting longer than they must.
+// IsHalfFull reports whether over half of the limit of waiting calls is used. Calls should then skip optional waits.
 func (w *Waiting) IsHalfFull() bool {
 	n := 2 * w.calls.Load()
 	return n > CallsPerProcessor && n > int64(CallsPerProcessor*runtime.GOMAXPROCS(0))
