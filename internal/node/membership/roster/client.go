@@ -8,16 +8,16 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A client is in no roster, and decides nothing about the members. Its own roster only repeats what
-// they tell it. So it makes the same table, with the same code.
+// A client is not a member, and makes no membership decisions. Its roster only mirrors what the members report, so the
+// same code computes the same routing table on clients and on members.
 
-// Outline is what a member tells a client of its roster.
+// Outline is the member list that a member sends to a client.
 type Outline struct {
-	Records      []Record          // of the table's members, and of those that are joining
-	LeaveNotices []protocol.Member // have left in order a short time ago
+	Records      []Record          // the members of the routing table, and the nodes that are joining
+	LeaveNotices []protocol.Member // the members that have recently left gracefully
 }
 
-// Outline returns that of the table that Effects has just returned.
+// Outline returns the member list for clients. It matches the routing table that Effects has just returned.
 func (r *Roster) Outline(now time.Duration) (o Outline) {
 	for i, id := range r.Members.table.Reach {
 		rec := r.Members.self
@@ -28,7 +28,7 @@ func (r *Roster) Outline(now time.Duration) (o Outline) {
 		if i >= len(r.Members.table.Members) {
 			rec.State = Joining
 		}
-		rec.Raw = "" // it may be older than the fields
+		rec.Raw = "" // the signed encoding may be older than the fields
 		o.Records = append(o.Records, rec)
 	}
 	for id, g := range r.Members.gone {
@@ -39,8 +39,8 @@ func (r *Roster) Outline(now time.Duration) (o Outline) {
 	return o
 }
 
-// Adopt makes a client's roster equal to an outline. The client also connects to the candidates,
-// which may know a better one.
+// Adopt replaces a client's member list with the outline that a member has sent. The client also connects to the
+// candidates, which are further nodes that may have a better outline.
 func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
 	old := r.Members.others
 	r.Members.others = make(map[protocol.Member]*other, len(o.Records))
@@ -53,7 +53,8 @@ func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
 			if was := old[rec.ID]; was == nil || !was.InTable() {
 				r.out.Joined = append(r.out.Joined, rec)
 			}
-			if old[rec.ID] == nil { // a client cannot tell a merge from a join whose beginning it has missed
+			// A client cannot tell a healed partition from a join whose start it has missed, so it assumes missed writes.
+			if old[rec.ID] == nil {
 				r.next.missed = MissedWrites
 			}
 		}

@@ -15,13 +15,14 @@ func (r *Roster) SetAddrs(gossip, peer string) {
 	r.Members.self.Gossip, r.Members.self.Peer = gossip, peer
 }
 
-// Move is SetAddrs for a node that has told its addresses to no member. Clients get them with a new table.
+// Move changes the addresses of a node that has not yet sent them to any member. It requests a new table, which brings the
+// addresses to clients.
 func (r *Roster) Move(gossip, peer string) {
 	r.SetAddrs(gossip, peer)
 	r.next.wanted, r.next.moved, r.out.Spread = true, true, true
 }
 
-// Table returns the last table.
+// Table returns the current routing table.
 func (r *Roster) Table() *Table { return r.Members.table }
 
 // Others returns the records of all other members.
@@ -33,12 +34,12 @@ func (r *Roster) Others() []Record {
 	return list
 }
 
-// maxTold bounds the list that members tell each other, but only goodbyes are left out to meet it.
+// maxTold limits the length of the list that Told returns. Only leave notices are left out to meet the limit.
 const maxTold = 1024
 
-// Told lists the records that members tell each other: this node's own, those of all
-// others, and goodbyes. That of a member which this node has never known is passed on only for a while after a member has
-// fallen silent, which may need it. Otherwise it would go round for ever.
+// Told lists the records that this node sends in an exchange of member lists: its own, those of all other members, and leave
+// notices. The notice of a member that this node never knew is included only for a while after some member has fallen silent,
+// since that member may need it on its return. Otherwise such notices would circulate for ever.
 func (r *Roster) Told() []Record {
 	list := append([]Record{r.Members.self}, r.Others()...)
 	isNeeded := r.Losses.anyMayRun(r.Detector.beatAt - rememberedFor)
@@ -51,11 +52,11 @@ func (r *Roster) Told() []Record {
 	return list
 }
 
-// lostFor is how long a lost member is listed.
+// lostFor is how long Lost and Outline list a member after it is gone.
 const lostFor = time.Minute
 
-// Lost lists the members that were lost in the last minute and are not back, each name
-// once. A member that has come back and left in order is not listed.
+// Lost lists the members that were dropped without a leave notice in the last minute and are not back, each name once. A
+// member that has come back and then left gracefully is not listed.
 func (r *Roster) Lost(now time.Duration) (list []Record) {
 	listed := map[string]bool{r.Members.self.Name: true}
 	for _, o := range r.Members.others {
@@ -88,7 +89,7 @@ func (r *Roster) Unreachable() (list []Record) {
 	return list
 }
 
-// Name returns the name of a member, here or gone; empty if it is not known.
+// Name returns the name of a member, whether present or gone. It is empty if the member is unknown.
 func (r *Roster) Name(id protocol.Member) string {
 	switch {
 	case id == r.Members.self.ID:
@@ -106,13 +107,14 @@ func (r *Roster) Name(id protocol.Member) string {
 // Gone reports whether a member is known to be gone.
 func (r *Roster) Gone(id protocol.Member) bool { return r.Members.gone[id] != nil }
 
-// AwaitsSuccessor reports whether a node that leaves has to wait: no other member is active, but one is awaited.
+// AwaitsSuccessor reports whether a leaving node has to wait for somebody to take over its entries: no other member is
+// active, but a lost member may still return.
 func (r *Roster) AwaitsSuccessor() bool {
 	isOther := func(id protocol.Member) bool { return id != r.Members.self.ID }
 	return !slices.ContainsFunc(r.Members.table.Active, isOther) && r.Losses.awaitsAny()
 }
 
-// Silent returns the members that this node waits for: those that seem to hang, and those that it has dropped and awaits.
+// Silent returns the members that this node waits for: those that seem to hang, and dropped ones that may still return in time.
 func (r *Roster) Silent() []protocol.Member {
 	list := r.Losses.awaited()
 	for id, o := range r.Members.others {

@@ -8,43 +8,44 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Missing has the members that may come back without having heard what was deleted and cleared. Meanwhile the store keeps more
-// of its deletions (cache.Store.KeepDeletions). Members tell each other whom they miss, for the nodes that join later.
+// Missing lists the members that may come back without having seen recent deletes and clears. While there are any, the store
+// keeps more tombstones (cache.Store.KeepDeletions). Members exchange their lists, so that nodes which join later keep them too.
 //
-// A member that some Config.Join names, and that was never found, is missing too: others
-// may have started without it. The record of the node with that Join says so.
+// A node that some member's Config.Join names, and that was never found, counts as missing too, because the cluster may have
+// started without it. That member announces this in Record.Seeks.
 //
-// Invariants: deletions are kept while List has a member. No admitted member is missing. MayReturn has no member of the table,
-// because writers wait for the end of the leases of those that it lists.
+// Invariants: tombstones are kept while List is not empty. No admitted member is missing. MayReturn lists no member of the
+// table, because writers wait for the leases of those that it lists to expire.
 type Missing struct {
 	members *Directory
 
 	seeks          bool                        // this node's Join names a member that was never found
-	reported       map[protocol.Member]Absence // those that others miss
-	forgetAt       time.Duration               // when deletions need not be kept any more
+	reported       map[protocol.Member]Absence // the members that other nodes have reported as missing
+	forgetAt       time.Duration               // when the extra tombstones need not be kept any more
 	keepsDeletions bool
 }
 
 const (
-	// MissingFor is how long a lost member may be away and still find all deletions known
-	// when it comes back. Gossip looks for it as long.
+	// MissingFor is how long the cluster keeps its tombstones for a lost member, so that the member's return undoes no
+	// delete. Gossip looks for the member for just as long.
 	MissingFor = 24 * time.Hour
-	// RememberAfter is how much longer deletions are remembered after that, until all
-	// members have merged their entries.
+	// RememberAfter is how long tombstones are still kept once no member is missing any more, so that all members have time
+	// to merge their entries.
 	RememberAfter = time.Minute
-	// seekFor is how long a node seeks before it tells the others: most have found all members earlier.
+	// seekFor is how long after its start a node waits before it announces that an entry of its Config.Join leads to no
+	// member. Most nodes have found all members by then.
 	seekFor = 10 * time.Second
-	// MaxMissing bounds the list that members tell each other.
+	// MaxMissing limits the list of missing members that nodes exchange.
 	MaxMissing = 1024
 )
 
-// Absence is a member that is missing.
+// Absence is a lost member for which the cluster keeps its tombstones.
 type Absence struct {
 	Record
-	Until time.Duration // on this node's clock
+	Until time.Duration // when the member stops counting as missing, on this node's clock
 }
 
-// missingUntil is when a member stops being missing; 0: it is not.
+// missingUntil returns until when tombstones are kept for a member that is gone, or 0 if it needs none.
 func (g *departed) missingUntil() time.Duration {
 	if g.neverReturns() || g.replaced || g.State < Active {
 		return 0
@@ -52,7 +53,7 @@ func (g *departed) missingUntil() time.Duration {
 	return g.at + MissingFor
 }
 
-// List returns the members that this node or others miss.
+// List returns the members that are missing, according to this node or to the reports of others.
 func (m *Missing) List(now time.Duration) []Absence {
 	list := slices.Collect(maps.Values(m.reported))
 	for _, g := range m.members.gone {
@@ -62,10 +63,11 @@ func (m *Missing) List(now time.Duration) []Absence {
 	return list[:min(len(list), MaxMissing)]
 }
 
-// MayReturn returns that field of the last table: the missing members that this node has not seen to end.
+// MayReturn returns the missing members whose processes may still run, for protocol.Table.MayReturn.
 func (m *Missing) MayReturn(now time.Duration) (list []protocol.Member) {
 	for _, a := range m.List(now) {
-		isMember := slices.Contains(m.members.table.Members, a.ID) // a joiner's table has members that are not admitted
+		// The table of a joining node may have members that it has not admitted, and that others report as missing.
+		isMember := slices.Contains(m.members.table.Members, a.ID)
 		if !isMember && !m.members.AnswersNoMore(a.ID) {
 			list = append(list, a.ID)
 		}
@@ -86,7 +88,7 @@ func (m *Missing) update(now time.Duration) {
 	m.keepsDeletions = now < m.forgetAt
 }
 
-// Adopt takes in the members that another node misses, except those that this node knows more about.
+// Adopt merges another node's list of missing members. It skips the members that this node knows itself.
 func (m *Missing) Adopt(now time.Duration, list []Absence) {
 	maps.DeleteFunc(m.reported, func(_ protocol.Member, a Absence) bool { return now >= a.Until })
 	for _, a := range list {
@@ -100,16 +102,16 @@ func (m *Missing) Adopt(now time.Duration, list []Absence) {
 	m.update(now)
 }
 
-// found notes that a member is here. An earlier process of its name at its address is gone for good.
+// found removes a member that is present from the reported missing ones, and also any earlier process that it replaces.
 func (m *Missing) found(rec *Record) {
 	maps.DeleteFunc(m.reported, func(id protocol.Member, a Absence) bool { return id == rec.ID || rec.replaces(&a.Record) })
 }
 
-// noteAdmission is for a member that this node has first heard of from others. Their word may be older than the report, so
-// it must not end the keeping of deletions.
+// noteAdmission removes a member that was just admitted from the reported missing ones. A second-hand record does not do
+// that, because it may be older than the report, and the tombstones would be dropped too early.
 func (m *Missing) noteAdmission(id protocol.Member) { delete(m.reported, id) }
 
-// tick notes whether an entry of Join still leads to no member, and returns Record.Seeks.
+// tick takes whether an entry of Config.Join still leads to no member, and returns whether Record.Seeks should announce that.
 func (m *Missing) tick(now time.Duration, seeks bool) bool {
 	m.seeks = m.seeks && seeks && now < MissingFor
 	m.update(now)
