@@ -1,10 +1,10 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all update vendure bench-quick tables one beside turns recovery base build node micro vet
+.PHONY: bench bench-all update vendure bench-quick tables one beside turns recovery base build-base build node micro vet
 
-bench: build node ## all published tables and charts, in 30 minutes at most, or 47 with TRACES; rewrites results/ and both READMEs
-	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -at-most $(if $(TRACES),46m30s -traces "$(TRACES)",30m) -node $(BIN)/peercache $(ARGS)
+bench: build node ## all published tables and charts, in about 30 minutes, or 40 with TRACES; rewrites results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -at-most $(if $(TRACES),41m -traces "$(TRACES)",34m) -node $(BIN)/peercache $(ARGS)
 
 bench-all: build ## everything, 5 rounds; writes results/all/
 	$(BIN)/bench -at-most 4h -out results/all $(ARGS)
@@ -24,13 +24,11 @@ tables: build ## measures nothing; regenerates results/latest.md, the charts and
 one: build ## one of them: make one BENCH=sessions
 	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
 
-beside: build base ## the same with the library of another commit first: make beside BASE=a8e857fe BENCH=misses
-	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
-	$(BIN)/bench-base -bench $(BENCH) -out results/base $(ARGS)
-	$(BIN)/bench -bench $(BENCH) -out results/one $(ARGS)
+beside: build node build-base ## the same with the library of another commit first: make beside BASE=a8e857fe BENCH=misses
+	$(BIN)/bench-base -bench $(BENCH) -node $(BIN)/peercache-base -out results/base $(ARGS)
+	$(BIN)/bench -bench $(BENCH) -node $(BIN)/peercache -out results/one $(ARGS)
 
-turns: build base ## the local caches of another commit take turns with ours: make turns BASE=a8e857fe BENCH=database12
-	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
+turns: build build-base ## the local caches of another commit take turns with ours: make turns BASE=a8e857fe BENCH=database12
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench $(BENCH) -base $(BIN)/bench-base -only local -out results/one $(ARGS)
 
 recovery: $(if $(BASE),base) ## many replicas pause and resume; with BASE, the library of that commit is measured first
@@ -41,8 +39,13 @@ base:
 	rm -rf $(BIN)/base && mkdir -p $(BIN)/base
 	git -C .. archive $(or $(BASE),$(error set BASE to a commit)) | tar -x -C $(BIN)/base
 	cd $(BIN)/base/internal/node && { grep -q '^func Behind' access.go || echo 'func Behind[T any](f Facade[T]) *T { return Of(f) }' >>access.go; }
+	cd $(BIN)/base/local && { grep -q '^func Share' *.go || echo 'func Share[V any](v V) V { return v }' >>options.go; }
 	cp go.mod go.sum $(BIN)/base/bench
 	$(GO) mod edit -replace github.com/peercache/peercache=$(BIN)/base $(BIN)/base/bench/go.mod
+
+build-base: base
+	$(GO) build -modfile $(BIN)/base/bench/go.mod -o $(BIN)/bench-base .
+	$(GO) build -C $(BIN)/base -o $(BIN)/peercache-base ./cmd/peercache
 
 build:
 	$(GO) build -o $(BIN)/ .

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -16,8 +17,8 @@ import (
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
-// grace is how long a published benchmark may go on after its time, before it is cut off.
-const grace = 40 * time.Second
+// grace is how long a published benchmark may go on after its time, before it is cut off as hanging.
+const grace = 5 * time.Minute
 
 // measure runs one benchmark after the other, and saves the results after each. A failure does not end it.
 func measure(ctx context.Context, o options, chosen []bench.Bench) error {
@@ -32,7 +33,7 @@ func measure(ctx context.Context, o options, chosen []bench.Bench) error {
 		r.Log("%s", b.About)
 		began := time.Now()
 		if o.publish {
-			runPublished(ctx, r, b, start.Add(o.atMost-grace-timeFor(chosen[i+1:])))
+			runPublished(ctx, r, b, start.Add(o.atMost-timeFor(chosen[i+1:])))
 		} else {
 			runOne(ctx, r, b)
 		}
@@ -73,6 +74,12 @@ func (o options) describeRounds() string {
 
 func runOne(ctx context.Context, r *bench.Run, b bench.Bench) {
 	defer r.Group.Stop()
+	defer func() {
+		if cause := recover(); cause != nil {
+			r.Log("%s", debug.Stack())
+			r.Fail("stopped", fmt.Errorf("panic: %v", cause))
+		}
+	}()
 	err := context.Cause(ctx)
 	if err == nil {
 		err = b.Run(ctx, r)

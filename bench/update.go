@@ -121,6 +121,9 @@ func runsInBrief(head string) string {
 			return head
 		}
 		benches := "The other benchmarks"
+		if run == head {
+			benches = "All benchmarks"
+		}
 		if rest, ok := strings.CutPrefix(run, laterRun); ok {
 			benches, _, _ = strings.Cut(rest, ": ")
 		}

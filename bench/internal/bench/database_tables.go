@@ -14,6 +14,7 @@ var storefrontKinds = []string{storefront.NoCache, storefront.Redis, storefront.
 var storefrontWorkloads = []workload{
 	{"database", smallCatalogue.name, "A small catalogue, 3 replicas"},
 	{"database12", longTail.name, "A long tail, 12 replicas"},
+	{"database12", firstMinute.name, "Its first minute"},
 	{"database", expensiveQuery.name, "An expensive query, 3 replicas"},
 }
 
@@ -86,12 +87,12 @@ func missesSummary(all results) *report.Table {
 }
 
 func hitsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"ns per hit", "local, copied", "with `local.Share`", "otter", "otter with a TTL", "`Share` ÷ otter"}}
+	t := &report.Table{Head: []string{"ns per hit", "local, copied", "with `local.Share`", "otter", "otter with a TTL", "copied ÷ that", "`Share` ÷ that"}}
 	for _, callers := range hitCallers {
 		rows := all.where(func(r report.Row) bool { return r.Callers == callers })
-		ours, otter := rows.row(local.LocalCache, ""), rows.row(local.Otter, "")
-		t.Add(fmt.Sprint(callers, " at a time"), cell(rows.row(local.LocalCopies, ""), hitFigure), cell(ours, hitFigure),
-			cell(otter, hitFigure), cell(rows.row(local.OtterWithTTL, ""), hitFigure), quotient(ours, otter, hitFigure))
+		copied, shared, withTTL := rows.row(local.LocalCopies, ""), rows.row(local.LocalCache, ""), rows.row(local.OtterWithTTL, "")
+		t.Add(fmt.Sprint(callers, " at a time"), cell(copied, hitFigure), cell(shared, hitFigure), cell(rows.row(local.Otter, ""), hitFigure),
+			cell(withTTL, hitFigure), quotient(copied, withTTL, hitFigure), quotient(shared, withTTL, hitFigure))
 	}
 	return t
 }

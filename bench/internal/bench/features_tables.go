@@ -79,13 +79,3 @@ func rough(v float64) string {
 	}
 	return number(max(v, 1000))
 }
-
-func limiterSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"CPU µs per call", "ratelimit", "redis_rate", "ratelimit ÷ redis_rate"}}
-	for _, f := range features.Limits {
-		kase := featureCase(f, 10*f.Size)
-		ours, theirs := all.row(string(features.Go), kase), all.row(string(features.Redis), kase)
-		t.Add(f.Name, cell(ours, cpuFigure), cell(theirs, cpuFigure), quotient(ours, theirs, cpuFigure))
-	}
-	return t
-}

@@ -19,8 +19,6 @@ var workloads = []workload{
 	{"sticky12", oneBackup, "Sticky sessions, 12 replicas"},
 	{"sticky12", localTokens, "The same with local tokens"},
 	{"sticky12", afterDeploy, "The same after a rolling deploy"},
-	{"catalogue", oneBackup, "A catalogue, 3 replicas"},
-	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
 }
 
 var visitedSites = []workload{

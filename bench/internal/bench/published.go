@@ -3,10 +3,15 @@ package bench
 import (
 	"cmp"
 	"time"
+
+	"github.com/peercache/peercache/bench/internal/product"
 )
 
 // PublishedRounds is the number of rounds behind a published figure. A table says so if one has another number.
 const PublishedRounds = 5
+
+// Replay is the benchmark that needs Options.Traces.
+const Replay = "replay"
 
 // Step is a benchmark in the published run.
 type Step struct {
@@ -26,22 +31,21 @@ func Published() []Step {
 		{Name: "local", Takes: 20 * time.Second, only: "otter|peercache, local"},
 		{Name: "misses", Takes: 10 * time.Second},
 		{Name: "database", Takes: 90 * time.Second, turn: 600 * time.Millisecond, kase: smallCatalogue.name + "|" + expensiveQuery.name},
-		{Name: "database12", Takes: 100 * time.Second, turn: time.Second, kase: longTail.name},
+		{Name: "database12", Takes: 280 * time.Second, turn: time.Second, kase: firstMinute.name + "|" + longTail.name},
 		{Name: "changes", Takes: 50 * time.Second, turn: time.Second},
 		{Name: "changes12", Takes: 60 * time.Second, turn: time.Second},
 		{Name: "sessions", Takes: 105 * time.Second},
 		{Name: "sessions12", Takes: 50 * time.Second, turn: medium},
 		{Name: "sticky", Takes: 35 * time.Second, turn: short},
 		{Name: "sticky12", Takes: 100 * time.Second, turn: medium},
-		{Name: "catalogue", Takes: 40 * time.Second, turn: short},
-		{Name: "catalogue12", Takes: 85 * time.Second, turn: short},
-		{Name: "resident", Takes: 280 * time.Second},
+		{Name: "resident", Takes: 170 * time.Second, only: product.Peercache, kase: "GOMEMLIMIT|100 bytes|8 kB|changing sizes"},
 		{Name: "pages", Takes: 30 * time.Second},
 		{Name: "views", Takes: 30 * time.Second, turn: medium},
 		{Name: "views12", Takes: 35 * time.Second, turn: medium},
 		{Name: "service", Takes: 80 * time.Second, turn: time.Second},
 		{Name: "delay", Takes: 55 * time.Second, turn: short},
 		{Name: "vendure", Takes: 150 * time.Second, turn: 4 * time.Second},
+		{Name: Replay, Takes: 300 * time.Second},
 	}
 }
 

@@ -2,11 +2,12 @@ package bench
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strings"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/replay"
@@ -32,46 +33,53 @@ func replayTraces(ctx context.Context, r *Run) error {
 		}
 		traces = append(traces, trace)
 	}
-	// There is one read at a time, so further threads would only add the CPU time of their search for work.
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	var workloads []replay.Workload
 	for _, size := range replay.Sizes() {
 		for _, trace := range traces {
 			w := replay.Workload{Trace: trace, Size: size}
-			if !r.wantedCase(w.Name()) {
-				continue
-			}
-			if err := r.replayWorkload(ctx, w); err != nil {
-				r.Fail(w.Name(), err)
+			if r.wantedCase(w.Name()) {
+				workloads = append(workloads, w)
 			}
 		}
 	}
+	var all []report.Row
+	for round := range r.rounds() {
+		r.Log("round %d of %d", round+1, r.Rounds)
+		all = addRound(all, r.replayRound(ctx, workloads))
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	r.Add(all...)
 	return nil
 }
 
-func (r *Run) replayWorkload(ctx context.Context, w replay.Workload) error {
+// replayRound replays each workload with each product. A replay makes one read at a time, and only its counts matter,
+// so each CPU runs one.
+func (r *Run) replayRound(ctx context.Context, workloads []replay.Workload) []report.Row {
 	products := slices.DeleteFunc(product.Replayers(), func(p product.Replayer) bool { return !r.wanted(p.Name) })
-	rows := make([]report.Row, len(products))
-	for range r.Rounds {
-		seed := rand.Uint64()
-		for i, p := range products {
-			runtime.GC() // of the previous product's heap
+	rows := make([]report.Row, len(products)*len(workloads))
+	seed := rand.Uint64()
+	var replays errgroup.Group
+	replays.SetLimit(runtime.GOMAXPROCS(0))
+	for i := range rows {
+		p, w := products[i%len(products)], workloads[i/len(products)]
+		replays.Go(func() error { // ends with the trace, or with ctx
 			result, err := p.Run(ctx, w, seed)
 			if err != nil {
-				return fmt.Errorf("%s: %w", p.Name, err)
+				r.Fail(p.Name+", "+w.Name(), err)
+				return nil
 			}
-			r.Log("%s: %s makes %.0f queries per 1,000 reads", w.Name(), p.Name, result.Queries)
-			row := &rows[i]
-			row.Product, row.Case = p.Name, w.Name()
-			row.Rounds++
-			row.Record(queriesFigure, result.Queries)
+			rows[i] = report.Row{Product: p.Name, Case: w.Name()}
+			rows[i].Set(queriesFigure, result.Queries)
 			if p.Name != product.ExactLRU {
-				row.Record(remoteHitsFigure, result.RemoteHits)
-				row.Record(cpuFigure, micros(result.CPU))
+				rows[i].Set(remoteHitsFigure, result.RemoteHits)
 			}
-		}
+			return nil
+		})
 	}
-	r.Add(rows...)
-	return nil
+	_ = replays.Wait() // each has reported its own failure
+	return slices.DeleteFunc(rows, func(row report.Row) bool { return row.Product == "" })
 }
 
 func replaySummary(all results) *report.Table {

@@ -24,7 +24,6 @@ type shown struct{ head, figure string }
 
 var summaries = []summary{
 	{"features", []string{"features"}, featuresSummary},
-	{"limiter", []string{"features"}, limiterSummary},
 	{"database", storefrontBenches, databaseSummary},
 	{"changes", changesBenches, changesSummary},
 	{"hits", []string{"local"}, hitsSummary},

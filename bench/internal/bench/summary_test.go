@@ -2,6 +2,7 @@ package bench
 
 import (
 	"encoding/json"
+	"math"
 	"os"
 	"regexp"
 	"slices"
@@ -104,14 +105,14 @@ func TestHeadlineIsShortAndHasThePublishedFigures(t *testing.T) {
 
 func TestBenchmarksShowChangesAndHits(t *testing.T) {
 	kase := risingChanges()[0].name
-	ours, otter := recorded("local", local.LocalCache, "", hitFigure, 90), recorded("local", local.Otter, "", hitFigure, 60)
+	ours, otter := recorded("local", local.LocalCache, "", hitFigure, 90), recorded("local", local.OtterWithTTL, "", hitFigure, 60)
 	copied := recorded("local", local.LocalCopies, "", hitFigure, 200)
 	ours.Callers, otter.Callers, copied.Callers = 2, 2, 2
 	benchmarks, _ := pagesWith(t, ours, otter, copied,
 		recorded("changes12", storefront.NoCache, kase, cpuFigure, 400),
 		recorded("changes12", storefront.Local, kase, cpuFigure, 500))
 	wantIn(t, benchmarks, kase+" | | | | 400, n=1 | 500, n=1 | 1.25 |")
-	wantIn(t, benchmarks, "2 at a time | 200, n=1 | 90, n=1 | 60, n=1 | | 1.50 |")
+	wantIn(t, benchmarks, "2 at a time | 200, n=1 | 90, n=1 | | 60, n=1 | 3.33 | 1.50 |")
 }
 
 func TestBenchmarksShowThePageViewsAtAFixedRate(t *testing.T) {
@@ -177,6 +178,14 @@ func TestSummarizeNeedsRowsAndComments(t *testing.T) {
 	}
 	if _, err := Summarize("# Benchmarks\n", "a run", nil); err == nil {
 		t.Error("a README without the comments passes")
+	}
+}
+
+func TestAFigureThatCannotBeSavedIsAFailure(t *testing.T) {
+	r := Run{Name: "local"}
+	r.Add(recorded("", "broken", "", hitFigure, math.Inf(1)), recorded("", local.Otter, "", hitFigure, 60))
+	if _, err := json.Marshal(r.Rows); err != nil || len(r.Failed) != 1 || len(results(r.Rows).measured()) != 1 {
+		t.Errorf("saving %v: %v", r.Rows, err)
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package features is one replica of an application that uses every feature, in each way that offers it.
-// The files shared.go, typed.go, collections.go, services.go and limits.go have the table of features.
+// The files shared.go, typed.go, collections.go, services.go, sessions.go and limits.go have the table of features.
 package features
 
 import (
@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/alexedwards/scs/v2"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/peercache/peercache/bench/internal/load"
@@ -69,9 +70,10 @@ type replica struct {
 	node  *cluster.Node
 	front *redisfront.Server
 	libraries
-	clients map[Way]*redis.Client
-	web     *http.Client
-	webURL  string
+	clients  map[Way]*redis.Client
+	managers map[Way]*scs.SessionManager
+	web      *http.Client
+	webURL   string
 
 	feature Feature
 	inputs
@@ -124,6 +126,7 @@ func (r *replica) connect(to Servers) (any, error) {
 		Dial:  client(redis.Options{Dialer: r.front.Dial}),
 		TCP:   client(redis.Options{Addr: to.Listener}),
 	}
+	r.managers = map[Way]*scs.SessionManager{Redis: newManager(redisStore{r.clients[Redis]}), Go: newManager(r.scs)}
 	r.web = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}, Timeout: time.Minute}
 	r.webURL = "http://" + to.HTTP
 	return nil, product.BackedUp(r.ctx, r.node, Replicas)

@@ -1,9 +1,7 @@
 package features
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -124,22 +122,21 @@ var services = []Feature{
 	},
 	{
 		Name: "scs load+save", Size: 400, Unit: Bytes,
-		native: sessionSteps(scsEncode,
-			func(c *call) ([]byte, error) {
-				stored, _, err := c.scs.FindCtx(c.ctx, c.key)
-				return stored, err
-			},
-			func(c *call, encoded []byte) error {
-				return c.scs.CommitCtx(c.ctx, c.key, encoded, time.Now().Add(ttl))
-			}),
-		recipe: redisSessions(scsEncode),
+		native: scsSteps,
+		recipe: scsSteps,
 	},
 	{
 		Name: "Fiber load+save", Size: 400, Unit: Bytes,
-		native: sessionSteps(fiberEncode,
-			func(c *call) ([]byte, error) { return c.fiber.GetWithContext(c.ctx, c.key) },
-			func(c *call, encoded []byte) error { return c.fiber.SetWithContext(c.ctx, c.key, encoded, ttl) }),
-		recipe: redisSessions(fiberEncode),
+		native: fiberSteps(
+			func(ctx context.Context, c *call) ([]byte, error) { return c.fiber.GetWithContext(ctx, c.key) },
+			func(ctx context.Context, c *call, encoded []byte) error {
+				return c.fiber.SetWithContext(ctx, c.key, encoded, ttl)
+			}),
+		recipe: fiberSteps(
+			func(_ context.Context, c *call) ([]byte, error) { return c.redis.Get(c.ctx, c.key).Bytes() },
+			func(_ context.Context, c *call, encoded []byte) error {
+				return c.redis.Set(c.ctx, c.key, encoded, ttl).Err()
+			}),
 	},
 	{
 		Name: "gorilla login", Size: 400, Unit: Bytes,
@@ -211,34 +208,6 @@ func subscribe(c *call) error {
 		}()
 	}
 	return nil
-}
-
-// sessionSteps load a session, and save a changed one, which no store can skip.
-func sessionSteps(encode, load func(*call) ([]byte, error), save func(*call, []byte) error) steps {
-	change := func(c *call) error {
-		encoded, err := encode(c)
-		return errors.Join(err, save(c, encoded))
-	}
-	return steps{change, then(func(c *call) error {
-		stored, err := load(c)
-		return expect(len(stored) > len(c.value), true, err)
-	}, change)}
-}
-
-func redisSessions(encode func(*call) ([]byte, error)) steps {
-	return sessionSteps(encode,
-		func(c *call) ([]byte, error) { return c.redis.Get(c.ctx, c.key).Bytes() },
-		func(c *call, encoded []byte) error { return c.redis.Set(c.ctx, c.key, encoded, ttl).Err() })
-}
-
-func scsEncode(c *call) ([]byte, error) {
-	return scs.GobCodec{}.Encode(time.Now().Add(ttl), map[string]any{"user": c.key, "cart": c.value, "view": c.number})
-}
-
-func fiberEncode(c *call) ([]byte, error) {
-	var encoded bytes.Buffer
-	err := gob.NewEncoder(&encoded).Encode(map[any]any{"user": c.key, "cart": c.value, "view": c.number})
-	return encoded.Bytes(), err
 }
 
 func (c *call) shopSession() session.CachedSession {

@@ -23,6 +23,13 @@ func (m *member) readPages(struct{}) (any, error) {
 	return nil, m.storefront.ReadAll(m.ctx)
 }
 
+func (m *member) preload(keys storefront.Contents) (any, error) {
+	if m.storefront == nil {
+		return nil, errNoStorefront
+	}
+	return nil, m.storefront.Preload(m.ctx, keys)
+}
+
 func (m *member) serve(t storefront.Traffic) (storefront.Served, error) {
 	if m.storefront == nil {
 		return storefront.Served{}, errNoStorefront

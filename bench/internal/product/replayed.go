@@ -105,11 +105,7 @@ func replayRedis(ctx context.Context, w replay.Workload, seed uint64) (replay.Re
 		}
 		return page, server.Client.Set(ctx, key, data, 0).Err()
 	}
-	serverCPU := func() (time.Duration, error) {
-		usage, err := server.Usage()
-		return usage.CPU, err
-	}
-	return w.Run(ctx, replay.Cache{Get: get, RemoteHits: func() uint64 { return hits }, ServerCPU: serverCPU}, db, seed)
+	return w.Run(ctx, replay.Cache{Get: get, RemoteHits: func() uint64 { return hits }}, db, seed)
 }
 
 // limitRedis gives a server the budget on top of what it takes while it is empty.

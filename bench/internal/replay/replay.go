@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/peercache/peercache/bench/internal/load"
 )
@@ -69,8 +68,6 @@ type Cache struct {
 	Get func(ctx context.Context, replica int, key string) (Page, error)
 	// RemoteHits returns how many reads have got their value over the network and without a query.
 	RemoteHits func() uint64
-	// ServerCPU, if not nil, returns the CPU time of the product's other processes.
-	ServerCPU func() (time.Duration, error)
 }
 
 // NewDatabase returns a database whose pages have the workload's size.
@@ -83,9 +80,8 @@ func (d *Database) Queries() uint64 { return d.queries.Load() }
 
 // Result describes the reads after the first third, which only warms the cache up.
 type Result struct {
-	Queries    float64       // in 1,000 reads
-	RemoteHits float64       // in 1,000 reads
-	CPU        time.Duration // of one read
+	Queries    float64 // in 1,000 reads
+	RemoteHits float64 // in 1,000 reads
 }
 
 // Run makes the reads one after the other, each at a replica that the seed picks, and checks their values.
@@ -102,7 +98,7 @@ func (w Workload) Run(ctx context.Context, c Cache, db *Database, seed uint64) (
 				return totals{}, errors.New("replay: a read has returned a wrong value")
 			}
 		}
-		return totalsOf(c, db)
+		return totals{queries: db.Queries(), remoteHits: c.RemoteHits()}, nil
 	}
 	warmUp := len(w.Trace.Reads) / 3
 	before, err := readAll(w.Trace.Reads[:warmUp])
@@ -117,21 +113,7 @@ func (w Workload) Run(ctx context.Context, c Cache, db *Database, seed uint64) (
 	return Result{
 		Queries:    1000 * float64(after.queries-before.queries) / float64(counted),
 		RemoteHits: 1000 * float64(after.remoteHits-before.remoteHits) / float64(counted),
-		CPU:        (after.cpu - before.cpu) / time.Duration(counted),
 	}, nil
 }
 
-type totals struct {
-	queries, remoteHits uint64
-	cpu                 time.Duration
-}
-
-func totalsOf(c Cache, db *Database) (totals, error) {
-	sum := totals{queries: db.Queries(), remoteHits: c.RemoteHits(), cpu: load.CPU()}
-	if c.ServerCPU == nil {
-		return sum, nil
-	}
-	cpu, err := c.ServerCPU()
-	sum.cpu += cpu
-	return sum, err
-}
+type totals struct{ queries, remoteHits uint64 }

@@ -63,8 +63,8 @@ func TestPaced(t *testing.T) {
 			w := Workload{trace, size}
 			t.Run(w.Name(), func(t *testing.T) {
 				ours, lru := runPaced(t, w), runLRU(t, w)
-				t.Logf("%s: %.0f queries in 1,000 reads, %.2f times the LRU's %.0f; %.0f remote hits; %v of CPU time a read",
-					w.Name(), ours.Queries, ours.Queries/lru.Queries, lru.Queries, ours.RemoteHits, ours.CPU)
+				t.Logf("%s: %.0f queries in 1,000 reads, %.2f times the LRU's %.0f; %.0f remote hits",
+					w.Name(), ours.Queries, ours.Queries/lru.Queries, lru.Queries, ours.RemoteHits)
 				if ours.Queries == 0 || ours.RemoteHits == 0 || ours.Queries+ours.RemoteHits >= 1000 {
 					t.Error("want queries, remote hits and local hits")
 				}

@@ -1,5 +1,6 @@
 // Package storefront is one replica of a shop that shows products from PostgreSQL. database.go has its queries,
-// traffic.go has its requests, and each other file puts one kind of cache between them.
+// requests.go draws its requests, traffic.go serves them, and model.go computes what they leave in a cache.
+// Each other file puts one kind of cache in front of the database.
 package storefront
 
 import (
@@ -15,6 +16,9 @@ const (
 	pageSize    = 24
 	pages       = 4 // of a category
 	perCategory = pages * pageSize
+
+	// At first, a product's price is its ID times priceStep, modulo priceLimit.
+	priceStep, priceLimit = 7919, 10_000
 )
 
 // Product is a row of about 750 bytes. Its category is its ID divided by perCategory.
@@ -35,9 +39,16 @@ func Fill(ctx context.Context, address string, categories int) error {
 	return execute(ctx, address, fmt.Sprintf(`
 		CREATE TABLE products (id bigint PRIMARY KEY, category bigint, price bigint, name text, image text, description text);
 		INSERT INTO products
-			SELECT id, id / %[1]d, id * 7919 %% 10000, md5(id::text), '/images/' || md5(id::text), repeat(md5(id::text), 20)
+			SELECT id, id / %[1]d, id * %[3]d %% %[4]d, md5(id::text), '/images/' || md5(id::text), repeat(md5(id::text), 20)
 			FROM generate_series(0, %[1]d * %[2]d - 1) id;
-		CREATE INDEX ON products (category, price, id)`, perCategory, categories))
+		CREATE INDEX ON products (category, price, id)`, perCategory, categories, priceStep, priceLimit))
+}
+
+// SetPrices gives each product the price at its ID.
+func SetPrices(ctx context.Context, address string, prices []int64) error {
+	return execute(ctx, address, `
+		UPDATE products SET price = given.price FROM unnest($1::bigint[]) WITH ORDINALITY given (price, position)
+		WHERE id = given.position - 1 AND products.price <> given.price`, prices)
 }
 
 // Vacuum removes old versions of rows, so that no cache pays for the changes of an earlier one.
@@ -45,13 +56,13 @@ func Vacuum(ctx context.Context, address string) error {
 	return execute(ctx, address, "VACUUM (ANALYZE, INDEX_CLEANUP ON) products")
 }
 
-func execute(ctx context.Context, address, sql string) error {
+func execute(ctx context.Context, address, sql string, args ...any) error {
 	conn, err := pgx.Connect(ctx, address)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(ctx)
-	_, err = conn.Exec(ctx, sql)
+	_, err = conn.Exec(ctx, sql, args...)
 	return err
 }
 

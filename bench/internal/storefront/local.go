@@ -52,6 +52,16 @@ func (c *localCache) list(ctx context.Context, p page) ([]Product, error) {
 	return inOrder(ids, found), err
 }
 
+func (c *localCache) preloadPage(ctx context.Context, p page) error {
+	_, err := c.lists.Get(ctx, p)
+	return err
+}
+
+func (c *localCache) preloadProducts(ctx context.Context, ids []int64) error {
+	_, err := c.products.GetMany(ctx, ids)
+	return err
+}
+
 func (c *localCache) commit(ctx context.Context, tx pgx.Tx, id, category int64) error {
 	return c.node.Change(ctx, tx.Commit, c.products.ForKeys(id), c.lists.ForTags(categoryTag(category)))
 }

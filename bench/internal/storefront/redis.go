@@ -122,6 +122,16 @@ func (c *redisCache) list(ctx context.Context, p page) ([]Product, error) {
 	return c.products(ctx, ids)
 }
 
+func (c *redisCache) preloadPage(ctx context.Context, p page) error {
+	_, err := c.ids(ctx, p)
+	return err
+}
+
+func (c *redisCache) preloadProducts(ctx context.Context, ids []int64) error {
+	_, err := c.products(ctx, ids)
+	return err
+}
+
 func (c *redisCache) commit(ctx context.Context, tx pgx.Tx, id, category int64) error {
 	if err := tx.Commit(ctx); err != nil {
 		return err

@@ -12,6 +12,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
+const sharedTTL = 24 * time.Hour
+
 // sharedCache has the options that the manual gives to a shared cache of a database.
 type sharedCache struct {
 	db       *database
@@ -21,7 +23,7 @@ type sharedCache struct {
 }
 
 func newShared[V any](node *cluster.Node, name string, o cluster.Options[V]) (*cluster.Cache[V], error) {
-	o.TTL = 24 * time.Hour
+	o.TTL = sharedTTL
 	o.NegativeTTL = time.Minute
 	o.ChangeTimeout = 5 * time.Second
 	o.Codec = cluster.AllFields[V]()
@@ -66,24 +68,40 @@ func (c *sharedCache) loadIDs(ctx context.Context, key string) ([]string, error)
 		return nil, err
 	}
 	ids, err := c.db.loadIDs(ctx, p)
+	return productKeys(ids), err
+}
+
+func productKeys(ids []int64) []string {
 	keys := make([]string, len(ids))
 	for i, id := range ids {
 		keys[i] = decimal(id)
 	}
-	return keys, err
+	return keys
 }
+
+func listKey(p page) string { return decimal(p.Category) + "/" + decimal(p.Number) }
 
 func (c *sharedCache) product(ctx context.Context, id int64) (Product, error) {
 	return c.products.Get(ctx, decimal(id))
 }
 
 func (c *sharedCache) list(ctx context.Context, p page) ([]Product, error) {
-	ids, err := c.lists.Get(ctx, decimal(p.Category)+"/"+decimal(p.Number))
+	ids, err := c.lists.Get(ctx, listKey(p))
 	if err != nil {
 		return nil, err
 	}
 	found, err := c.products.GetMany(ctx, ids)
 	return inOrder(ids, found), err
+}
+
+func (c *sharedCache) preloadPage(ctx context.Context, p page) error {
+	_, err := c.lists.Get(ctx, listKey(p))
+	return err
+}
+
+func (c *sharedCache) preloadProducts(ctx context.Context, ids []int64) error {
+	_, err := c.products.GetMany(ctx, productKeys(ids))
+	return err
 }
 
 func (c *sharedCache) commit(ctx context.Context, tx pgx.Tx, id, category int64) error {
