@@ -6,32 +6,33 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// A cache may keep its deletions: for WriteCall.Keep after one, it refuses plain writes of the key.
-// The refusal is certain if the owner has the tombstone, or remembers the tag. It is in doubt
+// With KeepDeleted, a cache refuses unconditional writes of a key for WriteCall.Keep after the key was deleted. The
+// deletion is certain if the owner has the tombstone, or remembers the invalidated tag. The owner also refuses a write
+// if it cannot rule out a deletion, which is so
 //
 //   - for a short time after a clear, so that the cache can fill again,
 //   - if the slot has dropped tombstones of that cache early (cache.Watermark), or those of any cache
 //     if over 64 caches have run out of room in the slot,
 //   - if the slot's copy began empty, because all copies of the slot were lost (Origin).
 //
-// The last doubt belongs to the copy, and not to the node. It ends when the copy is merged with one
+// The last case applies to the copy, and not to the node. It ends when the copy is merged with one
 // that was not lost after all.
 
 const (
-	// MaxKeep is the longest WriteCall.Keep.
+	// MaxKeep is the longest time for which a deletion can block later writes of its key (WriteCall.Keep).
 	MaxKeep = 10 * time.Minute
-	// clearedFor is how long a cache that keeps deletions refuses plain writes after a clear, at most.
+	// clearedFor is the longest time for which a cache with KeepDeleted refuses unconditional writes after a clear.
 	clearedFor = 5 * time.Second
 )
 
-// Origin says when the history of a copy began. All copies that are made from it inherit that. The
-// zero Origin is unknown: there was no copy, or its history goes back to protocol 5.0.
+// Origin says when a slot's copy began empty, and whether earlier entries were lost then. All copies that are made from the
+// copy inherit it. The zero Origin means unknown: there was no copy, or it goes back to protocol 5.0.
 type Origin struct {
 	Since uint64 // the version at which an owner began with an empty slot
-	Lost  bool   // the slot had a history before that
+	Lost  bool   // the slot had copies before Since, and their entries and tombstones are missing
 }
 
-// LostUntil returns the version up to which the copy lacks deletions, or 0.
+// LostUntil returns the version up to which the copy may lack deletions because earlier copies were lost, or 0.
 func (o Origin) LostUntil() uint64 {
 	if o.Lost {
 		return o.Since
@@ -39,10 +40,10 @@ func (o Origin) LostUntil() uint64 {
 	return 0
 }
 
-// originOf returns the origin of the copy that a take makes from these grants.
+// originOf returns the Origin of the copy that a handoff makes from these responses.
 //
-// The copy with the oldest history knows what a younger one has lost. But a member may remember a
-// history that is older still, and have dropped its copy of it.
+// The oldest Origin wins, because that copy has what a younger one has lost. But the result counts as Lost if a member
+// remembers a still older Origin, and has dropped that copy.
 func (s *taker) originOf(granted []grant) Origin {
 	var o Origin
 	held := false
@@ -59,7 +60,7 @@ func (s *taker) originOf(granted []grant) Origin {
 		return Origin{Since: max(s.shared.Clock.Present(), 1) + 1, Lost: true}
 	case !held:
 		return Origin{Since: max(s.shared.Clock.Present(), 1)}
-	case o.Since == 0: // such a copy has its doubts in the watermarks
+	case o.Since == 0: // copies without an Origin record their lost deletions in their watermarks
 		return Origin{Since: 1}
 	}
 	for i := range granted {
@@ -69,7 +70,8 @@ func (s *taker) originOf(granted []grant) Origin {
 	return o
 }
 
-// deleted reports whether a write comes too soon after a deletion, and whether that is certain.
+// deleted reports whether a write must be refused because its key may have been deleted within c.Keep. certain says
+// that the deletion is known, and not merely possible.
 func (s *history) deleted(c *WriteCall) (refused, certain bool) {
 	sh := s.shared
 	d := sh.Memory.Deletions(c.Ref, c.Tags, s.origin.LostUntil())
@@ -85,8 +87,8 @@ func (c *WriteCall) overrulesKeep() bool {
 	return c.Keep > 0 && c.Op != OpDelete && (c.If.Kind != Always || c.Op == OpTouch)
 }
 
-// afterDelete reports whether a key may have been deleted within that time. Its next value is marked
-// then, so that late writes are still refused when the tombstone is gone.
+// afterDelete reports whether a key may have been deleted within that time. The key's next value then gets the flag
+// AfterDelete, so that late writes are still refused when the tombstone is gone.
 func (s *history) afterDelete(ref cache.Ref, within time.Duration) bool {
 	d := s.shared.Memory.Deletions(ref, nil, s.origin.LostUntil())
 	return s.shared.Clock.Age(max(d.Known, d.Possible)) < within

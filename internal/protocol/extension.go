@@ -7,43 +7,46 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// A reader may ask for an extended lease. Its copy then outlives Get.Near for as long as all members keep giving the
-// reader an extension, which renews all such copies at once (Yin et al., Volume Leases, 1999). An extension is shorter than
-// Get.Near, and an owner gives it only while it could lend each copy anew. So every copy still ends within Table.MaxNear after its
-// owner has stopped serving, unless that owner takes the slot back sooner. It has forgotten its leases then, so a member drops its
-// near copies at each take (onTake). The owner that has lent the copy needs these rules:
+// A reader may ask for an extended lease. Its near copy then outlives Get.Near for as long as all members keep granting
+// the reader an extension, which renews all such copies at once (Yin et al., Volume Leases, 1999). An extension is
+// shorter than Get.Near, and an owner grants it only while it could grant each lease anew. So every copy still expires
+// within Table.MaxNear after its owner has stopped serving, unless that owner gets the slot back sooner. The owner has
+// forgotten its leases by then, so a member drops its near copies at each handoff (onTake). The owner that has granted
+// the lease follows these rules:
 //
 //   - It keeps its record for as long as the copy can live, so that a write revokes the copy.
 //   - If a holder does not confirm a write's revoke, the owner cancels that holder's extension. So the write waits no longer than for a plain lease.
 //   - It revokes old leases when its records fill up, and those of a value that it has reported as missing.
 
-// Extensions knows the extensions that this node has given.
+// Extensions tracks the extensions that this node has granted. An extension is a short lease that renews all of a member's
+// extended near copies at once.
 type Extensions interface {
-	// Until returns when a member's extension ends. If that has passed, its present copies are never extended again.
+	// Until returns when a member's extension expires. Once it has expired, the member's present copies
+	// are never extended again.
 	Until(m Member) time.Duration
-	// Cancel sees to it that a member's present copies are not extended beyond the time that it returns.
+	// Cancel stops renewing a member's present near copies, and returns the time at which their extension expires.
 	Cancel(m Member) time.Duration
 }
 
 const (
-	// oldLease is how long a lease must have been extended before it makes room for another. Otherwise reads of more
-	// keys than there are records would each cost a revoke.
+	// oldLease is how long a lease must have been extended before it is revoked to make room for another. Otherwise, if more
+	// keys are read than the owner can track, each read would cost a revocation.
 	oldLease = time.Minute
-	// leaseSample is among how many keys the oldest lease is chosen.
+	// leaseSample is how many keys revokeOldest examines to find an old lease.
 	leaseSample = 16
 )
 
 // nearLease is the owner's record of a near copy.
 type nearLease struct {
 	lease
-	extendedUntil time.Duration // the latest end of an extended copy; 0: it is not extended
-	revokeNonce   uint64        // of the last revoke of an extended copy, while that is not confirmed
-	cancelAt      time.Duration // when the holder's extension is canceled for that; 0: never
+	extendedUntil time.Duration // the latest time at which the extended copy can expire; 0: it is not extended
+	revokeNonce   uint64        // the nonce of the extended copy's last Revoke, until the holder confirms it
+	cancelAt      time.Duration // when the holder's extension is canceled unless it has confirmed the Revoke; 0: never
 }
 
 func (l *nearLease) end() time.Duration { return max(l.until, l.extendedUntil) }
 
-// lendFound lends the value of an answer, with an extended lease if possible.
+// lendFound grants the reader a lease to keep the value in a as a near copy, and makes it an extended lease if possible.
 func (s *lender) lendFound(g Get, a *Answer, now time.Duration, out *Out) {
 	a.Lease = s.lend(g, now)
 	if s.shared.Extensions == nil || s.takesNoLease(g) {
@@ -56,7 +59,7 @@ func (s *lender) lendFound(g Get, a *Answer, now time.Duration, out *Out) {
 		return
 	}
 	l := s.keys.get(g.Ref).leaseOf(g.From)
-	l.revokeNonce, l.cancelAt = 0, 0 // the confirmation of an earlier revoke says nothing about this copy
+	l.revokeNonce, l.cancelAt = 0, 0 // a late confirmation of an earlier Revoke must not end this new lease
 	expiresSoon := a.Left != 0 && a.Left <= g.Near
 	if !g.Extend || expiresSoon || s.shared.Extensions.Until(g.From) <= now {
 		return
@@ -82,8 +85,9 @@ func (k *key) leaseOf(m Member) *nearLease {
 	return nil
 }
 
-// makeRoomToExtend reports whether one more lease may be extended. The last quarter of the records is left to plain
-// leases, so that lending goes on while old leases come back.
+// makeRoomToExtend reports whether one more lease may be extended, and revokes old leases if room is short. The
+// last quarter of the lease records is reserved for ordinary leases, so that these can be granted while the
+// revocations are under way.
 func (s *lender) makeRoomToExtend(now time.Duration, out *Out) bool {
 	all := s.shared.Leases
 	nodeHasRoom := all == nil || all.load() <= all.most-all.most/4
@@ -93,11 +97,13 @@ func (s *lender) makeRoomToExtend(now time.Duration, out *Out) bool {
 	if !s.revokeOldest(now-oldLease, now, out) {
 		return false
 	}
-	s.revokeOldest(now-oldLease, now, out) // makes room for slots that have no old lease
+	// Revoke a second lease, to make room for slots that have no old lease of their own.
+	s.revokeOldest(now-oldLease, now, out)
 	return true
 }
 
-// revokeOldest revokes one of the oldest leases that have been extended since a time, and reports whether there was one.
+// revokeOldest revokes the oldest extended lease in a sample of keys, provided that its ordinary term had run out by
+// since. It reports whether it found one.
 func (s *lender) revokeOldest(since, now time.Duration, out *Out) bool {
 	var oldest *nearLease
 	var oldestKey *key
@@ -119,13 +125,13 @@ func (s *lender) revokeOldest(since, now time.Duration, out *Out) bool {
 	return oldest != nil
 }
 
-// isRevocable reports whether a lease is extended, and no revoke is on its way.
+// isRevocable reports whether a lease is extended, and no Revoke for it awaits confirmation.
 func (l *nearLease) isRevocable(now time.Duration) bool {
 	return l.extendedUntil > now && l.revokeNonce == 0
 }
 
-// revokeIfLost revokes a key's extended leases if its value is gone, as after an eviction. A caller that is told
-// so may conclude that there is nothing to change or to delete.
+// revokeIfLost revokes a key's extended leases if the owner no longer has its value, as after an eviction. A caller
+// that sees the miss may conclude that there is nothing to update or delete, and the near copies would then stay stale.
 func (s *lender) revokeIfLost(ref cache.Ref, now time.Duration, out *Out) {
 	k := s.keys.get(ref)
 	if k == nil || len(k.leases) == 0 {
@@ -135,21 +141,23 @@ func (s *lender) revokeIfLost(ref cache.Ref, now time.Duration, out *Out) {
 		return
 	}
 	for i := range k.leases {
-		if l := &k.leases[i]; l.extendedUntil > now && l.cancelAt == 0 { // a revoke that only made room may be lost
+		// Revoke again even if a Revoke was sent just to make room, because nothing notices if that one is lost.
+		if l := &k.leases[i]; l.extendedUntil > now && l.cancelAt == 0 {
 			s.revokeExtended(k, l, now, out)
 			s.demandConfirmation(l, now)
 		}
 	}
 }
 
-// revokeExtended revokes a lease without a write. The record stays until the holder confirms.
+// revokeExtended revokes an extended lease outside of any write. The record stays until the holder confirms.
 func (s *lender) revokeExtended(k *key, l *nearLease, now time.Duration, out *Out) {
 	s.nonces++
 	s.noteRevoke(l, s.nonces, now)
 	out.send(l.holder, Message{Kind: Revoke, Slot: s.num, Ref: k.ref, Nonce: s.nonces})
 }
 
-// noteRevoke notes which confirmation ends an extended lease.
+// noteRevoke records the nonce of the Revoke whose confirmation will end an extended lease. If the holder's extension has
+// already expired, the lease becomes an ordinary one.
 func (s *lender) noteRevoke(l *nearLease, nonce uint64, now time.Duration) {
 	if l.extendedUntil <= now {
 		return
@@ -161,8 +169,9 @@ func (s *lender) noteRevoke(l *nearLease, nonce uint64, now time.Duration) {
 	}
 }
 
-// demandConfirmation starts the time in which the holder of an extended lease must confirm. It runs on if the write gives up.
-// A revoke that only makes room demands none, because the copy is still current.
+// demandConfirmation starts the deadline by which the holder of an extended lease must confirm a Revoke, or lose
+// its extension. The deadline stays even if the write gives up. A Revoke that only makes room sets none, because
+// the copy is still current.
 func (s *lender) demandConfirmation(l *nearLease, now time.Duration) {
 	if l.extendedUntil <= now {
 		return
@@ -183,7 +192,8 @@ func (s *lender) dropConfirmed(from Member, m *Message) {
 	s.keys.tidy(k)
 }
 
-// cancelUnconfirmed turns the extended leases whose holders have not confirmed in time into plain ones.
+// cancelUnconfirmed cancels the extensions of the holders that have not confirmed a Revoke of k in time. Their leases
+// become ordinary ones, for whose expiry a write can wait.
 func (s *lender) cancelUnconfirmed(k *key, now time.Duration) {
 	for i := range k.leases {
 		l := &k.leases[i]

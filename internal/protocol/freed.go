@@ -7,47 +7,52 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// A member drops its copy when it is freed, and after a pause. It may start an empty copy of the slot
-// later, for example when it is cut off alone. The new copy lacks all entries of the dropped one. So the old
-// floor would make a merge drop them, although the copies that were made from the dropped one still have them.
+// A floor is a copy's watermark: the highest version that the copy has forgotten. A merge drops an entry that another
+// copy lacks, if it is not above that copy's floor, because it may have been deleted there.
 //
-// The old floor cannot be forgotten either. Those copies may be lost, and a third copy from another
-// side may have an entry that the dropped copy had deleted.
+// A member drops its copy when a sync frees it, and after a pause. It may start an empty copy of the slot later, for
+// example when it is partitioned alone. The new copy lacks all entries of the dropped one. So the old floor would make
+// a merge drop them, although the copies that were made from the dropped one still have them.
 //
-// So the floor of a dropped copy is kept apart, and names an ancestor. Every copy lists its latest
-// ancestors. The floor counts against all copies that do not list the one that it names.
+// The old floor cannot be forgotten either. Those copies may be lost, and a third copy from another side may have an
+// entry that the dropped copy had deleted.
 //
-// Both lists are bounded. What does not fit makes a floor count against more copies, which costs
-// entries and never brings one back. Slots and messages share the lists, so nobody changes one in place.
+// So the floor of a dropped copy is kept separately, and names an ancestor. Every copy lists its latest ancestors. The
+// floor applies to all copies that do not list the ancestor that it names.
+//
+// Both lists are bounded. An overflow makes a floor apply to more copies, which can lose entries but never brings one
+// back. Slots and messages share the lists, so they must not be modified in place.
 
 const (
-	// MaxFreed is how many floors of dropped copies a slot keeps apart.
+	// MaxFreed is how many watermarks of dropped copies a slot keeps separately. Further ones raise its own watermark.
 	MaxFreed = 8
-	// MaxAncestors is how many ancestors a copy lists.
+	// MaxAncestors is the most ancestors that a copy lists. An ancestor is an earlier copy from which it was made.
 	MaxAncestors = 16
-	// recentAncestors is how many of the newest never make room for an older one.
+	// recentAncestors is how many of a copy's newest ancestors always stay in its list. An older one may be dropped in favor
+	// of a still older one whose holder may return.
 	recentAncestors = 4
 )
 
-// Ancestor names a copy that another one was made from.
+// Ancestor identifies an earlier copy of a slot, from which a later copy was made.
 type Ancestor struct {
 	Term Term
-	// Holder had the copy when it was taken out of the table. The other copy has all its confirmed writes.
-	// If Holder is 0, the ancestor is the copy with which the term began. That one has freed other copies.
+	// Holder is the member that had the earlier copy when it was removed from the table. The later copy has all its confirmed
+	// writes. If Holder is 0, the ancestor is the copy with which Term began, and whose sync freed the other copies.
 	Holder Member
 }
 
-// FreedFloor is the floor of a copy that was dropped.
+// FreedFloor is the watermark of a copy that was dropped: the highest version that the copy had forgotten.
 type FreedFloor struct {
 	Floor  cache.Floors
-	Except Ancestor // the floor does not count against copies with this ancestor
+	Except Ancestor // the watermark does not apply to copies that have this ancestor
 }
 
 func (f FreedFloor) equal(other FreedFloor) bool {
 	return f.Except == other.Except && f.Floor.Covers(other.Floor) && other.Floor.Covers(f.Floor)
 }
 
-// HighestFloor returns the floor of a Grant or a Sync for a member that does not know of Message.Freed.
+// HighestFloor returns the highest of all watermarks in a Grant or a Sync, including those in Freed. The wire
+// format has a field for it.
 func (m *Message) HighestFloor() uint64 {
 	floor := m.Floor.Highest()
 	for _, f := range m.Freed {
@@ -56,7 +61,8 @@ func (m *Message) HighestFloor() uint64 {
 	return floor
 }
 
-// dropApart drops this node's copy, and keeps its floor apart.
+// dropApart drops this node's copy. It keeps the copy's watermark as a FreedFloor, which does not apply to copies
+// that descend from except.
 func (s *history) dropApart(except Ancestor) {
 	held := s.term.held()
 	s.drop()
@@ -67,8 +73,8 @@ func (s *history) dropApart(except Ancestor) {
 	}
 }
 
-// addFreed adds floors of dropped copies to those of this slot. A floor becomes a part of the slot's
-// own floor once this node's copy is made from the dropped one, or from another of its term.
+// addFreed adds watermarks of dropped copies to those that the slot keeps separately. One is merged into the slot's own
+// watermark if the list is full, or once this node's copy is made from the dropped copy or from another of the same Term.
 func (s *history) addFreed(more []FreedFloor) {
 	if len(s.freed)+len(more) == 0 {
 		return
@@ -90,7 +96,7 @@ func (s *history) addFreed(more []FreedFloor) {
 	}
 }
 
-// inherit gives the copy that a take has made the ancestors and the freed floors of the merged copies.
+// inherit gives the copy that a handoff has made the ancestors and the FreedFloors of all copies that it has merged.
 func (s *history) inherit(merged []grant) {
 	var ancestors []Ancestor
 	var freed []FreedFloor
@@ -103,7 +109,8 @@ func (s *history) inherit(merged []grant) {
 	s.addFreed(freed)
 }
 
-// coverBackups notes that the owner's copy has all that its backups will get in this term.
+// coverBackups records that the owner's copy has all writes that its backups will get in this Term. So a backup's copy
+// can be listed as an ancestor if that member is removed.
 func (s *history) coverBackups() {
 	var copies []Ancestor
 	for _, m := range s.backups {
@@ -112,8 +119,8 @@ func (s *history) coverBackups() {
 	s.covered = newestOf(s.covered, copies)
 }
 
-// coverDonors notes the copies that a take has merged, if their owner has granted too. Any other copy may
-// still accept writes.
+// coverDonors records that this copy has all confirmed writes of the copies that a handoff has merged. That holds only
+// for copies whose owner has taken part in the handoff, because any other copy may still accept writes.
 func (s *history) coverDonors() {
 	var copies []Ancestor
 	for _, c := range s.merged {
@@ -125,10 +132,10 @@ func (s *history) coverDonors() {
 	s.covered = newestOf(s.covered, copies)
 }
 
-// uncover is called when the covered copies are replaced or freed.
+// uncover empties history.covered. It is called when a sync has replaced or freed the copies in that list.
 func (s *history) uncover() { s.covered = nil }
 
-// noteLostHolders lists the covered copies of members that a new table has taken out.
+// noteLostHolders adds an ancestor for each copy in history.covered whose holder is not in the new table.
 func (s *history) noteLostHolders() {
 	for _, c := range s.covered {
 		if !slices.Contains(s.table.Members, c.Holder) {
@@ -137,15 +144,17 @@ func (s *history) noteLostHolders() {
 	}
 }
 
-// noteLostOwner lists the copy of a term's owner, if that was taken out. A backup of the term must have given up its
-// copy for this one: until then it may accept more writes of the old owner.
+// noteLostOwner adds the copy of term's owner as an ancestor, if that owner was removed from the table. Call it
+// only once a backup of that term has given up its copy for this one, because until then the backup may accept more
+// writes from the old owner.
 func (s *history) noteLostOwner(term Term) {
 	if term.held() && !slices.Contains(s.table.Members, term.Raiser) {
 		s.addAncestors(Ancestor{term, term.Raiser})
 	}
 }
 
-// endMerge is called at every member when a take is over. All givers have given up their copies by then.
+// endMerge is called on every member when a handoff is over, and forgets which copies it has merged. All donors have
+// given up their copies by then.
 func (s *history) endMerge() {
 	if s.term.held() {
 		for _, c := range s.merged {
@@ -156,8 +165,8 @@ func (s *history) endMerge() {
 	s.merging = false
 }
 
-// addAncestors makes room by forgetting the oldest ancestors. Those of members that may return stay longer, because the
-// slot may change its holders any number of times during a pause.
+// addAncestors adds to the copy's ancestors, and forgets the oldest if there are too many. Those of members that may
+// return stay longer, because the slot may change its holders any number of times while such a member is paused.
 func (s *history) addAncestors(more ...Ancestor) {
 	all := sortedUnion(s.ancestors, more)
 	for i := len(all) - 1; i >= recentAncestors && len(all) > MaxAncestors; i-- {
@@ -168,7 +177,7 @@ func (s *history) addAncestors(more ...Ancestor) {
 	s.ancestors = all[:min(len(all), MaxAncestors)]
 }
 
-// newestOf returns a new list with the newest MaxAncestors of two others.
+// newestOf returns a new list with the newest ancestors of both lists, at most MaxAncestors.
 func newestOf(some, more []Ancestor) []Ancestor {
 	all := sortedUnion(some, more)
 	return all[:min(len(all), MaxAncestors)]
@@ -180,25 +189,27 @@ func sortedUnion(some, more []Ancestor) []Ancestor {
 	return slices.Compact(all)
 }
 
-// descendsFrom reports whether g's copy was made from another one. An owner's copy does not stand for those of its
-// backups: an owner of v0.7.0 may have confirmed a write with one of them, after it had dropped the member that made g's copy.
+// descendsFrom reports whether g's copy lists a as an ancestor. Descent from an owner's copy does not imply
+// descent from its backups' copies: an owner of v0.7.0 may have confirmed a write with a backup after dropping
+// the member that made g's copy.
 func (g *grant) descendsFrom(a Ancestor) bool { return slices.Contains(g.Ancestors, a) }
 
 func newestFirst(a, b Ancestor) int {
 	return cmp.Or(cmp.Compare(b.Term.Count, a.Term.Count), cmp.Compare(a.Term.Raiser, b.Term.Raiser), cmp.Compare(a.Holder, b.Holder))
 }
 
-// floorAgainst returns the floor of g's copy that counts against x. The floor of a copy, kept or dropped,
-// does not count if x is in a copy that was made from that one.
+// floorAgainst returns the watermark of g that applies to the entry x in a merge. The watermark of a copy, kept or
+// dropped, does not apply if x is in a copy that was made from that one.
 func (t *take) floorAgainst(g *grant, cacheNumber uint32, x *newestEntry) uint64 {
 	floor := g.Floor.Of(cacheNumber)
 	isSuccessor := func(h grant) bool { return x.copies&h.bit != 0 && h.descendsFrom(Ancestor{g.Term, g.from}) }
-	if !g.shrunk && slices.ContainsFunc(t.grants, isSuccessor) { // for shrunk, see doubts
+	// If g's copy has lost an entry since its Grant, that may be a write which no descendant has, so its watermark applies.
+	if !g.shrunk && slices.ContainsFunc(t.grants, isSuccessor) {
 		floor = 0
 	}
 	for _, f := range g.Freed {
 		spared := slices.ContainsFunc(t.grants, func(h grant) bool {
-			sameTerm := f.Except.Holder != 0 && h.Term == f.Except.Term // so it has the same confirmed writes
+			sameTerm := f.Except.Holder != 0 && h.Term == f.Except.Term // a copy of the same Term has the same confirmed writes
 			return x.copies&h.bit != 0 && (h.descendsFrom(f.Except) || sameTerm || supersedesDropped(&h, g, f.Except))
 		})
 		if !spared {

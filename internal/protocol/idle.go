@@ -1,12 +1,15 @@
 package protocol
 
-// Below the fence a node confirms no write. But it still takes and syncs slots, and so its copies get new terms. If it has to
-// drop them later, no copy of the other side lists such a term as an ancestor, and the floors would cost that side its
-// entries (freed.go). So a dropped copy goes by the name that it had when the table fell below the fence.
+// With fewer members than Config.Fence, a node confirms no write. But it still hands off and syncs slots, so its copies
+// get new Terms. If it has to drop them later, no copy on the other side of the partition lists such a Term as an
+// ancestor, and their watermarks would remove that side's entries (freed.go). So a dropped copy is identified by the
+// Term that it had when the table lost its quorum.
 //
-// That holds while members are only lost. Then no copy gains a write, and each of the former holders keeps its own.
+// That is valid as long as the table only loses members. Then no copy gains a write, and each former
+// holder keeps its own copy.
 
-// noteFence is called before the slot gets table t.
+// noteFence remembers the identity of this node's copy if the next table t is the first with fewer members than
+// Config.Fence. It forgets the identity once a table has a quorum again, gains a member, or has a leaving one.
 func (s *history) noteFence(t *Table) {
 	old := s.table
 	switch {
@@ -20,7 +23,8 @@ func (s *history) noteFence(t *Table) {
 
 func (s *history) ownCopy() Copy { return Copy{s.shared.Self, s.term, s.writes} }
 
-// nameOfDropped returns the name under which this node's copy is dropped.
+// nameOfDropped returns the identity to record when this node's copy is dropped. That is the one from before the table
+// lost its quorum, if noteFence has remembered it.
 func (s *history) nameOfDropped() Copy {
 	if s.idle != nil && s.idle.Term.held() {
 		return *s.idle
@@ -28,6 +32,6 @@ func (s *history) nameOfDropped() Copy {
 	return s.ownCopy()
 }
 
-// isIdleDuplicate reports whether this node has got its copy below the fence. Such a copy needs to leave no floor, because
-// the member from which it came does that.
+// isIdleDuplicate reports whether this node got its copy while its table had no quorum. Such a copy need not leave a
+// watermark when it is dropped, because the member from which it came leaves one.
 func (s *history) isIdleDuplicate() bool { return s.idle != nil && !s.idle.Term.held() }
