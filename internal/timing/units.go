@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// LacksUnit reports whether a duration looks like a number of seconds or milliseconds that was
-// written without a unit, and so counts as nanoseconds. That is so for anything below a millisecond.
-// Longer times are whole hours, like 2592000 for 30 days, and do not come out as whole milliseconds.
+// LacksUnit reports whether a duration looks like a number of seconds or milliseconds that was written without a unit,
+// and so counts as nanoseconds. That is so for anything below a millisecond. Up to a second, it is also so for a
+// multiple of 3600 that is no whole number of milliseconds, such as 2592000 for 30 days.
 func LacksUnit(d time.Duration) bool {
 	return d > 0 && (d < time.Millisecond || d < time.Second && d%3600 == 0 && d%time.Millisecond != 0)
 }

@@ -5,7 +5,8 @@ import "sync"
 // Buffers is a pool of buffers to encode messages in. The zero value works.
 type Buffers struct{ pool, long sync.Pool }
 
-// keptBuffer is the longest buffer for ordinary messages, which would keep longer ones alive. It has room for a CopyPiece.
+// keptBuffer is the largest capacity in the pool for ordinary messages. Larger buffers have their own pool, because
+// frequent small messages would keep them alive for ever. A CopyPiece fits into this size.
 const keptBuffer = 256 << 10
 
 // Take returns an empty buffer.
@@ -35,7 +36,8 @@ func (p *Buffers) Give(b *[]byte) {
 	}
 }
 
-// GiveFor is Give for a buffer from TakeFor. Only those enter the long pool, which would otherwise get more than is taken.
+// GiveFor returns a buffer from TakeFor to its pool. Only such buffers enter the pool of large ones, which would
+// otherwise receive more buffers than are taken from it.
 func (p *Buffers) GiveFor(size int, b *[]byte) {
 	if size <= keptBuffer {
 		p.Give(b)

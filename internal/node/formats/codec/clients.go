@@ -1,6 +1,6 @@
 package codec
 
-// Clear asks a member to clear a cache for a client. The answer is that of a write.
+// Clear is a client's request that a member clear a cache. The response has the same format as that to a write.
 type Clear struct {
 	Cache []byte
 	Tag   uint64 // if it is not 0, only this tag is invalidated

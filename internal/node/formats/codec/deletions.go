@@ -6,14 +6,15 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// The ways to name a cache.
+// One of these bytes begins each reference to a cache in a message.
 const (
 	anyCache  = iota
-	sameCache // as the last one in this message
+	sameCache // the cache that this message has named last
 	namedCache
 )
 
-// cache encodes the number of a cache, or cache.AnyCache. So is one for which this node has no room.
+// cache encodes a reference to a cache, which is given by its local number or is cache.AnyCache. A cache for which the
+// reading node has no room is decoded as cache.AnyCache.
 func (c *coder) cache(x *uint32) {
 	switch {
 	case !c.writes:
@@ -79,7 +80,8 @@ func (c *coder) watermarks(l *[]cache.Watermark) {
 	}
 }
 
-// history encodes which deletions the copy of a Grant or a Sync may lack.
+// history encodes the fields of a Grant or a Sync that say which deletions the sender's copy may
+// lack: Deletions and Origin.
 func (c *coder) history(m *protocol.Message) {
 	c.watermarks(&m.Deletions)
 	c.version(&m.Origin.Since)

@@ -6,11 +6,13 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// maxNamesForFloors is the number of caches from which a floor adds no further name to a node. Floors outlive their caches,
-// so each release would otherwise inherit the names of all earlier ones.
+// maxNamesForFloors is how many caches a node may know before it stops registering cache names that it learns only
+// from watermarks. Watermarks outlive their caches, so each release of an application would otherwise inherit the
+// names of all earlier ones.
 const maxNamesForFloors = MaxCaches / 16
 
-// floors replaces what highestFloor has read.
+// floors encodes a slot's watermarks cache by cache. When decoding, they replace the single watermark
+// that highestFloor has read.
 func (c *coder) floors(f *cache.Floors) {
 	if len(list(c, &f.Caches, 2, cache.MaxFloors)) == 0 {
 		return
@@ -39,7 +41,8 @@ func (c *coder) floors(f *cache.Floors) {
 	}
 }
 
-// raiseRest returns floors that are at least a version, except in the reserved caches.
+// raiseRest returns a copy of the watermarks f in which that of every cache is at least version. The caches in reserved
+// keep their own watermarks.
 func raiseRest(f cache.Floors, version uint64, reserved []uint32) cache.Floors {
 	raised := cache.Floors{Rest: version}
 	for _, number := range reserved {

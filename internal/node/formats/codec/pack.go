@@ -2,9 +2,10 @@ package codec
 
 import "github.com/peercache/peercache/internal/protocol"
 
-// A new table makes thousands of messages for each member, and calls wait behind them. They differ in little but
-// their slot. So a pack, which is an entry, has only the bytes by which each message differs from the last one of its kind.
-// A pack refers to nothing outside itself, so the loss of one frame cannot garble another.
+// A new routing table causes thousands of handoff messages for each member, and calls wait behind them. These messages
+// differ in little but their slot. So they are delta-encoded: a pack is one entry of a frame, and has only the bytes by
+// which each message differs from the last one of its kind. A pack refers to nothing outside itself, so the loss of one
+// frame cannot garble another.
 //
 // A message in a pack is its kind, any number of steps, and endOfMessage. A step begins with a byte that has two counts.
 // Its upper five bits count the bytes that stay as in the last message. Its lower three count the new bytes that follow.
@@ -21,11 +22,12 @@ const (
 	fullPack = 16 << 10
 )
 
-// Packable reports whether a message may be part of a pack. One with keys or values may not, because
-// sizes show through TLS, and would tell an eavesdropper how alike two values are (as in CRIME).
+// Packable reports whether a message may be delta-encoded in a pack. One with keys or values may not, because sizes
+// show through TLS, and would tell an eavesdropper how alike two values are (as in CRIME).
 func Packable(m *protocol.Message) bool { return movesSlot(m.Kind) && len(m.Content) == 0 }
 
-// movesSlot reports whether a kind is part of a handoff. None of these may be protocol.Kind.Fleeting, because Unpack reuses its buffer.
+// movesSlot reports whether a kind of message is part of a handoff. No such kind may be protocol.Kind.Fleeting, because
+// decoded messages of those kinds share the bytes of the input, and Unpack reuses its buffer.
 func movesSlot(k protocol.Kind) bool {
 	switch k {
 	case protocol.Take, protocol.Grant, protocol.Sync, protocol.Synced, protocol.Done, protocol.Held:
@@ -34,7 +36,8 @@ func movesSlot(k protocol.Kind) bool {
 	return false
 }
 
-// lastMessages has the fields of a pack's last message of each kind.
+// lastMessages has, for each kind, the encoding of the last such message in a pack. The next one is
+// encoded as a delta from it.
 type lastMessages [protocol.Kinds][]byte
 
 func (l *lastMessages) forget() {
@@ -43,11 +46,11 @@ func (l *lastMessages) forget() {
 	}
 }
 
-// Packer collects messages in a pack. Its zero value is empty.
+// Packer delta-encodes handoff messages into a pack, which is sent as one entry of a frame. The zero value is empty.
 type Packer struct {
 	packed []byte
 	last   lastMessages
-	fields []byte // of the message that is being added
+	fields []byte // a spare buffer for encoding the next message
 }
 
 // Len returns the size of the packed messages.
@@ -72,12 +75,13 @@ func (p *Packer) Finish(b []byte) []byte {
 	}
 	b, start := OpenEntry(b, EntryPack)
 	b = append(b, p.packed...)
-	p.packed = nil // the next handoff may be days away
+	p.packed = nil // free the buffer, because the next handoff may be days away
 	p.last.forget()
 	return CloseEntry(b, start)
 }
 
-// appendSteps appends the steps that turn last into next.
+// appendSteps appends the delta that turns last into next, as steps that each keep some bytes and
+// replace the following ones.
 func appendSteps(b, last, next []byte) []byte {
 	isSame := func(i int) bool { return i < len(last) && last[i] == next[i] }
 	for i := 0; i < len(next); {
@@ -116,7 +120,7 @@ func Unpack(b []byte, caches Caches, visit func(protocol.Message)) error {
 	return nil
 }
 
-// followSteps reads the steps of a message, and appends what they make of last.
+// followSteps reads the delta of one message from d, applies it to last, and appends the result to b.
 func followSteps(d *Decoder, b, last []byte) []byte {
 	for step := d.Byte(); step != endOfMessage; step = d.Byte() {
 		same, added := int(step>>newBits), int(step&maxNew)

@@ -5,8 +5,8 @@ import (
 	"github.com/peercache/peercache/internal/node/formats/ends"
 )
 
-// Tags brings invalidated tags and ended sessions to a member. With Compare, the answer has the digests of that member's
-// tags afterwards. Otherwise it is empty.
+// Tags is a request that sends invalidated tags and the records of ended sessions to a member. With Compare, the
+// response has the digests of that member's tags after it has merged these. Otherwise the response is empty.
 type Tags struct {
 	Compare bool
 	List    []cache.CacheTag

@@ -2,15 +2,15 @@ package codec
 
 import "time"
 
-// WaitStep says what a Wait does.
+// WaitStep says which step of a wait for a key's change a Wait message is.
 type WaitStep int
 
 const (
-	// WaitBegins asks an owner to say when a key no longer has a version.
+	// WaitBegins asks an owner to report when a key no longer has the version in Wait.Version.
 	WaitBegins WaitStep = iota
-	// WaitCancelled takes that back.
+	// WaitCancelled tells the owner that the sender has stopped waiting.
 	WaitCancelled
-	// WaitOver is the owner's word that the key may have changed, or that it no longer serves it.
+	// WaitOver is the owner's notice that the key may have changed, or that the owner no longer serves the key.
 	WaitOver
 	// WaitRefused says that the owner has no room for the wait.
 	WaitRefused
@@ -22,22 +22,23 @@ type Wait struct {
 	Step WaitStep
 	ID   uint64 // chosen by the node that waits
 
-	// These are for WaitBegins.
+	// These fields are set only with WaitBegins.
 	Cache, Key string
 	Version    uint64        // 0: the key has no value
 	For        time.Duration // after this time the wait is over anyway
 	Removals   Removals
-	Tags       []uint64 // of the key, if Removals are watched
+	Tags       []uint64 // the key's tags, if Removals.Watched is set
 }
 
-// Removals are those that a key without a value has seen.
+// Removals identifies the last delete, tag invalidation and clear of a key without a value, so that a
+// waiter can notice another one.
 type Removals struct {
-	Watched    bool   // a further one ends the wait
-	Last       uint64 // see protocol.LastRemoval
-	Generation uint64 // of the cache
+	Watched    bool   // another delete, invalidation or clear ends the wait
+	Last       uint64 // the version of the last delete or tag invalidation, see protocol.LastRemoval
+	Generation uint64 // the cache's generation, which each clear raises
 }
 
-// Precede reports whether r is watched, and lacks one of the removals in later.
+// Precede reports whether r is watched, and later shows a delete, an invalidation or a clear that has happened since r.
 func (r Removals) Precede(later Removals) bool {
 	return r.Watched && (later.Last > r.Last || later.Generation > r.Generation)
 }

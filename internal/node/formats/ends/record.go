@@ -1,9 +1,9 @@
 // Package ends remembers which sessions were ended while a member was missing.
 //
 // A session store ends a user's sessions by listing the keys with a tag and deleting them. That listing cannot find a
-// session that only a missing member has, whether that member is behind a partition, paused, or late with its file.
-// So every member that answers the listing keeps a Record. Records reach a member before any grant or sync, and a
-// slot's new owner deletes the sessions that they cover (protocol/ended.go).
+// session that only a missing member has, whether that member is behind a partition, paused, or late in restoring its
+// snapshot. So every member that answers the listing keeps a Record. Records reach a member before any handoff response
+// or sync, and a slot's new owner deletes the sessions that they cover (protocol/ended.go).
 package ends
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// MaxSpared is how many sessions a Record can spare.
+// MaxSpared is how many sessions a Record can exempt from being ended.
 const MaxSpared = 8
 
 // Scope says which sessions a Record is about.
@@ -27,16 +27,16 @@ type Scope struct {
 type Record struct {
 	Scope
 	Version uint64
-	Spared  []Spared // shared, so nobody changes it in place
+	Spared  []Spared // the sessions that are exempt; the slice is shared, so it must not be modified
 }
 
-// Spared is a session that the latest end has left alone.
+// Spared is a session that was exempt when the user's other sessions were last ended.
 type Spared struct {
-	Hash    uint64 // of its key
-	EndedAt uint64 // the version of an earlier end that did not spare it, or 0
+	Hash    uint64 // the hash of the session's key
+	EndedAt uint64 // the version of an earlier logout that did not exempt the session, or 0
 }
 
-// endedAt returns the version up to which a session of the scope has ended.
+// endedAt returns the version up to which r ends the session whose key has that hash.
 func (r *Record) endedAt(hash uint64) uint64 {
 	for _, s := range r.Spared {
 		if s.Hash == hash {
@@ -46,7 +46,7 @@ func (r *Record) endedAt(hash uint64) uint64 {
 	return r.Version
 }
 
-// union returns the record that ends whatever one of two records of a scope ends.
+// union merges two records of the same scope. The result ends every session that a or b ends.
 func union(a, b Record) Record {
 	if b.Version > a.Version {
 		a, b = b, a
@@ -61,7 +61,7 @@ func union(a, b Record) Record {
 	return both
 }
 
-// Untagged returns the tag that stands for the values of a cache that have none.
+// Untagged returns the pseudo-tag by which a Scope selects the values of a cache that have no tag.
 func Untagged(cacheName string) uint64 { return xxhash.Sum64String("untagged " + cacheName) }
 
 const idBytes = 16

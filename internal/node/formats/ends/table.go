@@ -12,37 +12,38 @@ import (
 )
 
 const (
-	// Room is how many records a table has before Trim forgets the oldest quarter.
+	// Room is how many records a Table may have before Trim forgets the oldest quarter.
 	Room = 16384
-	// maxRecords leaves room for the records of other sides, which must stay until the merge is over.
-	// Beyond it, an end invalidates the user's tag, so EndOtherSessions may also end the current session.
+	// maxRecords is the hard limit. It leaves room for the records from the other sides of a partition, which must
+	// stay until the merge is over. Beyond it, a logout invalidates the user's tag instead, so EndOtherSessions may
+	// also end the current session.
 	maxRecords = 4 * Room
-	// mergeFor is how long a merge may take.
+	// mergeFor is the time allowed for merging the entries of a member that has returned.
 	mergeFor = time.Minute
 )
 
-// Table is the records of one node. It implements protocol.Ends. Any goroutine may call its methods.
+// Table has one node's records of ended sessions. It implements protocol.Ends, and is safe for concurrent use.
 type Table struct {
 	clock     *hlc.Clock
 	store     *cache.Store
 	cacheName func(number uint32) string
 
-	silentUntil atomic.Int64 // see NoteSilence
-	missing     atomic.Bool  // see Keep; it is written under mu
+	silentUntil atomic.Int64 // the uptime until which a member counts as silent, or 0; see NoteSilence
+	missing     atomic.Bool  // a member is missing, see Keep; written under mu
 
 	mu        sync.RWMutex // guards what follows; taken after the locks of the roster and the slots
 	records   map[Scope]kept
 	singles   map[uint64]int // counts the records with a Scope.Only by their tag, because an ID is slow to compute
-	changes   uint64         // only rises
+	changes   uint64         // counts the changes of records, and is never reset
 	keepUntil time.Duration
-	forgotten uint64 // see Forgotten
+	forgotten uint64 // the version up to which Trim has dropped records, see Forgotten
 	forgotAt  uint64
 }
 
 type kept struct {
 	Record
-	change   uint64        // Table.changes after its last change
-	mergedAt time.Duration // from then on, this node's side has none of its sessions
+	change   uint64        // the value of Table.changes when this record last changed
+	mergedAt time.Duration // from this uptime on, this node's side of the cluster has none of the ended sessions
 }
 
 // NewTable returns an empty table.
@@ -50,7 +51,8 @@ func NewTable(clock *hlc.Clock, store *cache.Store, cacheName func(number uint32
 	return &Table{clock: clock, store: store, cacheName: cacheName}
 }
 
-// Keep tells the table whether a member is missing. It drops its records when none has been for the time of a merge.
+// Keep tells the table whether a member is missing. The table drops its records once no member has
+// been missing for mergeFor.
 func (t *Table) Keep(missing bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,8 +67,8 @@ func (t *Table) Keep(missing bool) {
 	}
 }
 
-// NoteSilence tells the table whether a member is silent. That member may drop this node long before it is dropped itself,
-// and it is heard again some time before the two have merged.
+// NoteSilence tells the table whether a member is silent, which keeps MayLack true for mergeFor. That member may drop
+// this node long before it is dropped itself, and it is heard again some time before the two have merged.
 func (t *Table) NoteSilence(silent bool) {
 	now := t.clock.Uptime()
 	if silent {
@@ -79,9 +81,10 @@ func (t *Table) NoteSilence(silent bool) {
 // MayLack implements protocol.Ends.
 func (t *Table) MayLack() bool { return t.silentUntil.Load() != 0 || t.missing.Load() }
 
-// Note takes in an end whose listing this node answers. All later writes here get higher versions.
+// Note is called when this node answers the listing by which sessions are ended. It keeps r if a member is missing. All
+// later writes on this node get higher versions than r.
 func (t *Table) Note(r Record) {
-	t.clock.Observe(r.Version) // also if only other members keep the record
+	t.clock.Observe(r.Version) // advance the clock even if this node does not keep r, because other members may
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.missing.Load() {
@@ -89,7 +92,7 @@ func (t *Table) Note(r Record) {
 	}
 }
 
-// Merge takes in the records of another member, or of a file.
+// Merge adds the records of another member, or of a snapshot.
 func (t *Table) Merge(list []Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -99,12 +102,14 @@ func (t *Table) Merge(list []Record) {
 	}
 }
 
-// add keeps a record. listedHere says that its caller deletes the sessions on this node's side.
+// add merges r into the table. listedHere says that this node has answered the listing, so that the session store
+// itself deletes the sessions on this node's side of the cluster.
 func (t *Table) add(r Record, listedHere bool) {
-	r.Version = min(r.Version, t.clock.Present()) // a clock that is too far ahead to follow would end later logins
+	// Cap a version from a clock that is too far ahead to follow, or the record would end later logins too.
+	r.Version = min(r.Version, t.clock.Present())
 	k, known := t.records[r.Scope]
 	if !known && len(t.records) >= maxRecords {
-		t.store.InvalidateTagIn(cache.AnyCache, r.Tag, r.Version) // that spares no session
+		t.store.InvalidateTagIn(cache.AnyCache, r.Tag, r.Version) // the table is full, so end all the user's sessions, even spared ones
 		return
 	}
 	both := union(k.Record, r)
@@ -136,8 +141,9 @@ func (t *Table) remove(scope Scope) {
 	}
 }
 
-// Trim forgets the oldest records if there are too many, and returns their number. Before they go, raiseFloors must
-// make this node's copies doubt all entries up to a version that they lack. No merge may be under way.
+// Trim forgets the oldest records if there are too many, and returns their number. It first calls raiseFloors,
+// which must raise the watermarks of this node's copies to version, so that a merge rejects older entries that they
+// lack. No merge may be under way.
 func (t *Table) Trim(raiseFloors func(version uint64)) int {
 	oldest := t.pickOldest()
 	if len(oldest) == 0 {
@@ -154,8 +160,9 @@ func (t *Table) Trim(raiseFloors func(version uint64)) int {
 	return len(oldest)
 }
 
-// pickOldest returns the records to forget, sorted by version. A floor only counts against the entries of other sides,
-// so it cannot replace a record that has just come from there.
+// pickOldest returns the records to forget, sorted by version. The watermark that replaces them rejects only
+// entries from other sides of a partition, so pickOldest skips the records that have just come from there and may
+// still apply to this side's entries.
 func (t *Table) pickOldest() (oldest []kept) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

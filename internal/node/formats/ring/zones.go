@@ -7,13 +7,14 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// zoning says which members fail together. A member without a zone is a zone by itself.
+// zoning groups the members into zones, whose members may fail together. A member without a zone is a zone by itself.
 type zoning struct {
-	of   []int // by member: its zone
-	size []int // by zone: its members
+	of   []int // the zone number of each member
+	size []int // the number of members in each zone
 }
 
-// zoningOf returns nil if zones make no difference: all members are in one, or no two are.
+// zoningOf numbers the zones of the named members. It returns nil if zones make no difference: all members are in one
+// zone, or no two share a zone.
 func zoningOf(names []string, zones map[string]string) *zoning {
 	z, numbers := &zoning{}, make(map[string]int)
 	for _, name := range names {
@@ -31,8 +32,8 @@ func zoningOf(names []string, zones map[string]string) *zoning {
 	return z
 }
 
-// placeBackups gives each slot one more holder, the one at index level. A slot walks on as it does
-// without zones, but passes members of the zones that it already has.
+// placeBackups gives each slot one more holder, the one at index level. Each slot continues along the hash ring as it
+// does without zones, but skips the members of zones in which it already has a holder.
 func (z *zoning) placeBackups(w *walk, level int) {
 	limits := z.limits(level + 1)
 	for _, slot := range z.fewestChoicesFirst(w, level) {
@@ -63,8 +64,8 @@ func leastLoaded(load []int, fits func(uint16) bool) uint16 {
 	return uint16(best)
 }
 
-// fewestChoicesFirst sorts the slots. Those of a large zone can go to few members, which other slots
-// must not fill first.
+// fewestChoicesFirst returns all slots, starting with those whose holders are in the largest zones. Few members are
+// eligible as their next backup, so other slots must not fill those members first.
 func (z *zoning) fewestChoicesFirst(w *walk, level int) []int {
 	slots, barred := make([]int, cache.Slots), make([]int, cache.Slots)
 	for slot := range slots {
@@ -77,8 +78,8 @@ func (z *zoning) fewestChoicesFirst(w *walk, level int) []int {
 	return slots
 }
 
-// limits returns for each zone how many slots one of its members may hold, if each slot has width
-// holders. A zone has only so many holders of one slot. The other zones share what it cannot take.
+// limits returns, for each zone, how many slots one of its members may hold if each slot has width holders. A zone may
+// have only a limited number of each slot's holders, so the other zones share the load that a large zone cannot take.
 func (z *zoning) limits(width int) []int {
 	most := cache.Slots * (1 + max(width-len(z.size), 0))
 	order := make([]int, len(z.size))
