@@ -33,8 +33,8 @@ func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 	return r.Finish()
 }
 
-// CallWithValue is Call for a request that may be large, and that keeps no order with other frames.
-// For more, see wire.Pending.KeepOpen.
+// CallWithValue is like Call, but may send a large request on the bulk connection, so the request is not ordered with
+// other frames. more may extend the timeout, see wire.Pending.KeepOpen.
 func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration, more func() time.Duration) ([]byte, error) {
 	c := p.connForValue(p.Conn(), len(body))
 	if c == nil {
@@ -60,7 +60,8 @@ func (p *Peer) count(kind wire.Kind, took time.Duration, err error) {
 	}
 }
 
-// Poll is Call for a request that the peer holds back on purpose. It is not timed, traced or counted as a failure.
+// Poll is like Call, for a long poll: a request whose response the peer delays on purpose. It is not timed,
+// traced or counted as a failure.
 func (p *Peer) Poll(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
 	c := p.conn.Load()
 	if c == nil {
@@ -71,8 +72,8 @@ func (p *Peer) Poll(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 	return b, err
 }
 
-// unanswered reports whether a call failed because of the peer or the way to it. A refusal is an
-// answer.
+// unanswered reports whether a call failed because of the peer or the network. An error response or a
+// canceled context does not count.
 func unanswered(err error) bool {
 	var refused *wire.RemoteError
 	return !errors.As(err, &refused) && !errors.Is(err, context.Canceled)

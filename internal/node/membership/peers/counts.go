@@ -24,7 +24,8 @@ func (s *Peers) NoteMalformed(from protocol.Member, err error) {
 	s.cfg.Log.Warn("cluster: a message was not understood", "from", uint64(from), "err", err)
 }
 
-// CountDropped, CountMessage and CountRequest count what another part has dropped, or has sent past the queues.
+// CountDropped, CountMessage and CountRequest add to the counters for traffic that other packages drop, or send
+// directly on a connection.
 func (s *Peers) CountDropped()                   { s.counts.dropped.Add(1) }
 func (s *Peers) CountMessage(kind protocol.Kind) { s.counts.messages[kind].Add(1) }
 func (s *Peers) CountRequest(kind wire.Kind)     { s.counts.requests[kind].Add(1) }

@@ -6,17 +6,19 @@ import (
 )
 
 // If all members are short of CPU time, a key's backup is as slow as its owner, and hedged reads only add to the load.
-// So each hedge that the owner wins makes later reads wait longer before they hedge, and each read shortens that wait
-// again. The wait settles where one read in readsPerLoss is hedged in vain. Hedges that the backup wins are not limited.
+// So each hedged read that the owner answers first makes later reads wait longer before they hedge, and each read
+// shortens that wait again. The wait converges to where one read in readsPerLoss is hedged in vain. Hedges that the
+// backup answers first are not limited.
 const (
 	readsPerLoss = 20
 	delayPerLoss = 4 * time.Millisecond
-	freeDelay    = 5 * delayPerLoss // is not waited for, so a few lost hedges change nothing
+	freeDelay    = 5 * delayPerLoss // this much of the delay is ignored, so a few useless hedges change nothing
 	maxDelay     = time.Second
-	forgetLosses = 10 * time.Second // after the last one
+	forgetLosses = 10 * time.Second // the delay is reset this long after the last useless hedge
 )
 
-// hedging is the record of the lost hedges of reads at one owner.
+// hedging tracks how much later reads from one owner are hedged, because that owner has answered hedged
+// reads before the backup did.
 type hedging struct {
 	delay    atomic.Int64 // a time.Duration that includes freeDelay
 	lastLoss atomic.Pointer[time.Time]
