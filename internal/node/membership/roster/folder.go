@@ -13,8 +13,8 @@ type dataDirs struct {
 	willLeave  bool              // this node leaves as soon as another calls LeaveTogether
 }
 
-// After all nodes were shut down, each snapshot has only some of the slots. So the nodes that restore snapshots become active
-// together: none gives its slots a table before each of the others is in that table, or is gone.
+// After all nodes were shut down, each snapshot has only some of the slots. So the nodes that restore snapshots become
+// active together: none gives its slots a table before each of the others is in that table, or is gone.
 
 // Await names the members that restore their snapshots together with this node. The slots get no table until each of them
 // is in it, or is gone. Call it before the node becomes active.
@@ -31,14 +31,15 @@ func (f *dataDirs) holdTable(d *Directory) bool {
 	return f.startsWith != nil
 }
 
-// If one node began to leave before another, the other would take over its slots, and might have no room for them. So when all
-// were told to leave, the first one sets Record.Together. Each of the others begins to leave in the step in which it sees that
-// flag. So no node is ever active in a table in which another is leaving, and every copy stays where it is.
+// If one node began to leave before another, the other would take over its slots, and might have no room for them. So when
+// all were told to leave, the first one sets Record.Together. Each of the others begins to leave in the step in which it
+// sees that flag. So no node is ever active in a table in which another is leaving, and every copy stays where it is.
 
 // WillLeave makes this node enter the state Leaving as soon as it hears that another node has called LeaveTogether.
 func (r *Roster) WillLeave() { r.dataDirs.willLeave = true }
 
-// LeaveTogether moves an active node to the state Leaving. All nodes that have called WillLeave follow when they hear of it.
+// LeaveTogether moves an active node to the state Leaving. All nodes that have called WillLeave
+// follow when they hear of it.
 func (r *Roster) LeaveTogether() {
 	if r.Members.self.State == Active {
 		r.Members.self.Together, r.out.Spread = true, true

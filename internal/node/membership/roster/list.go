@@ -37,9 +37,9 @@ func (r *Roster) Others() []Record {
 // maxTold limits the length of the list that Told returns. Only leave notices are left out to meet the limit.
 const maxTold = 1024
 
-// Told lists the records that this node sends in an exchange of member lists: its own, those of all other members, and leave
-// notices. The notice of a member that this node never knew is included only for a while after some member has fallen silent,
-// since that member may need it on its return. Otherwise such notices would circulate for ever.
+// Told lists the records that this node sends in an exchange of member lists: its own, those of all other members, and
+// leave notices. The notice of a member that this node never knew is included only for a while after some member has
+// fallen silent, since that member may need it on its return. Otherwise such notices would circulate for ever.
 func (r *Roster) Told() []Record {
 	list := append([]Record{r.Members.self}, r.Others()...)
 	isNeeded := r.Losses.anyMayRun(r.Detector.beatAt - rememberedFor)
@@ -114,7 +114,8 @@ func (r *Roster) AwaitsSuccessor() bool {
 	return !slices.ContainsFunc(r.Members.table.Active, isOther) && r.Losses.awaitsAny()
 }
 
-// Silent returns the members that this node waits for: those that seem to hang, and dropped ones that may still return in time.
+// Silent returns the members that this node waits for: those that seem to hang, and dropped ones that
+// may still return in time.
 func (r *Roster) Silent() []protocol.Member {
 	list := r.Losses.awaited()
 	for id, o := range r.Members.others {

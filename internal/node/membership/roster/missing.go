@@ -8,11 +8,12 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Missing lists the members that may come back without having seen recent deletes and clears. While there are any, the store
-// keeps more tombstones (cache.Store.KeepDeletions). Members exchange their lists, so that nodes which join later keep them too.
+// Missing lists the members that may come back without having seen recent deletes and clears. While there are any,
+// the store keeps more tombstones (cache.Store.KeepDeletions). Members exchange their lists, so that nodes which
+// join later keep them too.
 //
-// A node that some member's Config.Join names, and that was never found, counts as missing too, because the cluster may have
-// started without it. That member announces this in Record.Seeks.
+// A node that some member's Config.Join names, and that was never found, counts as missing too, because the cluster may
+// have started without it. That member announces this in Record.Seeks.
 //
 // Invariants: tombstones are kept while List is not empty. No admitted member is missing. MayReturn lists no member of the
 // table, because writers wait for the leases of those that it lists to expire.
@@ -111,7 +112,8 @@ func (m *Missing) found(rec *Record) {
 // that, because it may be older than the report, and the tombstones would be dropped too early.
 func (m *Missing) noteAdmission(id protocol.Member) { delete(m.reported, id) }
 
-// tick takes whether an entry of Config.Join still leads to no member, and returns whether Record.Seeks should announce that.
+// tick takes whether an entry of Config.Join still leads to no member, and returns whether
+// Record.Seeks should announce that.
 func (m *Missing) tick(now time.Duration, seeks bool) bool {
 	m.seeks = m.seeks && seeks && now < MissingFor
 	m.update(now)

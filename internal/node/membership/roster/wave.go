@@ -7,12 +7,13 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A wave is a group of nodes that become active or begin to leave at the same time. Their messages arrive one by one, and each
-// would cause a new table that moves slots. So the table keeps these nodes in their old states until all have changed, as if
-// their messages were late. Any other change of the table's members ends that wait, so a failover never waits for a wave.
+// A wave is a group of nodes that become active or begin to leave at the same time. Their messages arrive one by
+// one, and each would cause a new table that moves slots. So the table keeps these nodes in their old states until
+// all have changed, as if their messages were late. Any other change of the table's members ends that wait, so a
+// failover never waits for a wave.
 
-// WaveWait returns how long the next table waits for all nodes that join or leave together. It grows with their number, because
-// more nodes exchange more messages.
+// WaveWait returns how long the next table waits for all nodes that join or leave together. It grows with their number,
+// because more nodes exchange more messages.
 func WaveWait(nodes int) time.Duration {
 	return min(2*time.Second+time.Duration(nodes)*time.Second/2, 10*time.Second)
 }
@@ -42,7 +43,8 @@ func (r *Roster) AwaitsWave() bool { return len(r.wave.steps) > 0 }
 // GiveUpWave stops the next table from waiting for the remaining nodes that were passed to ExpectWave.
 func (r *Roster) GiveUpWave() { r.wave.giveUp() }
 
-// finishWave lets the state changes of the nodes that join or leave together into the next table, once the wait for them is over.
+// finishWave lets the state changes of the nodes that join or leave together into the next table, once
+// the wait for them is over.
 func (r *Roster) finishWave() {
 	if !r.AwaitsWave() || !r.wave.isOver() && !r.changesWithoutWave() {
 		return
@@ -96,16 +98,16 @@ func (w *wave) before(rec *Record) *Record {
 	return &earlier
 }
 
-// defers reports whether the admission of o, which has just sent its Terms, waits for the other nodes that join with it. That
-// requires that neither o nor this node can begin to serve meanwhile, because the Terms would then no longer be true.
+// defers reports whether the admission of o, which has just sent its Terms, waits for the other nodes that join with it.
+// That requires that neither o nor this node can begin to serve meanwhile, because the Terms would then no longer be true.
 func (w *wave) defers(o *other, mine, theirs Terms) bool {
 	isNew := !theirs.Served && o.merge != mergeDue && theirs.Drops == 0
 	staysTrue := mine.Served || w.steps[w.members.self.ID] == Active
 	return w.steps[o.ID] == Active && isNew && staysTrue
 }
 
-// expireTerms is called after a pause of this node. It ends the wait for the wave, and forgets the Terms of the members whose
-// admission was deferred, because they may have served meanwhile.
+// expireTerms is called after a pause of this node. It ends the wait for the wave, and forgets the Terms of the members
+// whose admission was deferred, because they may have served meanwhile.
 func (w *wave) expireTerms() {
 	w.giveUp()
 	for _, o := range w.members.others {
