@@ -69,7 +69,7 @@ func TestSimHangingOwnerAfterLostHedges(t *testing.T) {
 		wantDelay time.Duration
 	}{
 		"a few":          {5, 0, usualDelay},
-		"many":           {400, 0, slowRoundTrip + slack},
+		"many":           {400, 0, slowRoundTrip * 3 / 2},
 		"many, long ago": {400, 11 * time.Second, usualDelay},
 	} {
 		simulateSlowShop(t, func(h slowShop) {

@@ -1,46 +1,52 @@
 package peers
 
 import (
-	"sync/atomic"
+	"sync"
 	"time"
 )
 
 // If all members are short of CPU time, a key's backup is as slow as its owner, and hedged reads only add to the load.
-// So each hedged read that the owner answers first makes later reads wait longer before they hedge, and each read
-// shortens that wait again. The wait converges to where one read in readsPerLoss is hedged in vain. Hedges that the
-// backup answers first are not limited.
+// So while an owner wins most hedges, each one that it wins raises the wait before a hedge to 1.5 times as long as that
+// read took. Each read then shortens the wait by 1 %, so 40 reads pass before a read as slow is hedged again.
 const (
-	readsPerLoss = 20
-	delayPerLoss = 4 * time.Millisecond
-	freeDelay    = 5 * delayPerLoss // this much of the delay is ignored, so a few useless hedges change nothing
-	maxDelay     = time.Second
-	forgetLosses = 10 * time.Second // the delay is reset this long after the last useless hedge
+	lossesToWait = 5                // how many more hedges must have lost than won before reads wait longer
+	forgetLosses = 10 * time.Second // after the last lost hedge
 )
 
-// hedging tracks how much later reads from one owner are hedged, because that owner has answered hedged
-// reads before the backup did.
+// hedging is the record of the recent hedges of reads at one owner.
 type hedging struct {
-	delay    atomic.Int64 // a time.Duration that includes freeDelay
-	lastLoss atomic.Pointer[time.Time]
+	mu       sync.Mutex // guards what follows
+	losses   int        // lost hedges minus won ones, from 0 to twice lossesToWait
+	wait     time.Duration
+	lastLoss time.Time
 }
 
-// NoteLostHedge records that this member has answered a hedged read before its backup did.
-func (p *Peer) NoteLostHedge() {
-	p.hedging.lastLoss.Store(new(time.Now()))
-	if p.hedging.delay.Load() < int64(maxDelay) {
-		p.hedging.delay.Add(int64(delayPerLoss))
-	}
-}
-
-// NextHedgeDelay counts a read at this member, and returns how much longer than usual it waits before it is hedged.
-func (p *Peer) NextHedgeDelay() time.Duration {
+// NoteHedge records the end of a hedged read at this member. won says that the backup's answer was used.
+func (p *Peer) NoteHedge(won bool, took time.Duration) {
 	h := &p.hedging
-	if h.delay.Load() <= 0 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if won {
+		h.losses = max(h.losses-1, 0)
+		return
+	}
+	h.losses = min(h.losses+1, 2*lossesToWait)
+	h.wait = max(h.wait, took+took/2)
+	h.lastLoss = time.Now()
+}
+
+// NextHedgeWait counts a read at this member. It returns how long the read should wait before it is hedged, or 0
+// unless most recent hedges have lost.
+func (p *Peer) NextHedgeWait() time.Duration {
+	h := &p.hedging
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.wait -= h.wait / 100
+	if h.losses > 0 && time.Since(h.lastLoss) > forgetLosses {
+		h.losses, h.wait = 0, 0
+	}
+	if h.losses <= lossesToWait {
 		return 0
 	}
-	if time.Since(*h.lastLoss.Load()) > forgetLosses {
-		h.delay.Store(0)
-		return 0
-	}
-	return max(time.Duration(h.delay.Add(-int64(delayPerLoss/readsPerLoss)))-freeDelay, 0)
+	return h.wait
 }
