@@ -14,8 +14,8 @@ import (
 type jobState struct {
 	Name    string         `json:"name"`
 	Trouble string         `json:"trouble,omitempty"`
-	Age     *time.Duration `json:"age,omitempty"` // of the last success on any replica, or nil if none is recorded
-	Success string         `json:"success"`       // the same in words
+	Age     *time.Duration `json:"age,omitempty"` // the time since the last success on any replica, or nil if none is recorded
+	Success string         `json:"success"`       // Age in words
 }
 
 // ownJobs returns the jobs that this node schedules.
@@ -53,7 +53,8 @@ func mergeJobs(rows []jobState) []jobState {
 	})
 }
 
-// judgeJobs fills in the jobs of all members. This node's own are given apart, because a report has only maxJobs.
+// judgeJobs fills in the table of jobs and its verdict from the members' reports. This node's complete list is passed
+// in jobs, because a report carries at most maxJobs.
 func (s *state) judgeJobs(jobs []jobState, here []*member) {
 	for _, m := range here {
 		jobs = append(jobs, m.Jobs...)

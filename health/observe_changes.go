@@ -8,25 +8,27 @@ import (
 )
 
 const (
-	// An answer to an announcement is late after lateAfter, which is the end of a bucket.
+	// A member's acknowledgement of a local cache invalidation is late after lateAfter, a bound of the latency histogram.
 	lateAfter = 25 * time.Millisecond
-	// A member keeps answering late if over 1 % of its answers were late in so many readings of a window, which has about 15.
-	// A higher share would miss a throttled member, because queued writers wait only once for each of its pauses.
+	// A member is reported as slow if over 1 % of its acknowledgements were late in lateReadings of the about 15 readings
+	// of a window. A higher share would miss a CPU-throttled member, which delays queued writers only once for each pause.
 	lateReadings = 8
-	// A shorter delay raises no alarm. With so many readings and late answers, it is listed as an earlier incident when it ends.
+	// A shorter delay raises no alarm. It is listed as an earlier incident when it ends, if it lasted for briefReadings
+	// readings and had briefAnswers late acknowledgements.
 	briefReadings = 3
 	briefAnswers  = 10
 
-	// Changes keep failing if they have failed in failingReadings and for failingFor. A failover is shorter.
+	// Invalidations are reported as failing once they have failed in failingReadings readings that span failingFor,
+	// which is longer than a failover.
 	failingReadings = 3
 	failingFor      = 10 * time.Second
-	// Failures that are further apart are separate incidents.
+	// Failed invalidations that are more than failuresApart apart belong to separate incidents.
 	failuresApart = 5 * time.Minute
 )
 
-// changes is what the observer remembers of this node's changes of local caches.
+// changes is what the observer remembers about the invalidations of local caches that this node has sent.
 type changes struct {
-	sample   cluster.Stats // the last reading that was not skipped
+	sample   cluster.Stats // the statistics that observeChanges last evaluated
 	sampleAt time.Duration
 
 	lateAt  map[string][]time.Duration // by member, the readings of the last window with late answers
@@ -37,16 +39,17 @@ type changes struct {
 type failingStreak struct {
 	first, last time.Duration
 	readings    int
-	begun       uint64 // changes since last
+	begun       uint64 // the invalidations begun since the last reading with a failure
 }
 
-// answersSince counts a member's answers to announcements since an earlier reading.
+// answersSince counts a member's late and total acknowledgements of local cache invalidations since an earlier reading.
 func (r *reading) answersSince(earlier *cluster.Stats, member string) (late, all uint64) {
 	from, to := earlier.Peers[member].Announcements, r.Peers[member].Announcements
 	return excess(countOver(&to, lateAfter), countOver(&from, lateAfter)), excess(to.Count, from.Count)
 }
 
-// observeChanges skips a reading that follows another closely, because each call of Verdict makes one.
+// observeChanges reports slow and failing invalidations of local caches. Its thresholds count readings, so it skips the
+// statistics of one that closely follows another, as every call of Verdict takes a reading.
 func (o *observer) observeChanges(r *reading) {
 	if o.uptime-o.sampleAt >= readEvery*3/4 {
 		o.noteLateAnswers(r)
@@ -60,7 +63,7 @@ func (o *observer) observeChanges(r *reading) {
 	}
 }
 
-// delayBy returns the finding for a member's late answers.
+// delayBy returns the finding for a member's late acknowledgements. It blames the member only if others are much faster.
 func (o *observer) delayBy(r *reading, member string) finding {
 	if o.standsOut(r, member) {
 		return finding{Name: memberDelaysChanges, Subject: member, Detail: o.Node + " waits for " + member + "."}
@@ -91,7 +94,7 @@ func (o *observer) standsOut(r *reading, member string) bool {
 	var asked, prompt int
 	for other := range r.Peers {
 		otherLate, otherAll := r.answersSince(&o.lastWindow, other)
-		if other == member || 2*otherAll < all { // it is new
+		if other == member || 2*otherAll < all { // a member with so few answers has only just joined
 			continue
 		}
 		asked++
@@ -102,7 +105,8 @@ func (o *observer) standsOut(r *reading, member string) bool {
 	return prompt > 0 && 2*prompt >= asked
 }
 
-// observeFailedChanges compares the failures with the changes alone. Among all calls, the hits would hide them.
+// observeFailedChanges reports when invalidations of local caches keep failing. It compares the failures with the number
+// of invalidations, because among all calls the hits would hide them.
 func (o *observer) observeFailedChanges(r *reading) {
 	streak := &o.failing
 	var failed uint64

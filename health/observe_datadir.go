@@ -29,8 +29,8 @@ func (o *observer) observeDataDir(r *reading, x *facts) {
 	o.observeKeptSnapshot(r, x)
 }
 
-// observeRestore notes once that the node serves without its file, and whether that has cost the cluster its entries.
-// If other nodes have restored theirs, entriesLost tells of what the backups did not have.
+// observeRestore reports once that the node serves without its snapshot, and whether the cluster has therefore started
+// without its saved entries. If other nodes restored theirs, entriesLost reports what their backups did not cover.
 func (o *observer) observeRestore(r *reading, x *facts) {
 	if !r.RestoreFailed { // a late node may have brought the entries after all
 		delete(o.events, findingKey{name: restoreFailed})
@@ -59,10 +59,11 @@ func (o *observer) observeRestore(r *reading, x *facts) {
 		othersHadEntries = othersHadEntries || run.Restored
 	}
 	if !othersHadEntries && len(x.running) < len(x.states) && o.uptime < 2*readEvery {
-		return // the others' reports are on their way
+		return // decide later, when the other members' reports have arrived
 	}
 	o.judgedRestore = true
-	wereDropped := r.Restored > 0 && r.override == "" // with an override, the unused file is that of the run in between
+	// After a restore with -data-override, the unused snapshot is only that of the run in between, which is no failure.
+	wereDropped := r.Restored > 0 && r.override == ""
 	if !othersHadEntries || wereDropped {
 		f.Name = restoreFailed
 		o.note(f)
@@ -77,7 +78,8 @@ func (o *observer) noteLateNodes(late []string, why string, x *facts) {
 	}
 }
 
-// observeKeptSnapshot tells of a file that could be brought back. After a restart only the cluster knows why it was not used.
+// observeKeptSnapshot reports a snapshot that was set aside and can still be restored. It takes the reason from the
+// cluster's earlier findings, because the node itself forgets the reason when it restarts.
 func (o *observer) observeKeptSnapshot(r *reading, x *facts) {
 	if r.FileAside == "" {
 		return
@@ -89,7 +91,7 @@ func (o *observer) observeKeptSnapshot(r *reading, x *facts) {
 			first, f.Cause = s, s.Cause
 		}
 	}
-	if f.Cause == "unsaved" { // such a file is removed, so the one that is kept is older
+	if f.Cause == "unsaved" { // an incomplete snapshot is deleted, so the kept one is older
 		f.Cause = ""
 	}
 	if strings.EqualFold(r.override, r.FileAside) {

@@ -37,7 +37,7 @@ func (o *observer) observeSymptoms(r *reading) {
 		o.hold(finding{Name: patternOptionsDiffer, Detail: s.PatternsDiffer + "."})
 	}
 	for _, u := range s.Unmatched {
-		if !u.OtherDB { // that remedy says it itself
+		if !u.OtherDB { // the remedy for a wrong database has its own warning
 			u.Remedy += " Correcting the pattern logs everybody out once."
 		}
 		o.hold(finding{Name: patternUnmatched, Subject: u.Pattern, Protected: u.Protected, Next: u.Remedy})
@@ -64,7 +64,7 @@ func (o *observer) observeSymptoms(r *reading) {
 	for _, w := range s.Rewritten {
 		o.noteAged(finding{Name: deletedKeyRewritten, Subject: w.Cache, Detail: w.Detail, Next: symptoms.RewrittenRemedy}, w.Age)
 	}
-	for _, c := range slices.Backward(r.growing) { // so the largest of a cache stays
+	for _, c := range slices.Backward(r.growing) { // backwards, so that each cache's largest collection is recorded last and wins
 		f := finding{Name: collectionGrows, Subject: c.Cache}
 		f.Detail = fmt.Sprintf("A %s has %.0f %% of the %d bytes that -max-value allows.", c.Type, 100*c.Fill(), c.Limit)
 		if c.Fill() > 1 {

@@ -18,7 +18,7 @@ import (
 // Each node sends its report to every member when the report changes. When two members meet, they also swap the reports
 // of all other runs that they know. So an incident outlives the process that saw it, as long as any member runs.
 //
-// A member that has not called Watch yet refuses the service, and greets everybody when it calls Watch.
+// A member that has not called Watch yet refuses reports. When it calls Watch, it starts the exchange with every member.
 
 const (
 	shareService   = "peercache/health/share"
@@ -33,19 +33,19 @@ const (
 // message is a request of shareService, and its answer. It may only gain fields.
 type message struct {
 	Own      report   `json:"own"`
-	Greeting bool     `json:"greeting,omitempty"` // it has Others, and so should the answer
+	Greeting bool     `json:"greeting,omitempty"` // first contact: the message includes Others, and the answer must too
 	Others   []report `json:"others,omitempty"`
 }
 
 // contact is what this node has exchanged with a member.
 type contact struct {
-	name    string // as Node.Ask needs it; empty until the member is active
-	run     uint64 // 0 until it has reported
+	name    string // the member's name for Node.Ask; empty unless the member is alive
+	run     uint64 // the member's report.Run, or 0 until it has sent a report
 	greeted bool
-	version uint64 // of this node's report, which it has taken or refused
+	version uint64 // the latest version of this node's report that the member has accepted or refused
 }
 
-// contactOf is called with mu held.
+// contactOf returns the contact for a member, and creates it if needed. The caller holds mu.
 func (m *Monitor) contactOf(member string) *contact {
 	if m.contacts[member] == nil {
 		m.contacts[member] = new(contact)
@@ -59,9 +59,9 @@ func (m *Monitor) isRunning(r *report) bool {
 	return c != nil && c.run == r.Run
 }
 
-// updateContacts is called with mu held.
+// updateContacts makes the contacts match the current members. The caller holds mu.
 func (m *Monitor) updateContacts(members []cluster.Member, event cluster.Event) {
-	if event.Kind == cluster.MemberLeft || event.Kind == cluster.MemberFailed { // a new process may have its name already
+	if event.Kind == cluster.MemberLeft || event.Kind == cluster.MemberFailed { // a new process may already use the member's name
 		delete(m.contacts, words.Printable(event.Name))
 	}
 	present := make(map[string]*contact, len(members))
@@ -75,7 +75,8 @@ func (m *Monitor) updateContacts(members []cluster.Member, event cluster.Event) 
 		if member.State == "alive" {
 			c.name = member.Name
 		}
-		if event.Kind == cluster.MemberFailed { // its last report may have reached only some
+		// The failed member's last report may have reached only some members, so exchange all reports again.
+		if event.Kind == cluster.MemberFailed {
 			c.greeted = false
 		}
 		present[key] = c
@@ -88,7 +89,7 @@ func (m *Monitor) share(ctx context.Context) {
 	var due []func()
 	m.mu.Lock()
 	for _, c := range m.contacts {
-		c.greeted = c.greeted || m.parts.Config.Client // members cannot keep a client up to date
+		c.greeted = c.greeted || m.parts.Config.Client // a client does not collect the members' reports
 		if c.name != "" && (!c.greeted || c.version < m.own.Version) {
 			member, greeting := c.name, !c.greeted
 			due = append(due, func() { m.shareWith(ctx, c, member, greeting) })
@@ -142,7 +143,7 @@ func (m *Monitor) encode(greeting bool) (encoded []byte, version uint64) {
 	slices.SortFunc(out.Others, func(a, b report) int { return b.started.Compare(a.started) })
 	limit := min(maxMessage, m.node.MaxValue())
 	for {
-		encoded, _ = json.Marshal(out) // it has only texts and integers
+		encoded, _ = json.Marshal(out) // cannot fail for these field types
 		switch {
 		case len(encoded) > limit && len(out.Others) > 0:
 			out.Others = out.Others[:len(out.Others)/2]
@@ -193,7 +194,7 @@ func (m *Monitor) onVerdict(ctx context.Context, _ string) ([]byte, error) {
 	return json.Marshal(m.Verdict(ctx))
 }
 
-// with adds the conditions that only the other verdict has.
+// with returns v plus the conditions that only other has, sorted by urgency.
 func (v Verdict) with(other Verdict) Verdict {
 	for _, c := range other.Conditions {
 		if !hasCondition(v.Conditions, c.Name) {
@@ -207,7 +208,7 @@ func (v Verdict) with(other Verdict) Verdict {
 	return v
 }
 
-// askForVerdict tries a few members. If none answers, the verdict says so.
+// askForVerdict asks up to three random members for the verdict. If none answers, it returns one of level Unknown.
 func (m *Monitor) askForVerdict(ctx context.Context) Verdict {
 	const tries = 3
 	members := slices.DeleteFunc(m.node.Members(), func(member cluster.Member) bool { return member.State != "alive" })

@@ -1,5 +1,5 @@
-// Package symptoms carries what a node's Redis listeners, its outbox, its jobs and its sampler notice to package health, which judges it.
-// So that package depends on none of them. A Report has no key, value or channel.
+// Package symptoms passes the problems that a node's Redis listeners, outbox, jobs and stale-read sampler notice to package
+// health, so that health imports none of them. A Report contains no key, value or channel name.
 package symptoms
 
 import (
@@ -9,10 +9,10 @@ import (
 	"github.com/peercache/peercache/internal/node"
 )
 
-// Kept is how long a report has an event.
+// Kept is how long an event stays in the reports.
 const Kept = 15 * time.Minute
 
-// Report is what the listeners of one node have noticed.
+// Report lists the problems that the components of one node have noticed.
 type Report struct {
 	Stalled   []Stall
 	Closed    []Closing
@@ -21,26 +21,26 @@ type Report struct {
 	Stopped   []Script
 
 	PatternsDiffer   string // how the patterns of the cluster's listeners differ
-	PatternsConflict bool   // commands fail because of that
-	StaleReads       uint64 // that the sampler has found since its start
+	PatternsConflict bool   // the patterns differ so much that commands fail
+	StaleReads       uint64 // how many stale reads the sampler has found since it started
 
-	OutboxBehind string // why a follower's caches may be behind the database
+	OutboxBehind string // why this node's caches may lag behind the database, or ""
 	OutboxTables []Table
 
 	Jobs []Job
 }
 
-// Job is a job that is scheduled on the node. It has no error's text, which may have a secret.
+// Job is the state of a job that is scheduled on the node. It omits error messages, which may contain secrets.
 type Job struct {
 	Name               string
-	Succeeded, GivenUp time.Time // the last such event on any replica, or zero
-	Now                time.Time // by the clock of those two
-	IsLate             bool      // it has run here for longer than its period
+	Succeeded, GivenUp time.Time // when a run last succeeded, or was given up, on any replica; zero for never
+	Now                time.Time // the current time on the clock that Succeeded and GivenUp use
+	IsLate             bool      // the current run on this node has lasted longer than the job's period
 	IsStuck            bool      // this node cannot get its lock, its records or its next time
-	HasFailed          bool      // since its last success
+	HasFailed          bool      // a run has failed since the last success
 }
 
-// Trouble returns the rest of a sentence that begins with the job, or "" if all is well.
+// Trouble describes the job's problem as a phrase to follow its name, or returns "" if there is none.
 func (j *Job) Trouble() string {
 	switch {
 	case j.IsLate:
@@ -49,7 +49,7 @@ func (j *Job) Trouble() string {
 		return "cannot be started or recorded"
 	case j.HasFailed:
 		return "has failed, and has not succeeded since"
-	case j.GivenUp.After(j.Succeeded) || j.Now.Sub(j.GivenUp) < time.Hour: // the next run may succeed at once
+	case j.GivenUp.After(j.Succeeded) || j.Now.Sub(j.GivenUp) < time.Hour: // shown for an hour, even if a later run succeeds
 		return "had a run that was given up after three takeovers"
 	}
 	return ""
@@ -58,7 +58,7 @@ func (j *Job) Trouble() string {
 // Table is a table of the database that an outbox cannot follow fully.
 type Table struct{ Name, Detail string }
 
-// Stall describes the subscribers, or the other clients, that do not read now.
+// Stall describes the Redis subscribers, or the other Redis clients, that are not reading from their connections.
 type Stall struct {
 	Subscribers bool
 	Count       int
@@ -71,13 +71,13 @@ const StalledRemedy = "Check whether that process is blocked, paused or overload
 
 // Closing is the last connection that a listener has closed or refused for one reason.
 type Closing struct {
-	Reason  string // the label of the metric
+	Reason  string // the reason, as the metric's label spells it
 	Title   string
 	Why     string
 	Remedy  string
 	Client  string
 	Age     time.Duration
-	Earlier int // how many came before it, without a pause of Kept
+	Earlier int // how many earlier closings had this reason, with no gap of Kept between them
 }
 
 // Script is the last script that a listener has stopped.
@@ -86,7 +86,7 @@ type Script struct {
 	Age         time.Duration
 }
 
-// Unmatched is a pattern that no key has matched, although clients write other keys.
+// Unmatched is a configured Redis key pattern that no key has matched, although clients write other keys.
 type Unmatched struct {
 	Pattern string // as users write it, in quotes
 	Remedy  string
@@ -96,10 +96,10 @@ type Unmatched struct {
 	Protected bool
 }
 
-// Rewritten is a cache in which a client has written a deleted key again and again, or most deleted keys once.
+// Rewritten describes a keep-deleted cache in which Redis clients write deleted keys again: one key repeatedly, or most once.
 type Rewritten struct {
 	Cache  string
-	Age    time.Duration // of the last such write
+	Age    time.Duration // the time since a deleted key was last written
 	Detail string
 }
 
@@ -107,7 +107,7 @@ type Rewritten struct {
 const RewrittenRemedy = "Give each login a new session id: in PHP, set session.use_strict_mode = 1. " +
 	"If keys are meant to come back, such as locks or sessions that are renewed by DEL and SET, replace keep-deleted with reserve=0.5."
 
-// Listeners are those of one node.
+// Listeners is the set of a node's components that report symptoms, such as its Redis listeners and its outbox.
 type Listeners struct {
 	mu      sync.Mutex // guards reports
 	reports map[*func(*Report)]struct{}
@@ -131,7 +131,7 @@ func (l *Listeners) Add(report func(*Report)) (remove func()) {
 	}
 }
 
-// Report asks all listeners.
+// Report collects the current symptoms of all registered components.
 func (l *Listeners) Report() Report {
 	l.mu.Lock()
 	defer l.mu.Unlock()
