@@ -25,7 +25,7 @@ func FollowDefault(log *slog.Logger) *slog.Logger {
 
 func isBuiltIn(h slog.Handler) bool { return reflect.TypeOf(h).String() == "*slog.defaultHandler" }
 
-// lateHandler chooses the handler for each line.
+// lateHandler is a slog.Handler that looks up the real handler for each record, so that it follows slog.SetDefault.
 type lateHandler func() slog.Handler
 
 func (h lateHandler) Enabled(ctx context.Context, l slog.Level) bool  { return h().Enabled(ctx, l) }

@@ -21,7 +21,7 @@ type collector struct {
 	warnings func() []outbox.Warning
 }
 
-// Describe includes the metric of the warnings, even while there are none.
+// Describe also announces the metric of the outbox's warnings, which has no samples while there are no warnings.
 func (collector) Describe(out chan<- *prometheus.Desc) {
 	all := func(metrics chan<- prometheus.Metric) { collect(outbox.Stats{}, []outbox.Warning{{}}, metrics) }
 	prometheus.CollectorFunc(all).Describe(out)

@@ -12,10 +12,10 @@ import type { Target } from './pool';
 import { type Outcome, probe } from './probe';
 import { ignore, within } from './time';
 
-/** A node that serves. */
+/** The name and addresses of a node that has started to serve. */
 export interface Started {
     name: string;
-    /** Empty for a client. */
+    /** The node's gossip address. It is empty for a client node. */
     gossip: string;
     target: Target;
 }
@@ -39,18 +39,18 @@ function socketPath(): string {
 export class Child {
     /** Rejects with the program's own message if it ends before it serves. */
     readonly started: Promise<Started>;
-    /** Says how the process has ended. */
+    /** Resolves when the process has ended, with its exit status or signal and any error output. */
     readonly ended: Promise<string>;
     /** The number of members in the node's last log line that had one. */
     members = 1;
-    /** The node is a client, and its log says that no member serves it. */
+    /** True while the node runs as a client and its log says that no member serves it. */
     isUnserved = false;
 
     /** The path of the node's socket. Without one it listens on loopback. */
     readonly socket?: string;
 
     readonly #process: ChildProcessWithoutNullStreams;
-    #complaint = ''; // the first lines outside the log: why the start failed, or a panic
+    #complaint = ''; // the start of the stderr output that is not a log record, such as a start error or a panic
 
     constructor(binary: string, env: NodeJS.ProcessEnv, hasSocket: boolean, private readonly log: Log) {
         const socket = (this.socket = hasSocket ? socketPath() : undefined);

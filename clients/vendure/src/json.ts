@@ -1,4 +1,4 @@
-/** Parses a stored object. The errors of JSON.parse quote the text, so this has its own. */
+/** Parses a stored JSON object. It throws its own error, because those of JSON.parse would leak the value into logs. */
 export function parseObject(text: string): Record<string, unknown> {
     try {
         const parsed: unknown = JSON.parse(text);

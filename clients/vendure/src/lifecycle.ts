@@ -3,7 +3,7 @@ import type { Store } from './store';
 
 /**
  * Lifecycle starts the node for the first strategy that Vendure initializes, and stops it after the last.
- * Migrations and the CLI load the configuration without that, so they start no node.
+ * Migrations and the CLI load the configuration without initializing strategies, so they start no node.
  */
 export class Lifecycle {
     #users = 0;
@@ -26,7 +26,7 @@ export class Lifecycle {
     }
 }
 
-/** What both strategies have. */
+/** The base class of the cache strategy and the session cache strategy. */
 export abstract class Strategy {
     constructor(protected readonly store: Store, private readonly lifecycle: Lifecycle) {}
 

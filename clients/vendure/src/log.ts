@@ -7,7 +7,7 @@ const quietMs = 10_000;
 
 /** Returns a Log that prints the same text at most every 10 seconds, and says how many it left out. */
 export function quiet(log: Log): (level: Level, text: string, cause: unknown) => void {
-    const last = new Map<string, { at: number; skipped: number }>(); // the texts are constants
+    const last = new Map<string, { at: number; skipped: number }>(); // stays small, because the texts are constants
     return (level, text, cause) => {
         const now = performance.now();
         const before = last.get(text);

@@ -1,18 +1,21 @@
 import { createHash } from 'node:crypto';
 import { type Settings, variableOf } from './options';
 
-/** What differs between the processes that run one configuration. */
+/** The settings of a node that depend on the instance, and not on the shop's shared configuration. */
 export interface Place {
     isWorker: boolean;
     /** The node is a client, which holds no entries. */
     isClient?: boolean;
     /** Identifies the shop's database. */
     database: string;
-    /** How many times the ports were taken by another instance on this host. */
+    /** How many pairs of ports the node skips, because other instances on this host use them. */
     shift: number;
     /** The addresses of the other instances. */
     seeds: string[];
-    /** The gossip address of this instance's last node, which others may be looking for. */
+    /**
+     * The gossip address of this instance's previous node. The new node reuses its port, because others may still try
+     * it.
+     */
     keep?: string;
 }
 
@@ -24,13 +27,15 @@ export function nodeEnv(settings: Settings, place: Place, inherited: NodeJS.Proc
     if (settings.secret && settings.secret !== env.PEERCACHE_SECRET?.trim()) {
         delete env.PEERCACHE_SECRET_FILE; // the option wins
     }
-    // A free port may pass from one shop's node to another's. Without a secret, only the name keeps them apart.
+    // A node may get a port that another shop's node has just freed. Without a secret, only the cluster name, which is
+    // derived from the database, stops the two shops from joining.
     const isLocal = !hasSecret && !settings.bind && !settings.join;
     const localCluster = `vendure-${createHash('sha256').update(place.database).digest('hex').slice(0, 12)}`;
     const { shift } = place;
     const bind = shifted(settings.bind ?? (hasSecret ? ':7946' : '127.0.0.1:0'), shift);
     const values = {
-        // The file wins over the variable, so that a rotation can add it to a running shop.
+        // PEERCACHE_SECRET_FILE wins over PEERCACHE_SECRET, so that a secret rotation can add the file to a running
+        // shop.
         secret: env.PEERCACHE_SECRET_FILE?.trim() ? undefined : settings.secret,
         advertise: settings.advertise,
         memory: settings.memory,
@@ -41,7 +46,8 @@ export function nodeEnv(settings: Settings, place: Place, inherited: NodeJS.Proc
         peer: settings.peer ? shifted(settings.peer, shift) : /:0$/.test(bind) ? bind : undefined,
         http: shifted(settings.http ?? 'off', shift),
         client: place.isClient ? 'on' : env.PEERCACHE_CLIENT,
-        log_level: /debug/i.test(env.PEERCACHE_LOG_LEVEL ?? '') ? 'debug' : 'info', // Vendure's logger filters
+        // Vendure's logger drops the levels it does not want
+        log_level: /debug/i.test(env.PEERCACHE_LOG_LEVEL ?? '') ? 'debug' : 'info',
     };
     for (const [name, value] of Object.entries(values)) {
         env[variableOf(name)] = value;
@@ -50,8 +56,9 @@ export function nodeEnv(settings: Settings, place: Place, inherited: NodeJS.Proc
 }
 
 /**
- * Nodes compare their cluster's names before their secrets, and nodeEnv makes up a name for a node without a secret.
- * This puts the real cause into a message of the node that has the environment `env`.
+ * Rewrites a node's message about a different cluster name if the real cause is that only one side has a secret. Nodes
+ * compare cluster names before secrets, and nodeEnv generates a name for a node without a secret. `env` is the
+ * environment of the node that wrote the message.
  */
 export function explainSecret(message: string, env: NodeJS.ProcessEnv): string {
     const isMadeUp = (name: string): boolean => /^vendure-[0-9a-f]{12}$/.test(name);

@@ -78,7 +78,10 @@ export function unquoted(text: string): string {
     return text.trim().replace(/^(?:"(.*)"|'(.*)'|“(.*)”|‘(.*)’)$/s, '$1$2$3$4').trim();
 }
 
-/** A generated password has characters like "/", which end the password in a URL. One that is encoded already stays so. */
+/**
+ * Percent-encodes the password in a Redis URL, unless it is encoded already. Generated passwords often contain
+ * characters such as "/", which would break the URL.
+ */
 function withEncodedPassword(text: string): string {
     const [, scheme = 'redis://', user, password, rest] = /^(?:(rediss?:\/\/)|(?!\w+:\/\/))([^:/@[]*):(.*)@([^@]+)$/s.exec(text) ?? [];
     if (password === undefined || /[?&]password=/.test(password)) {
@@ -88,7 +91,7 @@ function withEncodedPassword(text: string): string {
     try {
         plain = decodeURIComponent(password);
     } catch {
-        // It has a "%" that encodes nothing.
+        // The password has a literal "%", so it is not encoded yet.
     }
     return `${scheme}${user}:${encodeURIComponent(plain)}@${rest}`;
 }

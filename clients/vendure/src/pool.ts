@@ -5,13 +5,13 @@ import { ignore, type Limits, within } from './time';
 export interface Target {
     address: string;
     password?: string;
-    /** Runs on each new connection, and throws if the node does not fit. */
+    /** Runs on each new connection, and throws if the node cannot serve the shop. */
     check?: (connection: Redis) => Promise<void>;
 }
 
 export type Command = [name: string, ...args: Array<string | number>];
 
-const maxConnections = 64; // for reads, and as many for writes
+const maxConnections = 64; // the limit for reads, and separately for writes
 const maxWaiting = 50_000;
 
 /** Lane limits how many commands are in flight. */
@@ -64,7 +64,8 @@ export class Pool {
     // Writes wait for a failover, and must not take the connections of reads.
     readonly #reads = new Lane();
     readonly #writes = new Lane();
-    readonly #unsettled = new Set<() => void>(); // each ends the wait of a set whose connection was lost
+    // Each callback releases a sendSettled call that is waiting because its connection was lost.
+    readonly #unsettled = new Set<() => void>();
 
     constructor(private readonly limits: Limits) {}
 
@@ -77,8 +78,8 @@ export class Pool {
     }
 
     /**
-     * Like send, for a command that must not take effect after the caller's next one. The node goes on with a
-     * command whose connection is lost. So that failure is reported only when the node has given up, or is gone.
+     * Like send, for a command that must not take effect after the caller's next one. The node keeps executing a
+     * command whose connection is lost, so that failure is reported only after `writeMs`, or once the node is gone.
      */
     async sendSettled(command: Command, sendBy: number): Promise<void> {
         const target = this.#target;
@@ -108,7 +109,8 @@ export class Pool {
             const [name, ...args] = command;
             onSend();
             const reply = connection.call(name, args);
-            // A connection without a reply is out of step. An error reply leaves it usable.
+            // After a timeout the connection is closed, or the late reply would go to the next command. An error reply
+            // leaves it usable.
             const sentOn = connection;
             await within(isRead ? this.limits.readMs : this.limits.replyMs, reply.then(ignore, ignore)).catch((error: unknown) => {
                 this.#close(sentOn);
@@ -177,7 +179,7 @@ export class Pool {
 
     #close(connection: Redis): void {
         this.#open.delete(connection);
-        // disconnect() would wait for a node that does not answer.
+        // Destroy the socket directly, because disconnect() would wait for a node that does not answer.
         (connection.stream as Redis['stream'] | undefined)?.destroy();
     }
 }

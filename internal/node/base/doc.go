@@ -1,2 +1,2 @@
-// Package base has small tools that know nothing of caches: wake-ups, the clock of versions, and histograms.
+// Package base groups small tools that know nothing of caches: wake-up signals, the hybrid logical clock, and histograms.
 package base
