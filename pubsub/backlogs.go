@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// A node has one limit for the backlogs of all its subscribers. They share the bytes of a message, so these count
-// once. Otherwise one long message for many subscribers would be over the limit.
+// A node has one limit for the unread messages of all its subscribers. Subscribers share a message's bytes, so those
+// count only once. Otherwise one long message for many subscribers would exceed the limit.
 
-// parcel is a message on this node.
+// parcel is the single copy of a message that the buffers of this node's subscribers share.
 type parcel struct {
 	channel, payload string
 	sharded          bool
-	holders          atomic.Int32 // the backlogs that have it
+	holders          atomic.Int32 // number of references to the parcel from subscribers' buffers
 }
 
 func (p *parcel) size() int { return len(p.channel) + len(p.payload) }
@@ -24,10 +24,10 @@ func (p *parcel) size() int { return len(p.channel) + len(p.payload) }
 type backlogs struct {
 	brake
 	bytes  atomic.Int64
-	calmAt atomic.Int64 // publishers wait until bytes is below it; 0 if they do not wait
+	calmAt atomic.Int64 // publishers wait until bytes falls below this value; 0 if they do not wait
 }
 
-// share counts a message in one more backlog.
+// share accounts for a message that is added to one more buffer. Its channel and payload count only for the first.
 func (a *backlogs) share(p *parcel) {
 	if p.holders.Add(1) == 1 {
 		a.add(overhead + p.size())
@@ -36,7 +36,7 @@ func (a *backlogs) share(p *parcel) {
 	}
 }
 
-// unshare is the opposite of share.
+// unshare accounts for a message that leaves a buffer. Its channel and payload count until it has left the last one.
 func (a *backlogs) unshare(p *parcel) {
 	if p.holders.Add(-1) == 0 {
 		a.add(-overhead - p.size())
@@ -60,8 +60,8 @@ func (a *backlogs) releaseIfCalm() {
 	}
 }
 
-// watchForBurst comes after a message was added to bytes that were there before. If a burst has filled half of the
-// limit, publishers wait until a quarter is left.
+// watchForBurst makes publishers wait if a burst has filled all buffers together to half of limit, until they are down
+// to a quarter. Call it after delivering a message, with the number of bytes that were buffered before.
 func (a *backlogs) watchForBurst(before, limit int64, now time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

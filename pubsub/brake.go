@@ -6,32 +6,34 @@ import (
 	"time"
 )
 
-// A burst can fill a buffer before its subscriber gets a processor. So publishers give the subscriber
-// a moment to catch up. They do not wait for one that is simply slow.
+// A burst can fill a buffer before its subscriber's goroutine is scheduled. So publishers give the subscriber
+// a moment to catch up. They do not wait for a subscriber that is simply slow.
 const (
-	// burstFor is the longest that a backlog may have taken to grow, if that is a burst.
+	// A backlog counts as a burst, for which publishers wait, only if it has built up within burstFor.
 	burstFor = time.Second
-	// catchUpFor is how long publishers wait until the subscriber has caught up.
+	// catchUpFor is the longest that publishers wait at a time for a subscriber to catch up.
 	catchUpFor = 100 * time.Millisecond
-	// In one period, publishers begin no further wait for a subscriber after allowance, or if it has not caught up.
+	// Publishers wait for one subscriber for about allowance in each period. If the subscriber does not
+	// catch up during a wait, they do not wait for it again in that period.
 	period    = 10 * time.Second
 	allowance = 500 * time.Millisecond
 )
 
-// brake makes publishers wait for one subscriber, or for all of a node.
+// brake is the backpressure that makes publishers wait briefly for one subscriber, or for all subscribers of a node.
 type brake struct {
-	crowded *atomic.Int32 // counts the brakes that have a caughtUp
+	crowded *atomic.Int32 // shared by the node's brakes; counts those that are making publishers wait
 
-	mu       sync.Mutex    // guards what follows, and what the brake's owner says
+	mu       sync.Mutex    // guards the fields below, and those of a buffer that embeds the brake
 	since    time.Duration // when the backlog began to grow
-	renewAt  time.Duration // the end of the period
-	spent    time.Duration // of the allowance
+	renewAt  time.Duration // when the current period ends, and publishers get a new allowance of waiting time
+	spent    time.Duration // how long publishers have waited in the current period
 	heldAt   time.Time     // when the last wait began
-	caughtUp chan struct{} // not nil while publishers wait
-	timer    *time.Timer   // ends that wait
+	caughtUp chan struct{} // closed when publishers may go on; nil unless they are waiting
+	timer    *time.Timer   // releases the publishers after catchUpFor
 }
 
-// holdPublishers begins a wait for a large backlog, if that is from a burst.
+// holdPublishers makes publishers wait for the subscriber, if the backlog has built up in a burst and the
+// period's allowance of waiting time is not used up. The caller holds mu.
 func (k *brake) holdPublishers(now time.Duration) {
 	if k.caughtUp != nil || now >= k.since+burstFor {
 		return
@@ -65,7 +67,7 @@ func (k *brake) releasePublishers() {
 	}
 }
 
-// crowd returns a channel that publishers should wait for, or nil.
+// crowd returns a channel that is closed when publishers may go on, or nil if they need not wait.
 func (k *brake) crowd() <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -9,27 +9,27 @@ import (
 	"github.com/peercache/peercache/pubsub/internal/fifo"
 )
 
-// burstShare is the part of its buffer that a burst may fill before publishers wait for a subscriber.
+// burstShare sets when backpressure begins: publishers wait once a burst has filled 1/burstShare of a subscriber's buffer.
 const burstShare = 8
 
 // buffer has what a subscriber has not read yet.
 type buffer struct {
-	ready    chan struct{}   // has room for one; closed at the end
-	canceled <-chan struct{} // of the subscription's context
-	all      *backlogs       // of the node
+	ready    chan struct{}   // signals that there is something to read; closed when the subscription ends
+	canceled <-chan struct{} // Done channel of the subscription's context
+	all      *backlogs       // counts the bytes in all buffers of the node
 
-	brake // its lock guards what follows
+	brake // brake.mu guards the fields below
 	items fifo.Queue[item]
 	bytes int   // of the messages among items
 	over  error // why the subscription has ended
 
-	// These are for a reader that passes the messages on, see feed.Feed.
-	disconnect func(error) // nil: there is no such reader, or no longer
-	sending    *parcel     // the message that it has taken last
-	held       int         // bytes that it has copied
+	// The fields below serve a reader that forwards the messages to a Redis connection, see feed.Feed.
+	disconnect func(error) // closes the reader's connection on overflow; nil for other readers, and after a drop
+	sending    *parcel     // the last message read, which counts as buffered until the next read
+	held       int         // bytes that the reader has copied and still holds
 }
 
-// item is a message or a gap.
+// item is a message, or an error that tells the subscriber of a gap in the messages.
 type item struct {
 	parcel    *parcel // nil for a gap
 	pattern   string
@@ -66,7 +66,7 @@ func (q *buffer) push(it item) {
 	}
 }
 
-// gap adds a gap, unless the last item is one that says as much.
+// gap queues an ErrGap for the subscriber, unless the last item already is one. A loss replaces a trailing ErrDoubt.
 func (q *buffer) gap(err error) (added bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -111,7 +111,7 @@ func (q *buffer) take() (m Message, ok bool, err error) {
 	return Message{Channel: p.channel, Payload: p.payload, Pattern: it.pattern, ByPattern: it.byPattern, Sharded: p.sharded}, true, nil
 }
 
-// sent takes the last message that was read out of the backlog.
+// sent stops counting the last message that was read toward the node's buffered bytes.
 func (q *buffer) sent() {
 	if q.sending != nil {
 		q.all.unshare(q.sending)
@@ -129,7 +129,8 @@ func (q *buffer) backlog() int {
 	return q.bytes + q.held + q.sending.size()
 }
 
-// hold counts bytes that the reader has copied. After an overflow they no longer count, because they are about to go.
+// hold adds bytes that the reader has copied, or released if negative, to the node's buffered bytes. It does nothing
+// after an overflow, because the reader's connection is then being closed.
 func (q *buffer) hold(bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -142,7 +143,7 @@ func (q *buffer) hold(bytes int) {
 // overflow replaces the backlog with a gap. The caller holds mu.
 func (q *buffer) overflow(why error) {
 	if q.disconnect != nil {
-		go q.disconnect(why) // it only closes a connection
+		go q.disconnect(why) // the goroutine ends at once, because disconnect only closes a connection
 	}
 	q.drop()
 	q.push(item{gap: why})
@@ -160,7 +161,7 @@ func (q *buffer) drop() {
 	q.bytes, q.held, q.disconnect = 0, 0, nil
 }
 
-// end lets err follow the last item.
+// end closes the buffer: the subscriber gets err after the remaining items, or at once if drop is set.
 func (q *buffer) end(err error, drop bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/redis/glob"
 )
 
-// The questions about the whole cluster. They go over the wire.
+// The kinds of queries about the subscriptions of the whole cluster. Their values go over the wire.
 const (
 	askSubscribers = "s"
 	askChannels    = "c"
@@ -32,7 +32,8 @@ func kindOf(question string) kind {
 	return byChannel
 }
 
-// asksForCounts reports whether a question comes with channels. The others come with one pattern, and ask for a list.
+// asksForCounts reports whether a query asks for the subscriber counts of given channels. The other queries ask for
+// the names that match one pattern.
 func asksForCounts(question string) bool {
 	return question == askSubscribers || question == askShardedSubscribers
 }
@@ -68,7 +69,7 @@ func (b *Bus) Patterns(ctx context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), err
 }
 
-// census answers a question with names and their numbers of subscribers.
+// census runs a query about the subscriptions of the whole cluster, and returns subscriber counts by channel or pattern.
 func (b *Bus) census(ctx context.Context, question string, names []string) (map[string]int, error) {
 	if err := checkNames(ctx, byChannel, names...); err != nil {
 		return nil, err
@@ -86,7 +87,8 @@ func (b *Bus) census(ctx context.Context, question string, names []string) (map[
 	return b.keepMatches(ctx, all, names[0])
 }
 
-// maxMatching bounds a pattern that backtracks. Redis clients have no deadline, and a member does not know that of a client node.
+// maxMatching limits the time for matching one pattern against all names, since a pattern can backtrack heavily. The
+// context is not enough: Redis clients have no deadline, and a member does not know a client node's deadline.
 const maxMatching = 5 * time.Second
 
 // keepMatches removes the names that do not match. It runs without the lock, since there may be many.
@@ -106,7 +108,8 @@ func (b *Bus) keepMatches(ctx context.Context, all map[string]int, pattern strin
 	return all, nil
 }
 
-// gather adds up the copies of all nodes' interest, once these are known to be up to date.
+// gather waits until this node's copies of the peers' subscriptions are up to date, and then sums the subscriber
+// counts of all nodes.
 func (b *Bus) gather(ctx context.Context, question string, names []string) (map[string]int, error) {
 	b.mu.Lock()
 	defer b.unlock()

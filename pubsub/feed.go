@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/internal/redis/feed"
 )
 
-// feedRef lets node.Behind find a subscription's feed.
+// feedRef is embedded in Subscription, so that the Redis listener can get its internal feed.Feed through node.Behind.
 type feedRef = node.Ref[feed.Feed]
 
 // subscriptionFeed has the methods that only the Redis listener calls. feed.Feed describes them.

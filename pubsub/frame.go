@@ -34,7 +34,7 @@ func appendFrame(b []byte, f *frame) []byte {
 	return append(codec.AppendString(b, f.Name), f.Body...)
 }
 
-// parseFrame reads what follows the service's number. The frame has its own memory.
+// parseFrame decodes a frame from the bytes after the service number. The result shares no memory with b.
 func parseFrame(b []byte) (f frame, ok bool) {
 	d := newDecoder(string(b))
 	typ := d.UpTo(2*shardedBit - 1)
@@ -53,7 +53,7 @@ func parseFrame(b []byte) (f frame, ok bool) {
 // The type bytes in a list of channels. A name follows each of the last two.
 const (
 	endOfChannels = iota
-	allChannels   // ends the list too
+	allChannels   // stands for every channel, and also ends the list
 	plainChannel
 	shardedChannel
 )
@@ -88,7 +88,7 @@ func (d *decoder) detail() *rules.Detail {
 	}
 }
 
-// maxBody is the longest body. It fits into a frame of the connection.
+// maxBody is the longest body of a pub/sub frame, chosen so that the frame fits into one frame of the connection.
 const maxBody = 8 << 20
 
 func appendNumber(b []byte, n int) []byte { return binary.AppendUvarint(b, uint64(n)) }
@@ -97,7 +97,7 @@ func appendTime(b []byte, t time.Duration) []byte {
 	return binary.AppendUvarint(b, uint64(t/time.Microsecond))
 }
 
-// decoder reads a frame, or a body. The strings that it returns share that memory.
+// decoder reads a frame or a frame's body. The strings that it returns share memory with its input.
 type decoder struct{ codec.Decoder }
 
 func newDecoder(s string) decoder { return decoder{codec.NewTextDecoder(s)} }

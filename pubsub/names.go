@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// maxSearched limits glob.Cost.Searched for a node's patterns, because they are matched while connections wait.
+// maxSearched limits the bytes after the first stars of the patterns that one channel may be compared with
+// (glob.Cost.Searched). Matching must be quick, because it holds up the node's connections.
 const maxSearched = 32 << 10
 
-// insert adds names to this node's interest, and returns those that the subscription did not have.
-// After an error it has added none.
+// insert adds channels or patterns to the subscription and to the node's index, and returns those that are new to the
+// subscription. It does not tell the peers. After an error it has added none.
 func (s *Subscription) insert(kind kind, names []string) (added []string, err error) {
 	b, local := s.bus, s.bus.local[kind]
 	if _, open := b.subscriptions[s]; !open {
@@ -22,7 +23,7 @@ func (s *Subscription) insert(kind kind, names []string) (added []string, err er
 		if _, has := s.names[kind][name]; has {
 			continue
 		}
-		name = strings.Clone(name) // it may be a part of something long
+		name = strings.Clone(name) // do not keep alive a longer string that name may be a slice of
 		if local[name] == nil {
 			local[name] = make(map[*Subscription]struct{})
 			if kind == byPattern {
@@ -40,7 +41,7 @@ func (s *Subscription) insert(kind kind, names []string) (added []string, err er
 	return added, nil
 }
 
-// checkInterest returns an error if this node's names of a kind are over a limit.
+// checkInterest returns ErrTooMany if this node subscribes to too many names of a kind, or its patterns are too costly to match.
 func (b *Bus) checkInterest(kind kind) error {
 	const alike = "%w patterns that begin with the same plain text, or with none: the limit is %d %s"
 	switch cost := b.patterns.Worst(); {
@@ -54,7 +55,7 @@ func (b *Bus) checkInterest(kind kind) error {
 	return nil
 }
 
-// delete is the opposite of insert.
+// delete removes channels or patterns from the subscription and from the node's index, and returns those that it had.
 func (s *Subscription) delete(kind kind, names []string) (deleted []string) {
 	local := s.bus.local[kind]
 	for _, name := range names {

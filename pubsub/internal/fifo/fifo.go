@@ -1,4 +1,4 @@
-// Package fifo has a queue in a ring.
+// Package fifo provides a queue backed by a ring buffer.
 package fifo
 
 // Queue is first in, first out. Its zero value is empty.
@@ -7,7 +7,7 @@ type Queue[T any] struct {
 	first, len int
 }
 
-// keptRing is the longest ring that an empty queue keeps.
+// keptRing is the largest ring buffer, in items, that a queue keeps for reuse when it becomes empty.
 const keptRing = 256
 
 // Len returns the number of items.

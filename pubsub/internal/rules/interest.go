@@ -5,24 +5,26 @@ import (
 	"time"
 )
 
-// A subscriber stops waiting at a deadline, even if the peer has not confirmed its subscription. So the interest
-// travels with that deadline. If it comes later, the peer sends what it has left out since, from its history.
-// Later messages may have arrived by then, so these get new positions.
+// A subscriber stops waiting at a deadline, even if the peer has not confirmed its subscription. So the subscription is sent
+// with that deadline. If it arrives later, the peer sends from its history the messages that it has skipped since then.
+// Newer messages may have been sent already, so the resent ones get new positions.
 
 // Subscribing notes when a new subscription stops waiting for the peers. Call Unconfirmed for each one without a link.
 func (n *Node) Subscribing(deadline time.Duration) { n.promised = min(n.promised, deadline) }
 
-// Unconfirmed notes that a subscription, of which no link tells the peer, counts from a time on.
+// Unconfirmed records that a subscription, which could not be sent to the peer, expects all messages from since on.
+// The next link asks the peer for them.
 func (p *Peer[T]) Unconfirmed(since time.Duration) { p.unconfirmed = min(p.unconfirmed, since) }
 
-// Subscribe queues the interest of a new subscription. It needs a link that resumes.
+// Subscribe queues a frame that announces a new subscription, which expects all messages from deadline on. It needs a link.
 func (p *Peer[T]) Subscribe(body string, deadline, now time.Duration) {
 	var none T
 	p.Queue(Frame{Type: TimedInterest, Clock: now, Body: body, Detail: &Detail{Since: p.TheirTime(deadline)}}, none)
 	p.lastEntry().since = deadline
 }
 
-// unconfirmedOnLink returns from when on the subscriptions count that the peer has not acknowledged.
+// unconfirmedOnLink returns the earliest time from which a subscription that the peer has not acknowledged expects
+// messages, or never if there is none.
 func (w *window[T]) unconfirmedOnLink() time.Duration {
 	since := never
 	for i := range w.queue.Len() {
@@ -33,11 +35,13 @@ func (w *window[T]) unconfirmedOnLink() time.Duration {
 	return since
 }
 
-// Overdue reports whether the peer may be leaving messages out. Its goodbye is then a loss.
+// Overdue reports whether a subscription already expects messages although the peer has not acknowledged it.
+// If the peer leaves now, messages may be lost.
 func (p *Peer[T]) Overdue(now time.Duration) bool { return p.unconfirmedOnLink() <= now }
 
-// OnInterest takes a TimedInterest, and queues what was left out. apply adds the frame's names to wants.
-// It returns false if the frame must not be acknowledged, because nothing can follow this node's goodbye.
+// OnInterest handles a peer's new subscriptions. If they arrive after their deadline, it queues the messages that they have
+// missed, or reports their loss. apply must add the frame's names to wants. OnInterest returns false if the frame must
+// not be acknowledged, because this node has already queued its leave notice.
 func (p *Peer[T]) OnInterest(f *Frame, wants func(Channel) bool, apply func(), now time.Duration) bool {
 	since := f.Detail.Since
 	if p.parting || !p.resumed || now < since {
@@ -50,7 +54,7 @@ func (p *Peer[T]) OnInterest(f *Frame, wants func(Channel) bool, apply func(), n
 			unwanted = append(unwanted, channel)
 		}
 	}
-	// The deadline is only a lower bound. An old message on a channel that was wanted in time must not follow newer ones.
+	// since is only a lower bound, so skip the channels that the peer already wanted: an old message must not follow newer ones.
 	var leftOut []Message
 	for m := range p.node.historySince(since) {
 		if !p.given.has(m.Position) && !wants(m.Channel) {
@@ -95,7 +99,7 @@ func (p *Peer[T]) give(position uint64) {
 
 // positions is a set with one bit for each position of the history.
 type positions struct {
-	first uint64 // the number of words[0]
+	first uint64 // words[0] covers the 64 positions from first*64 on
 	words []uint64
 }
 

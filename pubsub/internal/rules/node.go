@@ -16,7 +16,7 @@ type Limits struct {
 	KeepFor     time.Duration // how long a message is kept
 	Window      int           // bytes in flight on a link, and the length of a Part
 	Backlog     int           // bytes that are kept for one peer
-	History     int           // bytes
+	History     int           // bytes of recent messages that are kept for subscriptions that arrive late
 }
 
 // Message is a message that this node has published.
@@ -25,19 +25,19 @@ type Message struct {
 	Channel Channel
 	Payload string
 
-	movedFrom uint64 // its first position, if a backlog has it under a new one
+	movedFrom uint64 // the original position, if the message was renumbered to be resent; otherwise 0
 }
 
 // firstPosition returns the position under which the message was published.
 func (m *Message) firstPosition() uint64 { return cmp.Or(m.movedFrom, m.Position) }
 
-// stamp says when a message was published. Positions begin at 1.
+// stamp has a message's position (its sequence number on this node, from 1) and the time at which it was published.
 type stamp struct {
 	Position uint64
 	At       time.Duration
 }
 
-// messages are in the order of their positions.
+// messages is a queue of messages, sorted by position, that keeps count of their bytes.
 type messages struct {
 	fifo.Queue[Message]
 	bytes int
@@ -60,15 +60,15 @@ func (q *messages) take() Message {
 type Node struct {
 	Limits
 	Resent  uint64 // messages that were sent when a link resumed, or for a late subscription
-	Dropped uint64 // messages of the backlogs that were given up
+	Dropped uint64 // unconfirmed messages that were dropped from the peers' backlogs
 
 	opened   uint64        // the number of the last link that this node has opened
-	promised time.Duration // when its first subscription began
-	position uint64        // the last one that it has given out
+	promised time.Duration // when this node's first subscription began to expect messages, or never
+	position uint64        // the last sequence number that this node has assigned
 
 	history   messages
-	forgotten map[Channel]*stamp // the last message of each channel that has left the history
-	unnamed   stamp              // the last message that has left forgotten too
+	forgotten map[Channel]*stamp // for each channel, the last message that was evicted from the history
+	unnamed   stamp              // the last message evicted when forgotten overflowed; any channel may have lost older ones
 }
 
 // NewNode returns a node that has neither published nor subscribed.
@@ -89,7 +89,7 @@ func (n *Node) nextPosition() uint64 {
 	return n.position
 }
 
-// move returns a message with a new position, for a peer that has passed the old one.
+// move returns the message with a new position, so that it can be sent to a peer that is already past the old one.
 func (n *Node) move(m Message) Message {
 	m.movedFrom, m.Position = m.firstPosition(), n.nextPosition()
 	return m
@@ -130,6 +130,6 @@ func (n *Node) forgetOldest() {
 		return
 	}
 	last := m.stamp
-	m.Channel.Name = strings.Clone(m.Channel.Name) // it may be a part of something long
+	m.Channel.Name = strings.Clone(m.Channel.Name) // do not keep alive a longer string that the name may be a slice of
 	n.forgotten[m.Channel] = &last
 }

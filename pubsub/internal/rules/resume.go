@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// OnResume takes the peer's Resume, and queues the messages that the peer lacks. wants is the interest that the peer has
-// just sent, and wanted the one that Send has followed until now. It returns false if the link has resumed already.
+// OnResume handles the peer's Resume, and queues the messages that the peer lacks. wants tests the subscriptions that the
+// peer has just sent, and wanted those that Send has used until now. It returns false if the link has resumed already.
 func (p *Peer[T]) OnResume(f *Frame, wants, wanted func(Channel) bool, now time.Duration) bool {
 	if p.resumed {
 		return false
@@ -17,7 +17,7 @@ func (p *Peer[T]) OnResume(f *Frame, wants, wanted func(Channel) bool, now time.
 	p.Expire(now)
 	p.node.Expire(now)
 
-	// From this time on, the backlog may lack messages that the peer's subscribers expect.
+	// since is the time from which the backlog may lack messages that the peer's subscribers expect.
 	since := f.Detail.Since
 	switch p.state {
 	case unused:
@@ -25,7 +25,8 @@ func (p *Peer[T]) OnResume(f *Frame, wants, wanted func(Channel) bool, now time.
 	case givenUp:
 		since = min(since, p.givenUpAt)
 	}
-	// Up to its position, the peer lacks only what was left out for a subscription that this node has not confirmed.
+	// The peer may lack any message after its confirmed position. It lacks an earlier one only if that was skipped for a
+	// subscription that this node had not confirmed.
 	mayLack := func(s stamp) bool {
 		return s.At >= since && (s.Position > p.confirmed || s.At >= f.Detail.Since)
 	}
@@ -40,7 +41,7 @@ func (p *Peer[T]) OnResume(f *Frame, wants, wanted func(Channel) bool, now time.
 	}
 	var lacking []Message
 	for m := range p.node.historySince(since) {
-		followed := p.Keeps() && wanted(m.Channel) // then older messages must not follow newer ones, as in OnInterest
+		followed := p.Keeps() && wanted(m.Channel) // the channel was already being sent, so do not resend old messages after newer ones
 		received := m.Position <= p.confirmed && (p.given.has(m.Position) || followed)
 		if mayLack(m.stamp) && !received && wants(m.Channel) {
 			p.give(m.Position)
@@ -57,8 +58,8 @@ func (p *Peer[T]) OnResume(f *Frame, wants, wanted func(Channel) bool, now time.
 	return true
 }
 
-// merge adds messages to the backlog, and puts all into the order in which they were published. It reports whether
-// some needed new positions for that. The peer must have none of them.
+// merge adds messages that the peer lacks to the backlog, and sorts it into the order of publishing. It reports whether
+// some messages needed new positions for that.
 func (p *Peer[T]) merge(all []Message) (moved bool) {
 	for p.kept.Len() > 0 {
 		all = append(all, p.kept.take())
@@ -100,10 +101,11 @@ func (p *Peer[T]) queueLoss(now time.Duration) {
 	p.Queue(Frame{Type: Lost, Clock: now, Position: p.loss.position, Detail: &Detail{Channels: channels}}, none)
 }
 
-// Owes reports whether the peer lacks a message although its publisher no longer waits.
+// Owes reports whether the peer has yet to confirm a loss, or a message whose publisher has stopped waiting.
 func (p *Peer[T]) Owes() bool { return p.loss.position > 0 || p.holdsLate() }
 
-// Inquire queues an Inquiry. What has ended before this node's first subscription does not concern it.
+// Inquire asks the peer whether it holds messages for this node, and which members it has lost since awaySince.
+// The time before this node's first subscription is left out.
 func (p *Peer[T]) Inquire(awaySince, now time.Duration) {
 	var none T
 	p.Queue(Frame{Type: Inquiry, Clock: now, Detail: &Detail{Since: p.TheirTime(max(awaySince, p.node.promised))}}, none)
