@@ -24,12 +24,12 @@ type Config struct {
 // Rule says what a changed row removes from a cache. Set exactly one of Key, KeyColumns, Tag and All.
 // Names are quoted, so their case matters, and a dot is a part of the name.
 type Rule struct {
-	Schema string // of the table; default: the connection's search path
+	Schema string // the table's schema; default: the connection's search path
 	Table  string
 	Cache  string // the cache's name
-	Key    string // the column whose text is a key; NULL names none
-	Tag    string // the column whose text is a tag; NULL names none
-	Prefix string // stands before the column's text
+	Key    string // the column whose text is the key to delete; a NULL deletes nothing
+	Tag    string // the column whose text is the tag to invalidate; a NULL invalidates nothing
+	Prefix string // put before the column's text to form the key or tag
 	All    bool   // any change clears the cache
 	// KeyColumns names the columns for a local cache's struct key, in any order, such as "tenant_id, id".
 	// They must have the names of its fields, apart from case and underscores. A NULL names no key.
@@ -37,7 +37,7 @@ type Rule struct {
 }
 
 const (
-	maxIdentifier = 63 // PostgreSQL would cut a longer one
+	maxIdentifier = 63 // PostgreSQL truncates longer identifiers
 	maxCacheName  = 255
 	maxPrefix     = 1024
 )
@@ -94,7 +94,7 @@ func (r Rule) checkKeyColumns() error {
 	return r.check()
 }
 
-// columns returns those that make a key or a tag, in the order in which package local writes the fields of a struct.
+// columns returns the columns that form the rule's key or tag, in the order in which package local writes a struct's fields.
 func (r Rule) columns() []string {
 	if r.All {
 		return nil
@@ -139,7 +139,8 @@ func (c Config) functionName(r Rule) string {
 	return fmt.Sprintf("peercache_v1_%x", hash[:8])
 }
 
-// rowFunctionName names a rule's function and trigger for rows. It does not begin with functionName, by which followers count the others.
+// rowFunctionName returns the name of a rule's row-level function and trigger. It must not begin with functionName,
+// because followers find the statement-level triggers by that prefix.
 func (c Config) rowFunctionName(r Rule) string {
 	return strings.Replace(c.functionName(r), "_v1_", "_row_v1_", 1)
 }

@@ -22,7 +22,7 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 	f.loop.views, f.loop.applied = views, make(map[identity]bool)
 	pending := maps.Clone(records)
 	for name, list := range records {
-		if len(list) <= maxBacklog { // otherwise there are more, which only a Clear covers
+		if len(list) <= maxBacklog { // a longer list is incomplete, and is kept whole so that it causes a Clear
 			pending[name] = slices.DeleteFunc(slices.Clone(list), func(r record) bool { return earlier[r.identity] })
 		}
 	}
@@ -37,7 +37,7 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 		}
 	}
 	if !maps.Equal(views, f.peers.survey(ctx, followers...)) {
-		f.loop.applied, f.loop.provisional = nil, nil // the removals may have missed a follower
+		f.loop.applied, f.loop.provisional = nil, nil // the membership has changed, so the removals may have missed a follower
 		return err
 	}
 	var reached []int64
@@ -50,7 +50,7 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 		default:
 			f.loop.stats.Outside++
 			for _, name := range other.Caches {
-				delete(deletable, name) // the statement would do nothing
+				delete(deletable, name) // a follower outside this cluster still needs the cache's records
 			}
 		}
 	}
@@ -60,7 +60,8 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 	return err
 }
 
-// apply removes what the records name, and notes those that are done.
+// apply invalidates the records' keys and tags, first in the shared caches and then in the local ones. It adds the
+// records that are done to loopState.applied.
 func (f *Follower) apply(ctx context.Context, records map[string][]record) (err error) {
 	earlier := f.loop.provisional
 	f.loop.provisional = make(map[identity]bool)
@@ -90,9 +91,10 @@ func (f *Follower) apply(ctx context.Context, records map[string][]record) (err 
 	return err
 }
 
-// skipProvisional returns the records that no earlier round has removed. The others stay provisional.
+// skipProvisional returns the records that are not in earlier, the set that was already applied while another cache was
+// failing. The skipped ones stay marked, to be applied again once that cache succeeds.
 func (f *Follower) skipProvisional(records []record, earlier map[identity]bool) (due []record) {
-	if len(records) > maxBacklog { // as in consume
+	if len(records) > maxBacklog { // the list is incomplete, and is kept whole so that it causes a Clear
 		return records
 	}
 	for _, r := range records {
@@ -105,7 +107,8 @@ func (f *Follower) skipProvisional(records []record, earlier map[identity]bool) 
 	return due
 }
 
-// A removal is final if no earlier cache has failed. Otherwise this cache may load an old value from that one.
+// applyShared applies records to one shared cache. isFinal is false if an earlier cache in Follow's order has failed. The
+// records must then be applied again later, because this cache may load a stale value from the failed one.
 func (f *Follower) applyShared(ctx context.Context, name string, records []record, isFinal bool) error {
 	// Close must not cancel a removal. The node would queue it, and its Leave would report it as unfinished.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
@@ -131,11 +134,12 @@ func (f *Follower) applyShared(ctx context.Context, name string, records []recor
 	return nil
 }
 
-// needsClear counts tags by when they were recorded, so that records which were kept for a missing follower add up to no Clear.
+// needsClear reports whether the records call for clearing the whole cache: one says so, or there are too many records or
+// tags. Tags are counted for each interval of their creation, so that a backlog that has built up slowly causes no Clear.
 func needsClear(records []record) bool {
 	seen, counts := make(map[string]bool), make(map[int64]int)
 	for _, r := range records {
-		if r.Kind != kindTag && r.Kind != kindKey { // also a kind of a later version
+		if r.Kind != kindTag && r.Kind != kindKey { // kindAll, or an unknown kind from a later release
 			return true
 		}
 		if r.Kind == kindKey || seen[r.Name] {
@@ -151,7 +155,7 @@ func needsClear(records []record) bool {
 	return len(records) > maxBacklog
 }
 
-// invalidatesKeys reports whether a cache's records name a key. The cache then needs no tags, as in a Change.
+// invalidatesKeys reports whether any record invalidates a key. If so, it is no error that the cache's values have no tags.
 func invalidatesKeys(records []record) bool {
 	return slices.ContainsFunc(records, func(r record) bool { return r.Kind == kindKey })
 }
@@ -171,7 +175,7 @@ func invalidateBatch(ctx context.Context, cache Cache, records []record, needsNo
 	return errors.Join(err, errTags)
 }
 
-// namesOf returns each possible key and tag once.
+// namesOf returns the records' distinct keys and tags, sorted, without those that no entry can have.
 func namesOf(records []record) (keys, tags []string) {
 	names := map[string]map[string]bool{kindKey: {}, kindTag: {}}
 	for _, r := range records {
@@ -206,7 +210,7 @@ func (f *Follower) noteRemoved(records []record, isFinal bool) {
 }
 
 func (f *Follower) clearCache(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout) // as in applyShared
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout) // Close must not cancel a Clear, which the node would then report as unfinished
 	defer cancel()
 	if err := f.caches[name].Clear(ctx); err != nil {
 		return fmt.Errorf("outbox: clearing the cache %q: %w", name, err)

@@ -6,8 +6,8 @@
 // # Why no change is lost
 //
 // A record becomes visible with its commit. So a removal that begins after the record was read is enough: it ends
-// the old value and the loads in flight, and later loads see the commit. A follower reads records, removes what they
-// name, and then deletes exactly those records. A crash in between only repeats a removal.
+// the old value and the loads in flight, and later loads see the commit. A follower reads records, invalidates their keys
+// and tags, and then deletes exactly those records. A crash in between only repeats a removal.
 //
 // But a removal reaches only one cluster, and a partition or a start without peers makes two. So followers register
 // in the database, and keep this invariant: while a follower has a confirmed registration, each committed change

@@ -22,35 +22,35 @@ import (
 )
 
 const (
-	pollEvery     = 100 * time.Millisecond // for the follower at work
-	renewEvery    = time.Second            // the others run a round only this often
-	spareEvery    = 5 * time.Second        // and the spare ones this often
+	pollEvery     = 100 * time.Millisecond // how often the active follower polls for its cluster
+	renewEvery    = time.Second            // how often a standby follower runs a round and renews its registration
+	spareEvery    = 5 * time.Second        // the same period for spare followers, those beyond the maxReady oldest
 	inspectEvery  = 10 * time.Second
 	warnEvery     = 10 * time.Second
 	takeoverAfter = 3 * time.Second
 	expireAfter   = 15 * time.Second
 	lateAfter     = 30 * time.Second // an older record is logged, and shows in the status
-	witnessWait   = 5 * time.Second  // for a witness to answer, before a Clear
+	witnessWait   = 5 * time.Second  // how long a new follower waits for a peer's proof that it need not clear
 	askTimeout    = time.Second
 	stepTimeout   = 5 * time.Second // for a statement, or the removals in one cache
 	maxWait       = 30 * time.Second
 
-	freeOverhead = 4 * time.Millisecond  // of a read; after more, the follower rests
-	recordCost   = 20 * time.Microsecond // what a read may take for each new record
-	restFactor   = 40                    // so the follower at work takes 2.5 % of a core, and the others together as much
+	freeOverhead = 4 * time.Millisecond  // if reads waste more server time than this, the follower pauses between them
+	recordCost   = 20 * time.Microsecond // server time for each new record that does not count as a read's overhead
+	restFactor   = 40                    // pause after a slow read, as a multiple of its overhead: 2.5 % of a server core
 	maxRest      = 10 * time.Second
-	countFactor  = 1000 // the rest after counting the unfollowed records, in times of its duration
+	countFactor  = 1000 // pause after counting the records that nobody follows, as a multiple of the count's duration
 	maxCountRest = 5 * time.Minute
-	maxReady     = 3 // healthy followers; the younger ones are spare
+	maxReady     = 3 // healthy followers that read records; younger ones only stay registered
 
 	maxBacklog    = 50_000 // records of one cache; more become a Clear. They pile up for expireAfter when a replica crashes.
-	maxUnfollowed = 10_000 // the same for a cache that no replica follows
-	maxReread     = 1000   // records that the server sends again with each read
+	maxUnfollowed = 10_000 // more records of a cache that no replica follows are compacted into one Clear
+	maxReread     = 1000   // if a read has more old records than this, the next read fetches only their hash
 	maxWarnings   = 16
 	maxCompaction = 100_000 // records in one statement
 	maxRemoval    = 500     // keys or tags in one call
-	maxTags       = 1000    // different ones in pollEvery; more become a Clear, because each costs a message to every member
-	maxHanging    = 16      // statements that outlast their deadline in the driver
+	maxTags       = 1000    // distinct tags recorded within pollEvery; more become a Clear, because each costs a message to every member
+	maxHanging    = 16      // limit on statements that the driver is still running, even after their deadline
 )
 
 // ErrClosed says that the follower or its node was closed.
@@ -68,7 +68,7 @@ type Cache interface {
 type Follower struct {
 	store  store
 	caches map[string]Cache
-	order  []string // their names, as Follow got them
+	order  []string // the caches' names, in the order of Follow's arguments
 	peers  *peers
 	log    *slog.Logger
 	wake   chan struct{}
@@ -77,8 +77,8 @@ type Follower struct {
 	loop   loopState
 
 	mu        sync.Mutex // guards the fields below
-	next      *outcome   // of the next round; nil if no call waits for it
-	failure   error      // of the last round
+	next      *outcome   // outcome of the next round; nil if no call waits for it
+	failure   error      // error of the last round, or nil
 	succeeded time.Time  // when a round last had no failure
 	stats     Stats
 	found     inspection
@@ -88,12 +88,12 @@ type Follower struct {
 type Stats struct {
 	Working      bool          // this replica polls for its cluster
 	OldestRecord time.Duration // the age of the oldest record of its caches; 0 on most replicas but the oldest three
-	SinceSuccess time.Duration // since a round had no failure; normally up to 5 s
+	SinceSuccess time.Duration // time since the last round without a failure; normally up to 5 s
 	Outside      int           // followers outside this cluster, for which this one keeps records
-	Unfollowed   int           // records of caches that no replica follows, up to 100,000; likewise
+	Unfollowed   int           // records of caches that no replica follows, up to 100,000; 0 on most replicas but the oldest three
 	Applied      uint64        // records whose entries it has removed
 	Dropped      uint64        // records with an impossible key or tag
-	Clears       uint64        // of whole caches
+	Clears       uint64        // times that the follower has cleared a whole cache
 	Failures     uint64        // rounds that failed, or met a text that no key of a local cache can have
 }
 
@@ -138,7 +138,7 @@ func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, 
 	database := &postgres{
 		db: db, config: config, follower: id, node: node.Name(),
 		caches: slices.Sorted(maps.Keys(byName)), byName: byName, running: make(chan struct{}, maxHanging),
-		costlyAt: time.Now(), // there may be a backlog
+		costlyAt: time.Now(), // assume that the first reads are slow, since there may be a backlog
 	}
 	return start(ctx, node, database, id, caches, quietlog.FollowDefault(cmp.Or(config.Logger, slog.Default())))
 }
@@ -148,7 +148,7 @@ func isNil(cache Cache) bool {
 	return cache == nil || value.Kind() == reflect.Pointer && value.IsNil()
 }
 
-// withHint adds the usual cure to the error of a follower's first statements.
+// withHint adds advice to a PostgreSQL error that says that the outbox's tables are missing or not accessible.
 func withHint(err error) error {
 	var refusal interface{ SQLState() string }
 	if !errors.As(err, &refusal) {
@@ -164,11 +164,11 @@ func withHint(err error) error {
 }
 
 func start(ctx context.Context, node *cluster.Node, database store, id string, caches []Cache, log *slog.Logger) (*Follower, error) {
-	found, err := database.inspect(ctx, true) // first, because it chooses how to read records
+	found, err := database.inspect(ctx, true) // must come before the first read, because it chooses the scan for reading records
 	if err != nil || found.missing != nil {
 		return nil, cmp.Or(withHint(err), found.missing)
 	}
-	if _, _, err := database.records(ctx); err != nil { // a missing table fails at once
+	if _, _, err := database.records(ctx); err != nil { // read once, so that Follow fails at once if the table is missing
 		return nil, withHint(err)
 	}
 	if err := database.register(ctx, expireAfter); err != nil {
@@ -189,7 +189,7 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 		f.caches[cache.Name()] = cache
 	}
 	events, closeEvents := node.Events()
-	view := f.peers.view // the node never drops a handler, so that must not keep the follower
+	view := f.peers.view // the node keeps its handlers for ever, so the handler must not reference the whole follower
 	node.Handle(servicePrefix+id, func(context.Context, string) ([]byte, error) {
 		return []byte(view()), running.Err()
 	})
@@ -229,7 +229,7 @@ func (f *Follower) Wait(ctx context.Context) error {
 	return round.unsound
 }
 
-// awaitRound returns the first round that begins after the call, and succeeds.
+// awaitRound waits for the first successful round of polling that begins after the call, for maxWait at most.
 func (f *Follower) awaitRound(ctx context.Context) (*outcome, error) {
 	ctx, cancel := requestctx.WithTimeout(ctx, maxWait)
 	defer cancel()
@@ -267,7 +267,7 @@ func (f *Follower) Close(ctx context.Context) error {
 	}
 }
 
-// Stats asks neither the database nor another node.
+// Stats returns the follower's figures as of its last round. It asks neither the database nor another node.
 func (f *Follower) Stats() Stats {
 	f.mu.Lock()
 	defer f.mu.Unlock()

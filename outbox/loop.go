@@ -11,40 +11,42 @@ import (
 
 // loopState belongs to the goroutine of run.
 type loopState struct {
-	restored  bool       // the entries are from a data folder, and no registration was confirmed since
-	found     inspection // the last one
+	restored  bool       // the node restored its entries from a data directory, and has not caught up since
+	found     inspection // result of the last inspection of the catalog
 	unapplied error      // why the records of the last read were not all applied and deleted
-	misfit    error      // of the present round, see noteMisfit
+	misfit    error      // why this round had to clear a cache that does not fit its rule, see noteMisfit
 	pace      pace
 	stats     Stats
 
-	// isSpare says that enough older followers are ready to work. A spare one only stays registered, unless a call waits.
-	// Beside an old snapshot, each update of a registration makes all later reads slower.
+	// isSpare says that enough older followers are ready to poll, so this one only renews its registration unless Wait is
+	// called. That spares the server: while it keeps an old snapshot, each update of a registration slows later reads.
 	isSpare bool
 
 	// isIdle says that the last round has read no records and succeeded, and that no member has come or gone since.
 	isIdle bool
 
-	// postponed has the caches whose Clear waits until this node meets another.
+	// postponed has the caches that this lone node has never used, and whose Clear waits until it meets another node.
 	postponed map[string]Cache
-	// postponing is the ID of the registration that stays unconfirmed only because of those caches, or 0.
+	// postponing is the ID of the registration that stays unconfirmed only because a Clear is postponed, or 0.
 	postponing int64
-	// cleared is not repeated if a later step of catching up fails.
+	// cleared remembers the Clears for a new registration, so that they are not repeated if a later step fails.
 	cleared clearing
 
-	// wasAwaited says that a call has waited since the last inspection.
+	// wasAwaited says that Wait or Follow has waited for a round since the last inspection of the catalog.
 	wasAwaited bool
 
-	// applied has the records that are still in the table, and were applied while the followers had these views.
+	// applied has the records that were applied but are still in the table. It is valid only as long as the followers'
+	// views of the cluster equal views.
 	applied map[identity]bool
 	views   map[int64]string
-	// provisional likewise has those that were removed while an earlier cache failed. They are due again when it succeeds.
+	// provisional has the records that were applied while an earlier cache in Follow's order was failing. They are applied
+	// again when that cache succeeds, because later caches may have reloaded stale values from it.
 	provisional map[identity]bool
 
-	epoch                      uint64 // when the last round began
+	epoch                      uint64 // the count of membership changes when the last round began
 	renewed, inspected, warned time.Time
-	confirmed                  time.Time // the last renewal whose round has confirmed the registration
-	nextCount                  time.Time // of the unfollowed records
+	confirmed                  time.Time // time of the last renewal whose round also confirmed the registration
+	nextCount                  time.Time // when to count the records of unfollowed caches again
 }
 
 // outcome tells the calls of Wait how a round has ended.
@@ -53,11 +55,11 @@ type outcome struct {
 	err, unsound error // set before done is closed
 }
 
-// pace spaces the reads of records when they are costly for the server. Beside an old snapshot,
-// each read must skip all records that were deleted since.
+// pace throttles the reads of records when they are costly for the server. That happens while another transaction keeps
+// an old snapshot, because each read must then skip all records that were deleted since.
 type pace struct {
 	read      time.Time
-	overheads [2]time.Duration // of the last two reads, because a single one may be slow by chance
+	overheads [2]time.Duration // server overhead of the last two reads; a single slow read may be chance
 	followers int
 }
 
@@ -66,7 +68,8 @@ func (p *pace) noteRead(overhead time.Duration) {
 	p.overheads = [2]time.Duration{overhead, p.overheads[0]}
 }
 
-// allowsRead reports whether the rest is over. The followers that only stand by share one allowance.
+// allowsRead reports whether enough time has passed since the last costly read. For a standby follower the pause is
+// multiplied by the number of followers, so that all standbys together cost the server no more than the active one.
 func (p *pace) allowsRead(standsBy bool) bool {
 	overhead := min(p.overheads[0], p.overheads[1])
 	if overhead <= freeOverhead {
@@ -94,7 +97,8 @@ func (f *Follower) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	// The registration stays as a witness for the data folder, but may be evicted at once.
+	// Expire the registration, so that others may evict it at once. Until they do, it proves to a node that restarts from
+	// this data directory that no record was missed.
 	if err := f.store.register(context.WithoutCancel(ctx), 0); err != nil {
 		f.log.Info("outbox: the other followers keep their records until this one's registration expires", "err", err)
 	}
@@ -123,10 +127,10 @@ func (f *Follower) runRoundIfDue(ctx context.Context) error {
 	f.loop.epoch = epoch
 	f.loop.misfit = nil
 	f.loop.wasAwaited = f.loop.wasAwaited || awaited != nil
-	err := f.inspect(ctx) // first, because it may add a record
+	err := f.inspect(ctx) // must come before the round's read, because it may add a record
 	err = errors.Join(err, f.runRound(ctx, renew, awaited != nil))
 	if err != nil {
-		f.loop.isSpare = false // so it renews its registration soon
+		f.loop.isSpare = false // renew the registration at the faster rate after a failure
 		f.loop.isIdle = false
 	}
 	if ctx.Err() == nil {
@@ -159,7 +163,8 @@ func (f *Follower) inspect(ctx context.Context) error {
 	return errors.Join(f.countUnfollowed(ctx), f.loop.found.missing)
 }
 
-// countUnfollowed also compacts these records. Beside an old snapshot, it must skip the dead records of all caches.
+// countUnfollowed counts the records of caches that no replica follows, and compacts large backlogs of them. It spaces
+// its runs, because under an old database snapshot the count must skip the dead rows of all caches.
 func (f *Follower) countUnfollowed(ctx context.Context) error {
 	begun := time.Now()
 	if f.loop.isSpare || begun.Before(f.loop.nextCount) {
@@ -167,7 +172,7 @@ func (f *Follower) countUnfollowed(ctx context.Context) error {
 	}
 	counts, err := f.store.unfollowed(ctx)
 	f.loop.nextCount = begun.Add(min(countFactor*time.Since(begun), maxCountRest))
-	maps.DeleteFunc(counts, func(name string, _ int) bool { return f.caches[name] != nil }) // its registration may have expired
+	maps.DeleteFunc(counts, func(name string, _ int) bool { return f.caches[name] != nil }) // this follower's own caches appear if its registration has expired
 	f.loop.stats.Unfollowed = 0
 	for name, count := range counts {
 		f.loop.stats.Unfollowed += count

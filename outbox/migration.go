@@ -10,11 +10,11 @@ import (
 // In a partitioned table, the limit is on the rows of one transaction.
 const maxStatement = 5000
 
-// scriptSQL is the frame of both migrations. Its steps list the tables to lock, and the statements that need these locks.
+// scriptSQL is the template for both SQL and DropSQL. Its steps list the tables to lock, and the statements that need these locks.
 //
 // Writers queue behind a lock that is only requested. So all requests of an attempt share one short deadline, which
 // comes before PostgreSQL looks for a deadlock and aborts a writer. A failed attempt gives its locks back, and the next
-// begins with the table that was busy. The weaker lock before them holds up no writer, and waits until autovacuum yields.
+// begins with the table that was busy. A weaker lock is taken first, which blocks no writer and waits until autovacuum yields.
 const scriptSQL = `DO {script quote}
 DECLARE
   own_timeout text := current_setting('lock_timeout');
@@ -67,7 +67,8 @@ END LOOP;
 END {script quote};
 `
 
-// tablesSQL lets all who may use the schema read and fill the table uptime, because earlier grants do not cover a later table.
+// tablesSQL creates the package's schema and tables. It lets everyone who may use the schema read and fill the table
+// uptime, because grants made for an earlier release do not cover that table.
 const tablesSQL = `CREATE SCHEMA IF NOT EXISTS {schema};
 CREATE TABLE IF NOT EXISTS {schema}.records (
   cache text,
@@ -107,12 +108,12 @@ LOOP
 END LOOP;
 `
 
-// randomID is the last 8 bytes of a UUID, which have 62 random bits. A writer would notice the use of a sequence
-// in lastval(), and that of random() after setseed(). The number is far below zero, so it cannot overflow when a statement
-// counts up from it, or meet the IDs that followers and older triggers take from the column's identity.
+// randomID is the SQL for a record's ID: the last 8 bytes of a UUID, with 62 random bits. A sequence would change the
+// writer's lastval(), and random() would disturb its setseed(). The number is far below zero, so counting up from it
+// neither overflows nor meets the IDs that followers and older triggers take from the identity column.
 const randomID = `('x' || right(replace(gen_random_uuid()::text, '-', ''), 16))::bit(64)::bigint`
 
-// The functions of the triggers run with their owner's rights, so that writers need none.
+// functionStartSQL begins each trigger function. The functions run with their owner's rights, so that writers need none.
 const functionStartSQL = `() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS {quote}
 DECLARE
@@ -120,10 +121,10 @@ DECLARE
   base bigint;
 `
 
-// functionSQL is for the triggers of statements.
+// functionSQL creates the function of a rule's statement-level triggers.
 //
-// A connection keeps the plans of its first statement. So they must not grow with the number of rows, as they do with JIT
-// or a plain UNION. The condition on the columns fails if one is gone, even if an aggregate has its name.
+// A connection keeps the plans of its first statement, so their cost must not depend on that statement's number of rows,
+// as it does with JIT or a plain UNION. The WHERE condition fails if a column is gone, even if an aggregate has its name.
 const functionSQL = `CREATE OR REPLACE FUNCTION {function}` + functionStartSQL + `BEGIN
   BEGIN
     IF TG_OP = 'INSERT' THEN
@@ -139,10 +140,10 @@ const functionSQL = `CREATE OR REPLACE FUNCTION {function}` + functionStartSQL +
   END;
 ` + functionEndSQL
 
-// rowFunctionSQL is for partitioned tables, because a new partition inherits only the triggers of rows. Also, a
-// trigger that collects a statement's rows would make writes to a foreign partition fail.
-// One setting counts the rows, and another has the last names, so that a run of rows with the same ones counts once.
-// They end with the transaction, and a rollback undoes them together with the records.
+// rowFunctionSQL creates the function of a rule's row-level trigger. Partitioned tables use it, because a new partition
+// inherits only row-level triggers, and a transition table would make writes to a foreign partition fail.
+// One setting counts the rows, and another has the last keys or tags, so that consecutive rows with the same ones count once.
+// Both settings end with the transaction, and a rollback undoes them together with the records.
 const rowFunctionSQL = `CREATE OR REPLACE FUNCTION {row function}` + functionStartSQL + `  earlier int := coalesce(nullif(current_setting('peercache.{row trigger}', true), ''), '0');
 BEGIN
   IF earlier > {most} THEN
@@ -162,7 +163,8 @@ BEGIN
   END IF;
 ` + functionEndSQL
 
-// functionEndSQL records the names, or the whole cache if the function has failed to list them.
+// functionEndSQL ends each trigger function. It records the changed keys or tags, or the whole cache if there are too
+// many or the function has failed to list them.
 const functionEndSQL = `  base := ` + randomID + `;
   IF names IS NULL OR cardinality(names) > {most} THEN
     INSERT INTO {schema}.records (cache, id) OVERRIDING SYSTEM VALUE VALUES ({cache}, base);
@@ -173,8 +175,8 @@ const functionEndSQL = `  base := ` + randomID + `;
   RETURN NULL;
 END {quote};`
 
-// exactText makes a column's text. Other collations may take two keys for one. Followers look for it
-// in a function's source to tell whether the function names keys.
+// exactText casts a column to text that is compared byte by byte, since other collations may treat two keys as equal.
+// Followers look for it in a function's source to tell whether the function records single keys or tags.
 const exactText = `::text COLLATE "C"`
 
 // fitsSQL says for each of some columns whether its text can be a key.
@@ -190,11 +192,11 @@ const fitsSQL = `ARRAY(SELECT CASE
   FROM unnest(wanted_columns) wanted LEFT JOIN pg_attribute ON attrelid = root AND attname = wanted AND attnum > 0
   LEFT JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_proc p ON p.oid = typoutput LEFT JOIN pg_collation c ON c.oid = attcollation)`
 
-// ruleSQL refuses only a new rule, because replicas may migrate at each start.
-// Its last statement removes the entries from before the triggers.
+// ruleSQL installs the functions and triggers of one rule. It refuses an unusable column only if the rule is new, because
+// replicas may migrate at each start. Its last statement has the cache cleared of the entries from before the triggers.
 //
-// In a partitioned table, the triggers of statements fire only for TRUNCATE. The other three exist because followers
-// up to v0.13.0 demand them. The table's owner needs the function of rows to add a partition.
+// In a partitioned table, only the TRUNCATE trigger fires for statements. The other three exist because followers
+// up to v0.13.0 demand them. The table's owner needs the right to execute the row-level function to add a partition.
 const ruleSQL = `
 SELECT ` + fitsSQL + `
 INTO fits FROM (VALUES ({table text}::regclass, {columns})) rule (root, wanted_columns);
@@ -255,7 +257,7 @@ func (c Config) SQL() (string, error) {
 }
 
 // DropSQL returns the migration that removes the triggers of the rules. Run it when no replica has these rules any more.
-// It yields as that of SQL does.
+// Like the migration of [Config.SQL], it yields to other transactions and tries again.
 func (c Config) DropSQL() (string, error) {
 	return c.script("ACCESS EXCLUSIVE", "", dropSQL)
 }
@@ -299,7 +301,7 @@ func fill(template string, pairs ...string) string {
 
 var lineEnds = strings.NewReplacer(";\n", ";--\n", "END {quote};", "END {quote};--")
 
-// naming returns the placeholders with which the functions name the key or tag of a row.
+// naming returns the placeholder and value pairs with which the trigger functions compute a row's key or tag.
 func (r Rule) naming() []string {
 	kind := kindKey
 	if r.All {

@@ -13,8 +13,8 @@ import (
 	"github.com/peercache/peercache/internal/node"
 )
 
-// servicePrefix and a follower's random ID name the service that returns its view. So another
-// process with the same node name cannot answer for it.
+// servicePrefix, followed by a follower's random ID, names the service that returns the follower's view of the cluster.
+// Because of the ID, another process with the same node name cannot answer for that follower.
 const servicePrefix = "peercache/outbox/v1/"
 
 // peers finds out which followers are in this node's cluster.
@@ -28,7 +28,7 @@ type peers struct {
 	changedAt map[string]uint64 // by member: the epoch in which it last came or went
 }
 
-// watch returns when the channel is closed.
+// watch records each membership event, and returns when the channel is closed.
 func (p *peers) watch(events <-chan cluster.Event) {
 	for event := range events {
 		p.mu.Lock()
@@ -45,14 +45,14 @@ func (p *peers) currentEpoch() uint64 {
 	return p.epoch
 }
 
-// forgetChanges lets hasStayed ignore the changes up to an epoch.
+// forgetChanges forgets the joins and leaves up to an epoch, so that hasStayed no longer holds them against a member.
 func (p *peers) forgetChanges(upTo uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.changedAt, func(_ string, epoch uint64) bool { return epoch <= upTo })
 }
 
-// hasStayed reports whether another node is a member, and has neither come nor gone.
+// hasStayed reports whether another node is a member, and has neither joined nor left since the changes that were last forgotten.
 func (p *peers) hasStayed(name string) bool {
 	_, isMember := node.Of(p.node).Ring()[name]
 	p.mu.Lock()
@@ -102,7 +102,7 @@ func (p *peers) survey(ctx context.Context, followers ...registration) map[int64
 			continue
 		}
 		asking.Go(func() {
-			answers[i], _ = p.node.Ask(ctx, other.Node, servicePrefix+other.Follower, "") // without an answer, it is outside
+			answers[i], _ = p.node.Ask(ctx, other.Node, servicePrefix+other.Follower, "") // a follower that does not answer counts as outside this cluster
 		})
 	}
 	asking.Wait()

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// settingsSQL holds for one transaction. The table of records is empty at one moment and huge at the next, so its
-// statistics mislead the planner. The server ends what the follower has given up, also while the follower is paused.
+// settingsSQL sets the planner's options and the timeouts for one transaction. The table of records is empty at one moment
+// and huge at the next, so its statistics mislead the planner. The timeouts make the server end a transaction that the
+// follower has abandoned, even while the follower's process is paused.
 const settingsSQL = `SET LOCAL jit = off; SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;
 	SET LOCAL statement_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = '5s';`
 
@@ -61,7 +62,7 @@ func (p *postgres) readQuickly(ctx context.Context, what string, result any, que
 	return wrap(what, json.Unmarshal(answer, result))
 }
 
-// write sends a whole transaction in one message, so that no lock waits for the follower.
+// write sends a whole transaction in one message, so that the server never holds a lock while it waits for the follower.
 // Such a message can have no parameters, so the arguments become quoted literals.
 func (p *postgres) write(ctx context.Context, what, statement string, args ...any) error {
 	pairs := []string{"{schema}", p.config.quotedSchema()}

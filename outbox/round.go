@@ -13,11 +13,11 @@ var (
 	errLostCommits = errors.New("outbox: the server has crashed, or another has become the primary")
 )
 
-// runRound reads the records, and applies them if this follower is at work or a call waits.
+// runRound reads the records, and applies them if this follower is its cluster's active one or a call of Wait is waiting.
 // The package comment explains the order of its steps.
 func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	if renew {
-		if time.Since(f.loop.confirmed) >= 2*renewEvery { // otherwise the confirmation renews it, with one update for both
+		if time.Since(f.loop.confirmed) >= 2*renewEvery { // a recently confirmed registration is renewed by this round's confirm instead
 			if err := f.store.register(ctx, expireAfter); err != nil {
 				return err
 			}
@@ -47,7 +47,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	self := followers[rank]
 	if self.Timeline != f.loop.found.timeline || self.Uptime != f.loop.found.uptime {
 		f.loop.inspected = time.Time{}
-		return errLostCommits // the next round inspects
+		return errLostCommits // the next round inspects the catalog, which has the caches cleared
 	}
 	if !self.Confirmed && self.ID != f.loop.postponing {
 		if err := f.catchUp(ctx, self); err != nil {
@@ -65,7 +65,7 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	f.peers.forgetChanges(f.loop.epoch)
 	f.loop.stats.Working = !f.othersWork(ctx, followers[:rank])
 	f.loop.isSpare = !f.loop.stats.Working && countHealthy(followers[:rank]) >= maxReady
-	if f.loop.isSpare && !reads { // what it has last seen would stay for ever
+	if f.loop.isSpare && !reads { // a spare follower reads no records, so reset the figures that would go stale
 		f.loop.stats.OldestRecord, f.loop.stats.Outside, f.loop.stats.Unfollowed = 0, 0, 0
 		f.loop.unapplied = nil
 	}
@@ -87,8 +87,8 @@ func (f *Follower) runRound(ctx context.Context, renew, awaited bool) error {
 	return nil
 }
 
-// readRecords returns the records of the follower's caches, by cache. It compacts a part of a backlog that does not
-// fit into one read. If there is still too much, the list has more than maxBacklog records, and stands for all.
+// readRecords returns the records of the follower's caches, by cache. If a backlog does not fit into one read, it compacts
+// once and reads again. A list that still has more than maxBacklog records is incomplete, so its cache must be cleared.
 func (f *Follower) readRecords(ctx context.Context) (map[string][]record, error) {
 	for compacted := false; ; compacted = true {
 		records, overhead, err := f.store.records(ctx)

@@ -15,27 +15,28 @@ import (
 const pageOrderSQL = `SET LOCAL enable_indexscan = off; SET LOCAL enable_bitmapscan = on;`
 
 const (
-	fewDead    = 1000 // records that cost little in any order
+	fewDead    = 1000 // this many dead rows cost little with either kind of scan
 	bitmapGain = 10   // a bitmap scan takes this many entries in the time in which an index scan takes one
 )
 
-// scan says how to find records.
+// scan says whether the server should find records with an index scan (byIndex) or a bitmap scan (all other values).
 type scan int
 
 const (
-	untried scan = iota // at the start and after a failed poll; like byPage, until the next inspection
+	untried scan = iota // bitmap scan until the next inspection; used at the start and after a failed poll
 	byIndex
 	byPage
-	tooSlow // like byPage, after a failed trial
+	tooSlow // bitmap scan, because a trial of the index scan has failed
 )
 
-// next returns the scan until the next inspection. The statistics are zero after a crash, so only a trial leads to byIndex.
+// next returns the scan to use until the next inspection. It switches to byIndex only after a successful trial, because
+// the server's count of dead rows is zero after a crash.
 func (s scan) next(isNeeded, hasManyDead bool, hasOldSnapshot, passesTrial func() bool) scan {
 	if s == tooSlow && !isNeeded {
-		return tooSlow // trials of all followers would burden the server
+		return tooSlow // no new trial: if idle followers made them too, they would burden the server
 	}
 	if (hasManyDead || s == byPage || s == tooSlow) && hasOldSnapshot() {
-		return byPage // a trial would mark nothing
+		return byPage // under an old snapshot, a trial could not mark any index entry as dead
 	}
 	if s == byIndex || passesTrial() {
 		return byIndex
@@ -43,7 +44,7 @@ func (s scan) next(isNeeded, hasManyDead bool, hasOldSnapshot, passesTrial func(
 	return tooSlow
 }
 
-// chooseScan estimates the dead records from the server's statistics.
+// chooseScan chooses between an index scan and a bitmap scan for reading records, from the server's count of dead rows.
 func (p *postgres) chooseScan(ctx context.Context, isNeeded bool) error {
 	var table struct {
 		Live, Dead int64
@@ -66,7 +67,8 @@ func (p *postgres) chooseScan(ctx context.Context, isNeeded bool) error {
 	return nil
 }
 
-// tryIndexScan visits what a poll would. Its hint bits outlast a timeout, so the next trial gets further.
+// tryIndexScan tests whether an index scan of the records that a poll reads ends within a second. The entries that it
+// marks as dead stay marked after a timeout, so the next trial gets further.
 func (p *postgres) tryIndexScan(ctx context.Context) error {
 	return p.readWith(ctx, `SET LOCAL statement_timeout = '1s';`, "trying an index scan", new(int), `
 		SELECT to_json(count(created)) FROM json_array_elements_text($1::text::json) tried, LATERAL (
@@ -74,7 +76,7 @@ func (p *postgres) tryIndexScan(ctx context.Context) error {
 		jsonText(p.caches), maxBacklog+1)
 }
 
-// hasSnapshotBefore counts standbys too, but not autovacuum, which has no user.
+// hasSnapshotBefore reports whether a session or a standby holds a snapshot older than the transaction xid. It ignores autovacuum.
 func (p *postgres) hasSnapshotBefore(ctx context.Context, xid string) (exists bool, err error) {
 	err = p.readQuickly(ctx, "looking for old snapshots", &exists, `
 		SELECT to_json(max(age(oldest)) > age($1::text::xid)) FROM (

@@ -23,7 +23,7 @@ var problemTexts = map[string]string{
 	noKeys:     "The triggers of %s cannot name keys, so each write clears the cache.",
 }
 
-// Warnings returns up to 16 that the follower has found in its last check of the tables. It does not ask the database.
+// Warnings returns up to 16 warnings from the follower's last check of the tables. It does not ask the database.
 func (f *Follower) Warnings() []Warning {
 	f.mu.Lock()
 	defer f.mu.Unlock()

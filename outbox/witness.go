@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// catchUp clears the caches that have no witness, and confirms a new registration.
+// catchUp confirms a new registration, after clearing the caches that may have missed changes. A cache is spared if it has
+// a witness: a confirmed follower that has stayed in this cluster, or the process whose data directory this node restored.
 func (f *Follower) catchUp(ctx context.Context, self registration) error {
 	isPredecessor := func(r registration) bool { return f.loop.restored && r.Node == self.Node }
 	hasStayed := func(r registration) bool { return f.peers.hasStayed(r.Node) }
@@ -16,7 +17,8 @@ func (f *Follower) catchUp(ctx context.Context, self registration) error {
 	if err != nil {
 		return err
 	}
-	// A Clear of a lone node reaches the cluster that it joins later. So it waits, if there is such a cluster and nothing to clear.
+	// A lone node's Clear would also empty the cluster that it joins later. So postpone the Clear of a cache that this
+	// node has never used, if an older follower elsewhere follows that cache.
 	for name, cache := range doubtful {
 		runsElsewhere := func(r registration) bool { return r.precedes(self) && slices.Contains(r.Caches, name) }
 		if slices.ContainsFunc(followers, runsElsewhere) && f.peers.hasNeverUsed(name) && f.peers.isAlone() {
@@ -27,14 +29,15 @@ func (f *Follower) catchUp(ctx context.Context, self registration) error {
 	if err := f.clearDoubtful(ctx, self, doubtful); err != nil {
 		return err
 	}
-	if len(f.loop.postponed) > 0 { // it must be nobody's witness yet
+	if len(f.loop.postponed) > 0 { // stay unconfirmed, so that no other follower skips a Clear because of this one
 		f.loop.postponing = self.ID
 		return nil
 	}
 	return f.store.confirm(ctx, self.ID)
 }
 
-// catchUpAfterMeeting makes up for the postponed Clears, unless the node has met a follower that is older than this one.
+// catchUpAfterMeeting runs when a lone node has met another. It does the postponed Clears, except for the caches that an
+// older, confirmed follower in the cluster follows, and then confirms the registration.
 func (f *Follower) catchUpAfterMeeting(ctx context.Context, self registration) error {
 	isOlder := func(r registration) bool { return r.precedes(self) }
 	if _, err := f.strikeWitnessed(ctx, f.loop.postponed, isOlder, func(registration) bool { return false }); err != nil {
@@ -52,8 +55,9 @@ func (f *Follower) catchUpAfterMeeting(ctx context.Context, self registration) e
 
 func (r registration) precedes(other registration) bool { return r.ID < other.ID && !r.Expired }
 
-// strikeWitnessed takes the caches that have a witness out of a set, and returns the confirmed registrations. A candidate
-// must answer with this node's view. It gets some time for that, because views differ for a moment after a join or a pause.
+// strikeWitnessed removes from doubtful the caches that need no Clear, and returns the confirmed registrations. A cache needs
+// none if a confirmed predecessor followed it, or a confirmed candidate follows it and sees the same members as this node.
+// Candidates get witnessWait to agree, because views differ for a moment after a join or a pause.
 func (f *Follower) strikeWitnessed(ctx context.Context, doubtful map[string]Cache, isCandidate, isPredecessor func(registration) bool) ([]registration, error) {
 	for begun := time.Now(); ; time.Sleep(pollEvery) {
 		followers, err := f.store.registrations(ctx)
@@ -74,14 +78,15 @@ func (f *Follower) strikeWitnessed(ctx context.Context, doubtful map[string]Cach
 	}
 }
 
-// clearing says which shared caches were cleared for a registration, and among which members.
+// clearing says which shared caches were cleared for a registration, and at which count of membership changes.
 type clearing struct {
 	registration int64
 	epoch        uint64
 	caches       string
 }
 
-// clearDoubtful also clears the later shared caches and all local ones, because they may have loaded from a doubtful one.
+// clearDoubtful clears the caches that may have missed changes. It also clears all local caches, and the shared ones that
+// come later in Follow's order, because they may have loaded stale values from the former.
 func (f *Follower) clearDoubtful(ctx context.Context, self registration, doubtful map[string]Cache) error {
 	if len(doubtful) == 0 {
 		return nil
