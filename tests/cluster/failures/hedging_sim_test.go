@@ -1,6 +1,7 @@
 package failures
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -85,4 +86,20 @@ func TestSimHangingOwnerAfterLostHedges(t *testing.T) {
 			h.Resume()
 		})
 	}
+}
+
+// A caller whose time suffices for the usual delay and the backup's answer gets that answer.
+func TestSimLostHedgesFailNoHurriedRead(t *testing.T) {
+	simulateSlowShop(t, func(h slowShop) {
+		for range 400 {
+			h.get()
+		}
+		h.Nodes[0].Freeze()
+		ctx, cancel := context.WithTimeout(h.T.Context(), 90*time.Millisecond)
+		defer cancel()
+		if v, err := h.Caches[2].Get(ctx, h.keys[0]); v != "v" {
+			h.Errorf("got %q, %v", v, err)
+		}
+		h.Resume()
+	})
 }

@@ -11,6 +11,7 @@ import (
 const (
 	lossesToWait = 5                // how many more hedges must have lost than won before reads wait longer
 	forgetLosses = 10 * time.Second // after the last lost hedge
+	maxHedgeWait = 500 * time.Millisecond
 )
 
 // hedging is the record of the recent hedges of reads at one owner.
@@ -31,7 +32,7 @@ func (p *Peer) NoteHedge(won bool, took time.Duration) {
 		return
 	}
 	h.losses = min(h.losses+1, 2*lossesToWait)
-	h.wait = max(h.wait, took+took/2)
+	h.wait = min(max(h.wait, took+took/2), maxHedgeWait)
 	h.lastLoss = time.Now()
 }
 
