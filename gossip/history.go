@@ -78,7 +78,7 @@ func hashID(id string) uint64 {
 // first node after a restart.
 func (h *History) includes(node introduction, ours func(addr string) bool) bool {
 	runs := h.list()
-	return len(runs) == 0 || // only a Survey has no runs, while it has met no node with a History
+	return len(runs) == 0 || // only a Survey knows no process ID, until it has met a node with a History
 		slices.ContainsFunc(node.Runs, func(run uint64) bool { return slices.Contains(runs, run) }) ||
 		node.Lone && !slices.ContainsFunc(node.Seeds, func(addr string) bool { return !ours(addr) })
 }

@@ -36,7 +36,7 @@ func (s scan) next(isNeeded, hasManyDead bool, hasOldSnapshot, passesTrial func(
 		return tooSlow // no new trial: if idle followers made them too, they would burden the server
 	}
 	if (hasManyDead || s == byPage || s == tooSlow) && hasOldSnapshot() {
-		return byPage // under an old snapshot, a trial could not mark any index entry as dead
+		return byPage // while an old snapshot is open, trying an index scan could not mark any index entry as dead
 	}
 	if s == byIndex || passesTrial() {
 		return byIndex

@@ -78,7 +78,8 @@ func (e *Extensions) Give(m protocol.Member, now time.Duration) (epoch uint64) {
 	return x.epoch
 }
 
-// Until returns when the extension granted to member m ends. It implements protocol.Extensions.
+// Until returns the time up to which this node has extended the leases of member m's near copies. It implements
+// protocol.Extensions.
 func (e *Extensions) Until(m protocol.Member) time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
