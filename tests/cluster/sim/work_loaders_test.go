@@ -20,10 +20,20 @@ type loaders struct {
 	apps[[]*cluster.Cache[[]byte]]
 	w     *world
 	loads sync.Map // by value: the harness.Span of its load
+	timed sync.Map // the set of each cacheAt whose loader has returned
+}
+
+type cacheAt struct {
+	p    *process
+	name string
 }
 
 // loadsWithin is how long a read may take. Its loader takes 64 ms at most, but another may have to lose its lease first.
 const loadsWithin = 4 * time.Second
+
+// loadTimeout is the default of Options.LoadTimeout. Until a node has seen how long its loader takes, its reads wait
+// that long for an owner that is slow but alive.
+const loadTimeout = 10 * time.Second
 
 func newLoaders(w *world) workload { return &loaders{w: w} }
 
@@ -31,8 +41,11 @@ func (x *loaders) open(p *process) {
 	open := func(name string, fresh time.Duration) *cluster.Cache[[]byte] {
 		return openBytes(p, name, cluster.Options[[]byte]{
 			Fresh: fresh,
-			Load:  func(_ context.Context, key string) ([]byte, error) { return x.load(p, name+"/"+key) },
-			Tags:  func(_ string, value []byte) []string { return tagsOf(string(value)).Names() },
+			Load: func(_ context.Context, key string) ([]byte, error) {
+				defer x.timed.Store(cacheAt{p, name}, true)
+				return x.load(p, name+"/"+key)
+			},
+			Tags: func(_ string, value []byte) []string { return tagsOf(string(value)).Names() },
 		})
 	}
 	x.put(p, []*cluster.Cache[[]byte]{open("loaded", 0), open("refreshed", 300*time.Millisecond)})
@@ -64,7 +77,11 @@ func (x *loaders) callers() []caller { return []caller{{4, 100 * time.Millisecon
 func (x *loaders) call(s *story) {
 	p, key := s.pick(), s.key()
 	in := oneOf(s.r, x.on(p)...)
-	c := s.logged(p, in.Name(), loadsWithin)
+	limit := loadsWithin
+	if _, isTimed := x.timed.Load(cacheAt{p, in.Name()}); !isTimed {
+		limit += loadTimeout
+	}
+	c := s.logged(p, in.Name(), limit)
 	defer c.cancel()
 	end := func(key string, d harness.CallRecord, err error) {
 		if d.Kind == harness.CallGet && (d.Value == "" && !d.Failed(err) || x.sharesLoad(in.Name()+"/"+key, d)) {
