@@ -94,6 +94,7 @@ var searches = []bounds{
 	{name: "three pods and a joiner", founders: 3, joiners: 1, lookups: true, backups: 1, conditions: ".cv", crashes: 1, phases: 2, lengths: []int{10, 32}},
 	{name: "three cut for long", founders: 3, backups: 1, conditions: ".c", phases: 3, lengths: []int{1, 21, 22, 32}},
 	{name: "three without TCP", founders: 3, joiners: 1, backups: 1, gossipPasses: true, conditions: ".cl", leaves: 2, farewell: byWord, phases: 3, lengths: []int{32}},
+	{name: "three fenced without TCP", founders: 3, joiners: 1, backups: 1, fence: 2, gossipPasses: true, conditions: ".cl", leaves: 1, farewell: byWord, phases: 3, lengths: []int{11, 32}},
 	{name: "five crash in a pause", founders: 5, backups: 1, conditions: ".px", crashes: 2, phases: 2, lengths: []int{1, 7, 16}},
 }
 
