@@ -29,7 +29,8 @@ func (o objections) read(line string) {
 	}
 }
 
-// repeatObjections gossips again that this node is alive, shortly after each refuted suspicion. It runs until the node closes.
+// repeatObjections gossips again that this node is alive, shortly after it has refuted a suspicion, if the cluster has
+// at most smallCluster members. It runs until the node closes.
 func (g *Gossip) repeatObjections(objected objections) {
 	for {
 		select {

@@ -39,7 +39,7 @@ func (c *Conn) restOfBatch() int {
 }
 
 // room returns an error if a frame cannot be queued. The queue's limit does not apply if no other frame of the same sort
-// is queued. The caller holds mu.
+// is queued or being written. The caller holds mu.
 func (c *Conn) room(sort frameSort, size int) error {
 	waiting, limit := c.waiting(sort), maxQueue
 	if size <= shortFrame {

@@ -96,7 +96,7 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	if err := p.announce(stdout); err != nil {
 		log.Warn(prog.says("cannot print the addresses"), "err", err)
 	}
-	systemd.tell("READY=1") // even without a quorum, or the first node of a cluster could never start
+	systemd.tell("READY=1") // even below Config.Fence, or the first node of a cluster could never start
 	p.wait(stop, cfg, hangUps)
 	systemd.tell("STOPPING=1")
 	if cfg.hasDataDir() {

@@ -15,8 +15,8 @@ import (
 	"github.com/peercache/peercache/metrics"
 )
 
-// startingHandler answers HTTP requests while the node starts, and afterwards passes them to the api. If the node waits for
-// other nodes because of its data directory, the web page, the status and the metrics report that wait.
+// startingHandler answers HTTP requests while the node starts, and afterwards passes them to the api. If the node waits
+// because of its data directory, the web page, the status and the metrics report that wait.
 type startingHandler struct {
 	name  string // the node's name; may be empty
 	token string

@@ -57,8 +57,8 @@ type Report struct {
 
 	// SourceEvictions is how many keys the source has evicted during the copy. They may not have been read.
 	SourceEvictions int
-	// OnlyInTarget is how many keys of the selected databases and prefixes the target has, although the copy did not
-	// find them in the source.
+	// OnlyInTarget is how many keys of the selected databases and prefixes the target has, besides those that the copy
+	// has written or found already present. A key that the copy has skipped counts if the target has it.
 	OnlyInTarget int
 }
 

@@ -60,8 +60,9 @@ func (l *checklist) checkOff(key []byte) bool {
 	return listed
 }
 
-// checkKept scans the target after the copy, and reports the copied keys that are gone as evicted. A full cache accepts
-// every write, so only this shows the loss. It checks each key, because the target's other keys would distort a total count.
+// checkKept scans the target after the copy, and reports the copied keys that are gone as evicted, unless they may have
+// expired. A full cache accepts every write, so only this shows the loss. It checks each key, because the target's
+// other keys would distort a total count.
 func (j *job) checkKept(db int, l *checklist) error {
 	if j.DryRun || len(l.entries) == 0 && !j.CountOthers {
 		return nil
