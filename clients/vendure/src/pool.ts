@@ -109,8 +109,8 @@ export class Pool {
             const [name, ...args] = command;
             onSend();
             const reply = connection.call(name, args);
-            // After a timeout the connection is closed, or the late reply would go to the next command. An error reply
-            // leaves it usable.
+            // After a timeout the connection is closed, or its next command would wait behind the missing reply. An
+            // error reply leaves it usable.
             const sentOn = connection;
             await within(isRead ? this.limits.readMs : this.limits.replyMs, reply.then(ignore, ignore)).catch((error: unknown) => {
                 this.#close(sentOn);

@@ -60,7 +60,7 @@ func (q *messages) take() Message {
 type Node struct {
 	Limits
 	Resent  uint64 // messages that were sent when a link resumed, or for a late subscription
-	Dropped uint64 // unconfirmed messages that were dropped from the peers' backlogs
+	Dropped uint64 // unconfirmed messages that were dropped because a backlog exceeded a limit or this node ended
 
 	opened   uint64        // the number of the last link that this node has opened
 	promised time.Duration // when this node's first subscription began to expect messages, or never
