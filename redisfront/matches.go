@@ -179,7 +179,8 @@ func (m *matches) unmatched() (list []symptoms.Unmatched) {
 	return list
 }
 
-// byCache reports for each pattern's cache whether the pattern has matched no key. The result is Stats.Unmatched.
+// byCache reports for each pattern's cache whether the server has warned that the pattern matches no key, and it still
+// has matched none. The result is Stats.Unmatched.
 func (m *matches) byCache() map[string]bool {
 	unmatched := make(map[string]bool, len(m.patterns))
 	for _, use := range m.patterns {

@@ -11,17 +11,18 @@ import (
 
 // An application that renews a session by DEL and SET loses each login to KeepDeleted, without ever writing a key twice.
 // It can be recognized because most of its deletions are followed by a dropped write. In an application whose dropped
-// writes are only late saves after a logout, few deletions are.
+// writes are only late saves after a logout, only some deletions are.
 
 const (
-	// renewalsService is the cluster.Node.Ask service that takes a cache's name, and returns as JSON how many of its
-	// keys were deleted, and how many of those deletions were followed by a dropped write.
+	// renewalsService is the cluster.Node.Ask service that takes a cache's name, and returns the listener's renewals
+	// counts for that cache as JSON.
 	renewalsService = "peercache/redis/renewals"
 	// minRenewals is how many deletions and dropped writes a warning about lost logins needs, to rule out chance.
 	minRenewals = 10
 )
 
-// renewals counts a cache's deletions, and how many of them were followed by a write that KeepDeleted dropped.
+// renewals counts a cache's deletions, and the first write that KeepDeleted dropped after each deletion. A listener
+// counts only the commands that it has served, so a deletion and its dropped write may be counted by different ones.
 type renewals struct {
 	Deletions int `json:"deletions"`
 	Dropped   int `json:"dropped"`

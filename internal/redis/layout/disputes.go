@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Disputes describes the keys that different layouts route to different caches. It is empty if the layouts agree.
+// Disputes describes the keys that different layouts route to different caches, or to the same cache by different
+// prefixes. It is empty if the layouts agree.
 type Disputes []region
 
 // region is the set of keys with one prefix, except those that belong to a region with a longer prefix.
@@ -14,7 +15,7 @@ type region struct {
 	disputed bool
 }
 
-// Compare returns the keys that the given layouts route to different caches.
+// Compare returns the keys that the given layouts route differently.
 func Compare(layouts ...Layout) (d Disputes) {
 	if !slices.ContainsFunc(layouts, func(l Layout) bool { return !l.samePlaces(layouts[0]) }) {
 		return nil
@@ -28,7 +29,7 @@ func Compare(layouts ...Layout) (d Disputes) {
 	return slices.Compact(d)
 }
 
-// Has reports whether the layouts disagree on the cache of this key.
+// Has reports whether the layouts disagree on the route of this key.
 func (d Disputes) Has(db int, key []byte) bool {
 	for _, r := range d {
 		if r.DB == db && len(key) >= len(r.Prefix) && string(key[:len(r.Prefix)]) == string(r.Prefix) {
@@ -38,7 +39,7 @@ func (d Disputes) Has(db int, key []byte) bool {
 	return false
 }
 
-// HasPrefix reports whether the layouts disagree on the cache of any key that begins with prefix.
+// HasPrefix reports whether the layouts disagree on the route of any key that begins with prefix.
 func (d Disputes) HasPrefix(db int, prefix []byte) bool {
 	return d.Has(db, prefix) || slices.ContainsFunc(d, func(r region) bool {
 		return r.disputed && r.DB == db && strings.HasPrefix(string(r.Prefix), string(prefix))

@@ -62,8 +62,8 @@ func (r *Record) Disputes(more ...Layout) Disputes {
 }
 
 // Stale reports where stale values may be when a pattern change moves keys to p's cache. whole means anywhere in
-// that cache, and part means only under the moved keys. Both are false for a cache that no pattern has ever used,
-// because it holds only values that Go code has written.
+// that cache, and part means only under the moved keys. Both are false for a named cache that no pattern has ever
+// used, because it holds only values that Go code has written.
 func (r *Record) Stale(p Place) (whole, part bool) {
 	part = p.Cache == "" || r.InForce.Has(p)
 	return !part && slices.Contains(r.Used, p.Cache), part

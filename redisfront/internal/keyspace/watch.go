@@ -26,7 +26,8 @@ func (r *Runner) Watch(d Database, key []byte) (*Watch, error) {
 }
 
 // RunWatched runs the steps added since the last Run, which must all be on one key, as one atomic read or write. It
-// returns cluster.ErrChanged if the key has changed since w was taken, and nothing is written in that case.
+// returns their error. That is cluster.ErrChanged if the key has changed since w was taken, and then
+// nothing is written.
 func (b *Batch) RunWatched(d Database, key []byte, w *Watch) error {
 	// An extra no-op step makes even an empty transaction check the key. Its flag Decides turns a write that KeepDeleted
 	// refuses into an error.
