@@ -85,7 +85,7 @@ func (sl *slot) forgetDeletions(cacheNumber uint32, version uint64) {
 
 // Deletions says when a key was last deleted, as versions. 0 means never.
 type Deletions struct {
-	// Known is the version of the key's latest Delete, or of the latest invalidation of one of its tags. The
+	// Known is the version of the key's latest Delete, or of the latest invalidation of one of the given tags. The
 	// tombstone of a Delete stays when the key is stored again.
 	Known uint64
 	// Possible is the highest version at which the key may have been deleted without the store remembering it.

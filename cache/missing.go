@@ -55,7 +55,8 @@ func (s *Store) Missing(cacheNumber uint32) int {
 func (s *Store) CountMissing(ref Ref, e Entry) { s.countUnfit(ref, e, (*shard).countMissing) }
 
 // CountEviction counts an entry that did not fit, and that no other store will keep, as an eviction in its cache's Usage.
-// LostToEviction then returns true for its key.
+// LostToEviction then returns true for its key. It ignores tombstones, and entries that have expired or were
+// invalidated.
 func (s *Store) CountEviction(ref Ref, e Entry) { s.countUnfit(ref, e, (*shard).countEviction) }
 
 // NoteEvicted makes LostToEviction return true for an entry that another store has evicted. It changes no counter.

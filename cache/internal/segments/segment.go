@@ -16,7 +16,8 @@ const (
 	// ownHeapShare replaces ownShare when segments are on the Go heap. There the unused end of a segment costs memory,
 	// and a short segment is not rounded up to whole pages.
 	ownHeapShare = 16
-	// tidySegments is how many segments one compaction empties, or one Tidy moves to the heap, at most.
+	// tidySegments is how many segments one compaction empties at most. One Tidy also stops moving segments to the
+	// heap after tidySegments*Config.SegmentBytes bytes.
 	tidySegments = 16
 )
 

@@ -33,6 +33,7 @@ func (c *Coder) Check(t reflect.Type, outer ...reflect.Type) error {
 }
 
 // checkStruct returns an error if a struct has neither a usable marshaler nor an exported field that can be encoded.
+// It accepts a struct of size 0.
 func (c *Coder) checkStruct(t reflect.Type, outer []reflect.Type) error {
 	layout := c.layoutOf(t)
 	if layout.marshaler != nil || t.Size() == 0 {

@@ -5,7 +5,7 @@ import (
 	"reflect"
 )
 
-// encoding/json limits nesting, but not the length of its output, and it writes a shared part once for each pointer to it. So
+// encoding/json does not limit the length of its output, and it writes a shared part once for each pointer to it. So
 // the JSON of a small value can fill the memory. Marshal therefore measures a value first, with a walk that stops at the
 // caller's length limit or at maxSteps of depth.
 

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// same returns v as an interface value that encoding/json encodes exactly as it would encode v in place. For an addressable
-// v that is a pointer, so that the pointer's marshaler still runs.
+// same returns v as an interface value that encoding/json encodes exactly as it would encode v in place. If v is
+// addressable, it returns a pointer to v, so that the pointer's marshaler still runs.
 func same(v reflect.Value) any {
 	switch {
 	case v.CanAddr():
