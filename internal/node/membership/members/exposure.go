@@ -50,7 +50,8 @@ func (x *exposure) noteView(old, next *View) (until time.Duration) {
 	return x.lostUntil
 }
 
-// warnOnce logs a warning, once, if the cluster has had too few backups for its Fence for longestDeploy.
+// warnOnce logs a warning, once, if the cluster has had too few backups for its Fence for longestDeploy, and this node
+// holds shared entries of the application.
 func (x *exposure) warnOnce(now time.Duration) {
 	cfg, v := &x.m.cfg, x.m.View()
 	needed := x.backupsNeeded(v)

@@ -30,7 +30,8 @@ func (m *Members) NoteProgress() {
 	tasks.Signal(m.changed)
 }
 
-// OnConnected handles a new connection to a member: it announces this node, and renews the leases. A client does not call it.
+// OnConnected handles a new connection to a member: it announces this node if it is joining, and renews the leases. A
+// client does not call it.
 func (m *Members) OnConnected(p *peers.Peer) {
 	m.reach.OnConnected(p.Name)
 	m.NoteProgress()

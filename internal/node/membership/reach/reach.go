@@ -158,8 +158,9 @@ func (r *Reach) OnConnected(name string) {
 
 // AddressError returns an error if other nodes cannot reach this one at what it advertises.
 //
-// Once some node has reached this one, only an active member that cannot reach it causes the error. A joining node that
-// cannot just fails to start, and must not make a whole cluster unready. Nor must a dropped member that answers only gossip.
+// Once some node has reached this one, a joining node that cannot is no reason, unless it advertises the same peer
+// address. It just fails to start, and must not make a whole cluster unready. Nor must a dropped member that answers
+// only gossip.
 func (r *Reach) AddressError() error {
 	self, now := r.cfg.Self(), r.cfg.Now()
 	r.mu.Lock()

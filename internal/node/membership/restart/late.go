@@ -70,7 +70,8 @@ func (m *Machine) Listed(x *codec.ListTagged, found []uint64) bool {
 }
 
 // compareHistory merges another node's status into this node's view of the late snapshots, and records which restored
-// entries must be dropped. It does nothing until this node has decided which data it serves.
+// entries must be dropped. It does nothing until this node has decided which data it serves. Until the other node has
+// decided too, it only checks for a clone.
 func (m *Machine) compareHistory(s *datadir.Status) {
 	own := &m.status
 	if own.Phase < datadir.Resuming {

@@ -10,13 +10,13 @@ import (
 
 // If a node that the manifest needs is missing or has an empty data directory, a snapshot is used only in these cases:
 //
-//   - The nodes with snapshots are a quorum of the last routing table, and the quorum (Fence) is a majority, so no other
+//   - The nodes with snapshots are a quorum of the last routing table, and the setting Fence is a majority, so no other
 //     quorum can have served. If their snapshots cover every slot, the nodes do not wait.
 //   - The cluster has already resumed without the missing node, so the snapshot adds no risk.
 //   - The operator's override selects a snapshot of this stop. It may also select one that was set aside, if the missing
 //     node was seen to stop and the wait is over.
 //
-// Only a quorum keeps a node from starting a cluster by itself. Without one, neither a majority nor a handoff proves
+// Only Fence keeps a node from starting a cluster by itself. Without it, neither a majority nor a handoff proves
 // that the missing node has not served since.
 
 // Step is what a starting node does next.
@@ -163,8 +163,8 @@ func (s *Situation) judge(othersServe bool) Decision {
 	return d
 }
 
-// majority reports whether the nodes with snapshots are a majority quorum of the last routing table (enough), and whether
-// their snapshots also cover every slot (complete).
+// majority reports whether at least Fence nodes of the last routing table have snapshots, and Fence is a majority of
+// that table (enough), and whether their snapshots also cover every slot (complete).
 func (s *Situation) majority() (enough, complete bool) {
 	t := s.Me.Table
 	snapshots := 1

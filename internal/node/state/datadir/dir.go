@@ -69,8 +69,8 @@ func (f *Dir) Age() time.Duration {
 // SetSecrets replaces the secrets with which files are written.
 func (f *Dir) SetSecrets(secrets [][]byte) { f.keys.Store(&Keys{f.cfg.Keys.Cluster, secrets}) }
 
-// Load reads the snapshot into the store. The slots do not use the entries until Image.Restore is called. After a fault
-// the store is empty.
+// Load reads the snapshot into the store. The slots do not use the entries until Image.Restore is called. After a
+// fault, none of them is left in the store.
 func (f *Dir) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

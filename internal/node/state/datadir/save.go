@@ -23,8 +23,8 @@ type Memory struct {
 	Ends   *ends.Table
 }
 
-// The frames of a snapshot hold records. Each record begins with one of these numbers, and none spans two frames.
-// A released format never changes.
+// The frames of a snapshot hold records, in the order below. Each record begins with one of these numbers, and none
+// spans two frames. A released format never changes.
 const (
 	recordSnapshot = iota + 1 // the first record: the snapshot's ID and the node's clock
 	recordCache               // a cache's name and generation; caches are numbered from 1, and 0 is cache.AnyCache
