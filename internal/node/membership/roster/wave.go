@@ -29,8 +29,9 @@ type wave struct {
 	over  bool
 }
 
-// ExpectWave holds the next table back until the nodes in steps have all become Active or Leaving, as steps says. It does
-// nothing if another wave or table is pending, or this node is resuming from an absence.
+// ExpectWave holds the next table back until the nodes in steps have all become Active or Leaving, as steps says. The
+// wait also ends after WaveWait, or at any other change of the table's members. ExpectWave does nothing if another wave
+// or table is pending, or this node is resuming from an absence.
 func (r *Roster) ExpectWave(now time.Duration, steps map[protocol.Member]State) {
 	if !r.AwaitsWave() && !r.next.wanted && !r.Pause.isResuming() {
 		r.wave.begin(now, steps)
