@@ -13,8 +13,8 @@ func (c *Core) WriteWait() time.Duration {
 	return c.parts.Gate.WriteTimeout()
 }
 
-// callWait returns how long a call other than an invalidation may take. That is WriteWait, unless the program
-// has set RequestTimeout.
+// callWait returns how long a call other than an invalidation may take, if that is more than RequestTimeout. It is
+// WriteWait, unless the program has set RequestTimeout and neither AlwaysWait nor FixWait was called.
 func (c *Core) callWait() time.Duration {
 	if c.o.wait == nil && c.parts.LimitsCalls {
 		return c.parts.RequestTimeout

@@ -127,8 +127,8 @@ func (o *Op) With(b *WaitBudget) Op {
 	return read
 }
 
-// isLate reports whether a read has failed only because its owner is slow or overloaded. That excludes a lost quorum,
-// and an owner that has answered Unavailable.
+// isLate reports whether a read has timed out, has met an overload, or was held back at its owner (Answer.HeldBack).
+// That excludes a lost quorum, and an owner that has answered Unavailable for another reason.
 func isLate(a *protocol.Answer, err error) bool {
 	if err == nil || errors.Is(err, failure.ErrMinority) || awaitsHolders(err) {
 		return false
