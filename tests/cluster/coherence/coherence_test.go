@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/requests/calls"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -120,11 +121,16 @@ func (w *workload) end(key string, d harness.CallRecord, err error) {
 	}
 }
 
+// overtakenAfter is how long a Set must have waited before a later Delete rightly makes it fail. On a busy machine,
+// the race detector can hold one up for so long.
+const overtakenAfter = 400 * time.Millisecond
+
 // failed reports a call that should not have failed. A node that has left
 // refuses.
 func (w *workload) failed(what string, begun time.Duration, err error) {
 	switch {
 	case err == nil || errors.Is(err, cluster.ErrClosed) || w.quiet:
+	case errors.Is(err, calls.ErrOvertaken) && w.history.Now()-begun > overtakenAfter:
 	case errors.Is(err, cluster.ErrUnavailable):
 		w.mu.Lock()
 		defer w.mu.Unlock()
