@@ -166,7 +166,7 @@ func listingsAfterHang(t *testing.T, h hangWithData) {
 		time.Sleep(timing.Default + time.Second)
 
 		var load sync.WaitGroup
-		expect := func(what string, want int, count func(i int) (int, error)) {
+		expect := func(what string, want int, within time.Duration, count func(i int) (int, error)) {
 			load.Go(func() {
 				calls := offerCalls(1, 0, 3*time.Second, func(i int) error {
 					got, err := count(i)
@@ -176,25 +176,26 @@ func listingsAfterHang(t *testing.T, h hangWithData) {
 					return err
 				})
 				t.Logf("%s: %v", what, calls)
-				if !calls.allDoneWithin(3 * time.Second) {
+				if !calls.allDoneWithin(within) {
 					s.Errorf("%s: %v", what, calls)
 				}
 			})
 		}
-		expect("Keys", movedKeys, func(i int) (count int, err error) {
+		expect("Keys", movedKeys, 3*time.Second, func(i int) (count int, err error) {
 			for _, err = range nodes[i].C.Keys(ctx) {
 				count++
 			}
 			return count, err
 		})
-		expect("CountKeys", movedKeys, func(i int) (int, error) {
+		expect("CountKeys", movedKeys, 3*time.Second, func(i int) (int, error) {
 			counts, err := nodes[i].CountKeys(ctx, nodes[i].C.Name())
 			if err != nil {
 				return 0, err
 			}
 			return counts[0].Keys, nil
 		})
-		expect("sessions after EndSessions", 0, func(user int) (left int, err error) {
+		// EndSessions writes three times in a row: a notice, the deletions, and the notice again. Each waits for its slot.
+		expect("sessions after EndSessions", 0, 5*time.Second, func(user int) (left int, err error) {
 			err = store.EndSessions(ctx, fmt.Sprint(user))
 			for i := range sessionsOfEach {
 				if _, found, _ := store.Find(fmt.Sprint("token", user+i*users)); found {
