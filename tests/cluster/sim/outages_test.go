@@ -101,7 +101,7 @@ var outageEdges = []outageEdge{
 	},
 	{
 		"slow", slowMember,
-		three + "slow a 1s" + healBC,
+		three + "slow a 800ms" + healBC,
 		[]string{three + "slow a 300ms" + healBC, "failover 10s;" + three + "slow a 600ms" + healBC},
 		[]string{"kill a" + healBC},
 	},
