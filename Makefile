@@ -43,9 +43,10 @@ test-nightly: ## what takes too long for each change; JOBS picks parts of .ci/ni
 	.ci/nightly $(JOBS)
 
 # The tag leaves out a part of Gin that takes long to compile. .ci/common.sh says why there is one thread.
-test-frameworks: ## services on Gin, Fiber and other frameworks, under the race detector
+test-frameworks: ## services on Gin, Fiber and other frameworks under the race detector, and the tests with databases
 	cd examples/frameworks && $(TEST) -timeout 1h -race -cpu 1 -tags nomsgpack ./... $(ARGS)
-	cd tests/frameworks && $(TEST) -timeout 1h -race -cpu 1 -tags nomsgpack ./... $(ARGS)
+	cd tests/frameworks && $(TEST) -timeout 1h -race -cpu 1 -tags nomsgpack . $(ARGS)
+	cd tests/frameworks && $(TEST) -timeout 1h -tags nomsgpack ./... $(ARGS)
 	cd tests/frameworks/others && $(TEST) -timeout 1h -tags nomsgpack .
 
 test-vendure: vendure-build ## the plugin's lint and tests, and a real shop; needs Node.js and PostgreSQL

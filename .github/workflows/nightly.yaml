@@ -29,7 +29,7 @@ jobs:
             /go/pkg/mod
           key: nightly-${{ matrix.job }}-${{ github.sha }}
           restore-keys: nightly-${{ matrix.job }}-
-      - if: matrix.job == 'upgrade'
+      - if: matrix.job == 'upgrade' || matrix.job == 'race'
         run: apt-get update && apt-get install -y --no-install-recommends postgresql
       - if: matrix.job == 'vendure'
         run: apt-get update && apt-get install -y --no-install-recommends postgresql mariadb-server-core procps
