@@ -5,7 +5,7 @@ export GO
 # Only a debugger needs DWARF, and writing it takes an eighth of the compiler's time. Programs that tests build inherit this.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -gcflags=all=-dwarf=false
 # The commits of the releases, oldest first. What they have stored stays readable.
-RELEASED ?= 2a4b806 edcd6f76 1c2f73c4 7c2e5f11 e118b8c5 f2bc55a9 daa9a544 614dbeec 338b518b 904861ce da0d2a72 a8e857fe 75d93770 59f45d89 532e9e99
+RELEASED ?= 2a4b806 edcd6f76 1c2f73c4 7c2e5f11 e118b8c5 f2bc55a9 daa9a544 614dbeec 338b518b 904861ce da0d2a72 a8e857fe 75d93770 59f45d89 532e9e99 61cb0ad6
 
 TEST = $(GO) test -vet=off -count=1
 # The go command, with the deliberate mistakes of testdata/mistakes built in.

@@ -180,6 +180,7 @@ func checkSessions(name string, open func(*cluster.Node) (sessionStore, error)) 
 		wantUser("eve", "")
 		must(r, store.EndSessions(r.Context(), "ada"))
 		wantUser("ada", "")
+		must(r, store.EndSessions(r.Context(), "eve")) // since v0.16.0, this decodes the recorded notice of the first call
 	}
 }
 

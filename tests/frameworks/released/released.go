@@ -13,7 +13,7 @@ import (
 type Release struct{ Version, Commit string }
 
 // Compatible are the releases that may share a cluster with this version.
-var Compatible = []Release{{"v0.15.0", "532e9e99"}}
+var Compatible = []Release{{"v0.15.0", "532e9e99"}, {"v0.16.0", "61cb0ad6"}}
 
 // CheckOut returns a folder with the release's source, or skips the test if the clone lacks it. There, tests/frameworks
 // is a part of the main module, and may import lib/pq. So it shares its compiled packages with make upgrade.
