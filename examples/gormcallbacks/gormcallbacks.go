@@ -1,0 +1,83 @@
+// Package gormcallbacks invalidates a cache of products after each Create, Save, Update and Delete of GORM.
+//
+// The callbacks do not see what raw SQL, an alias in Table, a trigger or a cascade changes. Put such a write into a
+// transaction with gormchange.Invalidate.
+package gormcallbacks
+
+import (
+	"errors"
+	"reflect"
+
+	"gorm.io/gorm"
+
+	"github.com/peercache/peercache/gormchange"
+	"github.com/peercache/peercache/local"
+)
+
+// Product is cached with its reviews.
+type Product struct {
+	ID      int64
+	Name    string `gorm:"unique"`
+	Price   int
+	Reviews []Review
+}
+
+// Review belongs to a product.
+type Review struct {
+	ID, ProductID int64
+	Stars         int
+}
+
+// Register adds the callbacks. Call gormchange.Use first.
+func Register(db *gorm.DB, products *local.Cache[int64, Product]) error {
+	// These run before the statement, so a write that cannot invalidate fails before it changes anything.
+	beforeCreate := func(tx *gorm.DB) error {
+		if _, ok := onlyProduct(tx); ok {
+			return gormchange.Invalidate(tx) // afterCreate has the ID
+		}
+		return gormchange.Invalidate(tx, products.ForAll())
+	}
+	beforeChange := func(tx *gorm.DB) error {
+		if p, ok := onlyProduct(tx); ok && p.ID != 0 && !tx.Statement.Changed("ID") {
+			return gormchange.Invalidate(tx, products.ForKeys(p.ID))
+		}
+		return gormchange.Invalidate(tx, products.ForAll())
+	}
+	afterCreate := func(tx *gorm.DB) error {
+		if p, ok := productOf(tx); ok {
+			return gormchange.Invalidate(tx, products.ForKeys(p.ID)) // the cache remembers missing rows
+		}
+		return nil
+	}
+	const name = "products:invalidate"
+	return errors.Join(
+		db.Callback().Create().Before("gorm:create").Register(name, forOurTables(beforeCreate)),
+		db.Callback().Create().Before("gorm:after_create").Register(name+"_new", forOurTables(afterCreate)),
+		db.Callback().Update().Before("gorm:update").Register(name, forOurTables(beforeChange)),
+		db.Callback().Delete().Before("gorm:delete").Register(name, forOurTables(beforeChange)),
+	)
+}
+
+// forOurTables returns a callback that runs f for each write to a table that the cache's loader reads.
+func forOurTables(f func(*gorm.DB) error) func(*gorm.DB) {
+	return func(tx *gorm.DB) {
+		if table := tx.Statement.Table; tx.Error == nil && !tx.DryRun && (table == "products" || table == "reviews") {
+			tx.AddError(f(tx))
+		}
+	}
+}
+
+// onlyProduct returns the product of a statement that can change no other row. A clause such as WHERE or ON CONFLICT may
+// select others. Call it before the statement, because GORM then adds its own clauses.
+func onlyProduct(tx *gorm.DB) (Product, bool) {
+	p, ok := productOf(tx)
+	return p, ok && len(tx.Statement.Clauses) == 0
+}
+
+// productOf returns false for a batch, a map and a row of another table.
+func productOf(tx *gorm.DB) (Product, bool) {
+	if !tx.Statement.ReflectValue.IsValid() {
+		return Product{}, false
+	}
+	return reflect.TypeAssert[Product](tx.Statement.ReflectValue)
+}
