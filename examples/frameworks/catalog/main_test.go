@@ -18,6 +18,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/gormchange"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/postgres"
@@ -92,6 +93,7 @@ func TestServiceAndRecipes(t *testing.T) {
 	// GORM
 	orm, err := gorm.Open(gormpostgres.New(gormpostgres.Config{Conn: db}))
 	check(t, err)
+	check(t, gormchange.Use(orm, writer.node))
 	check(t, writer.rename(ctx, orm, 8, "Sencha"))
 	expectValue(t, reader.products, 8, Product{8, "Sencha", 3})
 	models, err := local.New(reader.node, "models", local.Options[int64, Product]{Load: loadWithGORM(orm)})
@@ -179,6 +181,7 @@ func TestGORMRecipeUnlocksTheRow(t *testing.T) {
 	writer := replicas[0]
 	orm, err := gorm.Open(gormpostgres.New(gormpostgres.Config{Conn: writer.db}))
 	check(t, err)
+	check(t, gormchange.Use(orm, writer.node))
 	var afterUpdate func()
 	check(t, orm.Callback().Update().After("gorm:update").Register("fault", func(*gorm.DB) { afterUpdate() }))
 	expectUnlocked := func(ctx context.Context) {

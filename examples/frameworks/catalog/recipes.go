@@ -8,6 +8,7 @@ import (
 	"gorm.io/gorm"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/gormchange"
 )
 
 // The service does not call these recipes of docs/database.md. Its tests do.
@@ -22,16 +23,14 @@ func (c *catalog) commitImport(ctx context.Context, tx *sql.Tx) error {
 	return c.node.Change(ctx, commit, c.products.ForAll(), c.lists.ForAll(), c.medians.ForAll())
 }
 
+// rename needs a db for which gormchange.Use was called.
 func (c *catalog) rename(ctx context.Context, db *gorm.DB, id int64, name string) error {
-	tx := db.WithContext(ctx).Begin()
-	if tx.Error != nil {
-		return tx.Error
-	}
-	defer tx.Rollback()
-	if err := tx.Model(&Product{ID: id}).Update("name", name).Error; err != nil {
-		return err
-	}
-	return c.node.Change(ctx, func(context.Context) error { return tx.Commit().Error }, c.products.ForKeys(id))
+	return db.WithContext(ctx).Transaction(func(tx *gorm.DB) error {
+		if err := tx.Model(&Product{ID: id}).Update("name", name).Error; err != nil {
+			return err
+		}
+		return gormchange.Invalidate(tx, c.products.ForKeys(id))
+	})
 }
 
 func loadWithGORM(db *gorm.DB) func(context.Context, int64) (Product, error) {
