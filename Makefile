@@ -13,7 +13,7 @@ MISTAKES = $(GO) run ./tests/tools/mistakes/go
 VENDURE = clients/vendure
 NPM_INSTALL = [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --prefer-offline --no-audit --no-fund --loglevel error
 
-.PHONY: help demo up quick test test-long test-nightly test-frameworks test-vendure test-clients test-dist upgrade \
+.PHONY: help demo up vet test test-long test-nightly test-frameworks test-vendure test-clients test-dist upgrade \
 	sim chaos search commands lint dist deb vendure-build vendure-packages
 .DEFAULT_GOAL = test
 
@@ -26,17 +26,16 @@ demo: ## three processes play a story and check it; in a terminal, make up follo
 up: ## the same three nodes, kept running, with a web page that shows them
 	$(GO) run ./tests/demo -go "$(GO)" -up
 
-quick: ## all code builds and passes vet, and the documents' examples and links are right
-	$(GO) vet ./...
+vet: ## all code and all tests build and pass vet
+	$(GO) vet -tags long ./...
 	cd examples/shop && $(GO) vet ./...
-	PEERCACHE_TESTS=long $(TEST) -skip '^TestDocumentCommands$$' ./tests/docs
 
 # Many tests only wait, so more packages run at a time than there are processors. GOGC saves a sixth of the time.
 PACKAGES_AT_ONCE ?= $(shell expr $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)
-test: ## the everyday tests of every package; a second run repeats only what has changed
+test: ## the quick tests, as go test ./... runs them; a second run repeats only what has changed
 	GOGC=400 $(GO) test -vet=off -p $(PACKAGES_AT_ONCE) $(ARGS) ./...
 
-test-long: quick ## also the slow and the long tests, and the race detector on the core; JOBS picks parts of .ci/long
+test-long: ## the tests with the tag long, and the race detector on the core; JOBS picks parts of .ci/long
 	.ci/long $(JOBS)
 
 test-nightly: ## what takes too long for each change; JOBS picks parts of .ci/nightly
@@ -84,18 +83,18 @@ chaos: ## real processes are killed, paused, restarted and partitioned for MINUT
 SEARCH_MAX ?= 20000000
 SEARCH_TIMEOUT ?= 12h
 search: ## the model checker, to the end or for SEARCH_MAX states of each case (0: no limit)
-	PEERCACHE_TESTS=slow $(GO) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestSearch ./internal/protocol -search.full -search.max $(SEARCH_MAX)
-	PEERCACHE_TESTS=slow $(MISTAKES) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestRulesNeeded ./internal/protocol -search.full
+	$(GO) test -tags long -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestSearch ./internal/protocol -search.full -search.max $(SEARCH_MAX)
+	$(MISTAKES) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestRulesNeeded ./internal/protocol -search.full
 	.ci/nightly search
 
 commands: ## every command in the documents, also those that take long
-	PEERCACHE_TESTS=long $(GO) test -count=1 -timeout 24h -v -run TestDocumentCommands ./tests/docs -all
+	$(GO) test -tags long -count=1 -timeout 24h -v -run TestDocumentCommands ./tests/docs -all
 
 lint: ## needs gofumpt, staticcheck and govulncheck
 	test -z "$$(gofumpt -l .)"
-	$(GO) vet ./...
+	$(GO) vet -tags long ./...
 	$(MISTAKES) vet ./cluster ./internal/node/... ./tests/cluster/... ./internal/protocol ./internal/wire ./dashboard
-	staticcheck ./...
+	staticcheck -tags long ./...
 	for module in bench examples/shop examples/frameworks clients/compat clients/compat/oldgoredis tests/frameworks tests/frameworks/others; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
 	govulncheck ./...
 

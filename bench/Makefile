@@ -54,8 +54,8 @@ node:
 	$(GO) build -C .. -o $(BIN)/ ./cmd/peercache
 
 micro: build ## the Go benchmarks of the library, 10 times, summed up by benchstat
-	cd .. && $(GO) test -run '^$$' -bench . -count 10 -benchtime 200ms ./cache ./internal/wire > $(BIN)/micro.txt
-	cd .. && $(GO) test -run '^$$' -bench 'Hit|Remote|Ring|Route' -count 10 -benchtime 200ms ./internal/node/... ./tests/cluster/calls >> $(BIN)/micro.txt
+	cd .. && $(GO) test -tags long -run '^$$' -bench . -count 10 -benchtime 200ms ./cache ./internal/wire > $(BIN)/micro.txt
+	cd .. && $(GO) test -tags long -run '^$$' -bench 'Hit|Remote|Ring|Route' -count 10 -benchtime 200ms ./internal/node/... ./tests/cluster/calls >> $(BIN)/micro.txt
 	benchstat $(BIN)/micro.txt
 
 vet: ## everything that has to be green here

@@ -1,3 +1,5 @@
+//go:build long
+
 package cache
 
 import (
@@ -7,8 +9,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The stores of these tests have 32 shards, as one with the default Config has.
@@ -48,7 +48,6 @@ func evictions(s *Store) uint64 {
 }
 
 func TestDefaultStoreHolds255ValuesOf1MiB(t *testing.T) {
-	slow.Test(t)
 	s, _ := open(t, Config{})
 	for i := range 255 {
 		put(t, s, numbered(0, i), Entry{Version: 1, Value: zeros})

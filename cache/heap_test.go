@@ -1,6 +1,6 @@
-// These tests have one goroutine each, so the race detector would only make them slow.
+//go:build long && !race
 
-//go:build !race
+// These tests have one goroutine each, so the race detector would only make them slow.
 
 package cache
 
@@ -12,8 +12,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const testBudget = 16 << 20
@@ -74,7 +72,6 @@ func TestStoreWithRoomHasNoColdRecord(t *testing.T) {
 
 // Each key is read all the time, so no record gives way by itself.
 func TestHeapOfAFullStoreIsSmall(t *testing.T) {
-	slow.Test(t)
 	for _, size := range []int{100, 8000, 100_000} {
 		s := openMapping(t)
 		count := fillPart(t, s, 1, 0.999, size)
@@ -91,7 +88,6 @@ func TestHeapOfAFullStoreIsSmall(t *testing.T) {
 }
 
 func TestValueThatIsReadOftenBecomesAndStaysHot(t *testing.T) {
-	slow.Test(t)
 	for name, read := range map[string]func(*Store, Ref){
 		"Get": func(s *Store, ref Ref) { get(s, Owned, ref) },
 		"Use": (*Store).Use,
@@ -173,7 +169,6 @@ func TestColdValueThatIsDecodedOftenGetsItsForm(t *testing.T) {
 }
 
 func TestMemoryReturns(t *testing.T) {
-	slow.Test(t)
 	needsMapping(t)
 	for name, end := range map[string]func(*Store){
 		"Close": (*Store).Close,
@@ -242,7 +237,6 @@ func TestSegmentsFollowAMemoryLimit(t *testing.T) {
 
 // Some values of each size are read, so they stay among those of the next size.
 func TestValuesThatChangeTheirSize(t *testing.T) {
-	slow.Test(t)
 	needsMapping(t)
 	s := openMapping(t)
 	liveHeap := func() float64 {
@@ -356,7 +350,6 @@ func TestPeekWithoutValueHasTheRest(t *testing.T) {
 }
 
 func TestSegmentsAreMappedAgainAfterALimit(t *testing.T) {
-	slow.Test(t)
 	needsMapping(t)
 	s := openMapping(t)
 	debug.SetMemoryLimit(1 << 40)

@@ -17,7 +17,6 @@ import (
 // results. Some modes have enough keys for evictions, and others have many keys with the
 // same hash.
 func TestModel(t *testing.T) {
-	slow.NotShort(t)
 	for _, mode := range modelModes {
 		t.Run(mode.name, func(t *testing.T) {
 			evicted := uint64(0)

@@ -1,3 +1,5 @@
+//go:build long
+
 package dashboard
 
 import (
@@ -9,11 +11,9 @@ import (
 	"github.com/peercache/peercache/internal/redis/layout"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestPatternsThatDifferAreTrouble(t *testing.T) {
-	slow.Test(t)
 	harness.Virtual(t, testPatternsThatDifferAreTrouble)
 }
 

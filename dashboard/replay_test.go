@@ -1,3 +1,5 @@
+//go:build long
+
 package dashboard
 
 import (
@@ -10,8 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -63,7 +65,7 @@ func replay(t *testing.T, scenarios map[string]func(*recording)) {
 	recorded := make(map[string][]frame)
 	for name, scenario := range scenarios {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			harness.InBubble(t, func(t *testing.T) {
 				r := &recording{T: t}
 				scenario(r)
 				recorded[name] = r.frames

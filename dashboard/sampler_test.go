@@ -1,3 +1,5 @@
+//go:build long
+
 package dashboard
 
 import (
@@ -8,12 +10,10 @@ import (
 
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The sampler finds nothing wrong, also while a node crashes.
 func TestSampler(t *testing.T) {
-	slow.NotShort(t)
 	harness.Virtual(t, testSampler)
 }
 
@@ -45,7 +45,6 @@ func testSampler(t *harness.Bubble) {
 
 // A stale read is counted, described and logged.
 func TestStaleRead(t *testing.T) {
-	slow.NotShort(t)
 	harness.Virtual(t, testStaleRead)
 }
 

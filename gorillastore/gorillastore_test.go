@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/sessions"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/logintest"
 )
 
@@ -87,7 +87,7 @@ func TestFlashes(t *testing.T) {
 	}
 }
 
-func TestNew(t *testing.T) { synctest.Test(t, testNew) }
+func TestNew(t *testing.T) { harness.InBubble(t, testNew) }
 
 func testNew(t *testing.T) {
 	node := clustertest.Start(t, 1)[0]

@@ -1,3 +1,5 @@
+//go:build long
+
 package gorillastore
 
 import (
@@ -5,9 +7,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 type fork struct {
@@ -26,7 +28,7 @@ func TestSaveRefusesWhatGobCannotSurvive(t *testing.T) {
 	}
 	ring, child := new(fork), new(fork)
 	ring.Left, child.parent = ring, child
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		s, r := open(t, clustertest.Start(t, 1)[0]), httptest.NewRequest("GET", "/", nil)
 		for v, want := range map[*fork]string{list: "30000 levels", ring: "30000 levels", tree: "far over the limit of 1048576", child: ""} {
 			session, err := s.New(r, "name")

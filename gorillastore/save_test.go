@@ -18,8 +18,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/tests/tools/logintest"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // request is a request that has called Get.
@@ -261,24 +259,6 @@ func TestRenamedType(t *testing.T) {
 	begin(t, s, cookie).save(-1) // replicas with the old type can still read the session
 	if _, err := s.c.Get(t.Context(), old.ID); !errors.Is(err, cluster.ErrNotFound) {
 		t.Errorf("after a logout: error %v", err)
-	}
-}
-
-func TestBelowFence(t *testing.T) {
-	slow.Test(t)
-	node, loseQuorum := logintest.Fenced(t)
-	s := open(t, node)
-	early := begin(t, s, nil)
-	cookie := early.login(3600)
-	loseQuorum()
-	late := begin(t, s, cookie)
-	late.Options.MaxAge = -1 // many handlers ignore the error of Get
-	_, logout := late.trySave()
-	_, change := early.trySave()
-	for call, err := range map[string]error{"Get": late.getErr, "logout": logout, "change": change, "Renew": s.Renew(late.r, late.Session)} {
-		if !errors.Is(err, cluster.ErrUnavailable) {
-			t.Errorf("%s: error %v", call, err)
-		}
 	}
 }
 

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestThreeNodesMeetThroughOneSeed(t *testing.T) {
@@ -37,7 +35,6 @@ func TestThreeNodesMeetThroughOneSeed(t *testing.T) {
 }
 
 func TestLeftIsToldFromFailed(t *testing.T) {
-	slow.NotShort(t)
 	t.Parallel()
 	all := starts(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -215,7 +212,6 @@ func TestLeaveSpreads(t *testing.T) {
 }
 
 func TestRestartWithAnotherIDAndAddress(t *testing.T) {
-	slow.NotShort(t)
 	t.Parallel()
 	all := starts(t, 2)
 	_ = all[1].Close()

@@ -1,3 +1,5 @@
+//go:build long
+
 package gossip
 
 import (
@@ -13,7 +15,6 @@ import (
 // Without this package, memberlist never reunites the two halves once it has forgotten the
 // dead members.
 func TestHealedSplitFindsItself(t *testing.T) {
-	slow.NotShort(t)
 	sizes := []int{2, 4}
 	if slow.IsLong() {
 		sizes = append(sizes, 10)

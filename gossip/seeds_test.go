@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
@@ -40,7 +39,6 @@ func listen(t *testing.T, f func(net.Conn)) string {
 
 // Seeds returns the outcome for each entry of Join.
 func TestSeeds(t *testing.T) {
-	slow.NotShort(t)
 	t.Parallel()
 	member := start(t, Config{ID: "member", Keys: [][]byte{key(1)}})
 	stranger := start(t, Config{ID: "stranger", Keys: [][]byte{key(2)}})

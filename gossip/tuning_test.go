@@ -1,3 +1,5 @@
+//go:build long
+
 package gossip
 
 import (
@@ -9,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The settings limit the time of a detection, by memberlist's formulas (state.go:1206,
@@ -43,7 +43,6 @@ func TestTune(t *testing.T) {
 //
 // Gossip goes to random members, so in a rare start a node misses some news. Only the next state exchange must bring that.
 func TestManyStartAtOnce(t *testing.T) {
-	slow.NotShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n = 30
 		net := newNetwork(t)

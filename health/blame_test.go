@@ -1,3 +1,5 @@
+//go:build long
+
 package health_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
@@ -29,7 +30,6 @@ func (s *site) startInVain(host *simnet.Host, change func(*cluster.Config)) {
 func withAnotherSecret(c *cluster.Config) { c.Secret = testsecret.New() }
 
 func TestReplicaThatIsRefusedIsAmber(t *testing.T) {
-	slow.Test(t)
 	for cause, change := range map[string]func(*cluster.Config){
 		"it has another secret":        withAnotherSecret,
 		`it belongs to cluster "blog"`: func(c *cluster.Config) { c.Cluster = "blog" },
@@ -60,7 +60,6 @@ func TestReplicaThatIsRefusedIsAmber(t *testing.T) {
 
 // The only replica is not blamed for one that fails to start, even while that one runs.
 func TestLoneReplicaBesideARefusedOneIsAmber(t *testing.T) {
-	slow.Test(t)
 	incident(t, func(s *site) {
 		s.Secret = testsecret.New()
 		s.start("a")
@@ -78,7 +77,6 @@ func TestLoneReplicaBesideARefusedOneIsAmber(t *testing.T) {
 }
 
 func TestRefusalIsForgottenAndStrangersDoNotCount(t *testing.T) {
-	slow.Test(t)
 	incident(t, func(s *site) {
 		s.start("a", "b")
 		s.BackedUp(1)
@@ -99,7 +97,6 @@ func TestRefusalIsForgottenAndStrangersDoNotCount(t *testing.T) {
 }
 
 func TestPauseAfterAReplacementBlamesOnlyThePausedNode(t *testing.T) {
-	slow.Test(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		s.kill("c")

@@ -1,3 +1,5 @@
+//go:build long
+
 package health_test
 
 import (
@@ -8,12 +10,10 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/health"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The folders are on a small file system of their own. After the advice is followed, a stop of all loses nothing.
 func TestFullAndReadOnlyDisk(t *testing.T) {
-	slow.Long(t)
 	disk := t.TempDir()
 	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=4m"); err != nil {
 		t.Skipf("needs the right to mount a tmpfs: %v", err)

@@ -1,3 +1,5 @@
+//go:build long
+
 package health_test
 
 import (
@@ -15,12 +17,10 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 func TestFolderThatTakesNoFile(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = s.withDataDir
 		s.startFilled()
@@ -70,7 +70,6 @@ func (s *site) allAreBack() {
 var afterEmptyStart = []string{"restore_failed", "entries_unavailable", "node_missing", "node_alone", "entries_without_backup"}
 
 func TestKeptFilesOutlastARollingRestart(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.saveAll()
 		s.start("a")
@@ -89,7 +88,6 @@ func TestKeptFilesOutlastARollingRestart(t *testing.T) {
 }
 
 func TestAdviceForAWrongSecretBringsTheEntriesBack(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		right, wrong := testsecret.New(), testsecret.New()
 		s.Change, s.Secret = s.withDataDir, right
@@ -125,7 +123,6 @@ func (s *site) shiftFormat(pattern string, by int) {
 }
 
 func TestAdviceToUpgradeAgain(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.saveAll()
 		s.shiftFormat("entries", 1)
@@ -143,7 +140,6 @@ func TestAdviceToUpgradeAgain(t *testing.T) {
 }
 
 func TestAdviceThatNeedsOnlyTheOverride(t *testing.T) {
-	slow.Long(t)
 	for name, cause := range map[string]func(*site){
 		"foreign":     func(s *site) { s.Secret = testsecret.New() },
 		"expired":     func(*site) { time.Sleep(30 * 24 * time.Hour) },
@@ -203,7 +199,6 @@ func (s *site) beginWaiting(names ...string) string {
 }
 
 func TestAdviceToStartTheAwaitedNodes(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.saveAll()
 		s.matches(s.beginWaiting("a"), "^Start b and c now")
@@ -214,7 +209,6 @@ func TestAdviceToStartTheAwaitedNodes(t *testing.T) {
 
 // An override does not end the wait for the clock, so the step must not name it.
 func TestAdviceToSetTheClock(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.saveAll()
 		for _, host := range s.hosts {
@@ -233,7 +227,6 @@ func TestAdviceToSetTheClock(t *testing.T) {
 
 // The operator has followed only half of the advice: the overrides are set, but the cluster's name is still wrong.
 func TestAdviceToKeepTheFlags(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.saveAll()
 		name, overrides := "wrong", make(map[string]string)
@@ -259,7 +252,6 @@ func TestAdviceToKeepTheFlags(t *testing.T) {
 
 // With the override, the operator gives up the entries that only b and c have.
 func TestOverrideHidesNoLoss(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.saveAll()
 		file := regexp.MustCompile(`-data-override (\w+)`).FindStringSubmatch(s.beginWaiting("a"))[1]
@@ -277,7 +269,6 @@ func TestOverrideHidesNoLoss(t *testing.T) {
 }
 
 func TestAdviceOfAWaitingNodeBringsTheEntriesBack(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.saveAll()
 		step := s.beginWaiting("a", "b")
@@ -297,7 +288,6 @@ func TestAdviceOfAWaitingNodeBringsTheEntriesBack(t *testing.T) {
 }
 
 func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) {
 			s.withDataDir(c)
@@ -320,7 +310,6 @@ func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
 }
 
 func TestLateNodesBringTheirEntries(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = s.withDataDir
 		s.startFilled()

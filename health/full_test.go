@@ -1,15 +1,15 @@
+//go:build long
+
 package health_test
 
 import (
 	"testing"
 
 	"github.com/peercache/peercache/health"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Full nodes evict the backups of loaded values. The loads that a deploy or a crash then costs are no trouble.
 func TestLostPagesOfFullNodesAreNoTrouble(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Full = true
 		s.startFilled()

@@ -1,3 +1,5 @@
+//go:build long
+
 package health_test
 
 import (
@@ -8,7 +10,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const notFollowed = "this host's clock is ahead of most others"
@@ -39,7 +40,6 @@ func (s *site) expectHeld(name string, by time.Duration) {
 }
 
 func TestClockThatJumpsAheadDoesNoHarm(t *testing.T) {
-	slow.Test(t)
 	withAndWithoutQuorum(t, func(s *site) {
 		s.hosts["a"].SetClock(2*time.Hour, 0)
 		time.Sleep(5 * time.Second)
@@ -57,7 +57,6 @@ func TestClockThatJumpsAheadDoesNoHarm(t *testing.T) {
 }
 
 func TestJoiningWithAClockAheadDoesNoHarm(t *testing.T) {
-	slow.Test(t)
 	withAndWithoutQuorum(t, func(s *site) {
 		s.stop("a")
 		s.hosts["a"].SetClock(2*time.Hour, 0)
@@ -72,7 +71,6 @@ func TestJoiningWithAClockAheadDoesNoHarm(t *testing.T) {
 }
 
 func TestClientWithAClockAheadIsHeldBack(t *testing.T) {
-	slow.Test(t)
 	withAndWithoutQuorum(t, func(s *site) {
 		host := s.Host()
 		host.SetClock(2*time.Hour, 0)
@@ -92,7 +90,6 @@ func TestClientWithAClockAheadIsHeldBack(t *testing.T) {
 
 // Clocks that were all behind are set right, as by a time service that was down.
 func TestClocksThatAllJumpAreFollowed(t *testing.T) {
-	slow.Test(t)
 	withAndWithoutQuorum(t, func(s *site) {
 		s.letClocksPass(10 * time.Minute)
 		for _, name := range s.names() {

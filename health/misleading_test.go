@@ -1,3 +1,5 @@
+//go:build long
+
 package health_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func queryUnlessBad(_ context.Context, key string) (string, error) {
@@ -100,7 +101,6 @@ func TestFailingDatabaseWithHotKeys(t *testing.T) {
 }
 
 func TestLastReplicaAfterAllOthersHaveLeft(t *testing.T) {
-	slow.NotShort(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		s.stop("b")
@@ -118,7 +118,6 @@ func TestLastReplicaAfterAllOthersHaveLeft(t *testing.T) {
 }
 
 func TestLeaveAfterAReplacement(t *testing.T) {
-	slow.NotShort(t)
 	for overlap, want := range map[time.Duration]health.Level{
 		20 * time.Second: health.Amber, // a surge of the shipped manifests
 		40 * time.Second: health.Green,

@@ -1,3 +1,5 @@
+//go:build long
+
 package health_test
 
 import (
@@ -12,12 +14,10 @@ import (
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The cluster has gone on without c. Only the return of a helps then, also while c answers again.
 func TestSecondPauseIsBlamedForTheQuorum(t *testing.T) {
-	slow.Test(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		expectBlame := func(conditions ...string) {
@@ -78,7 +78,6 @@ func TestRemedyForALostQuorumFitsTheLookup(t *testing.T) {
 }
 
 func TestMemberBehindASlowLinkIsNamed(t *testing.T) {
-	slow.Test(t)
 	for name, c := range map[string]struct {
 		member   string
 		fence    int
@@ -118,7 +117,6 @@ func TestMemberBehindASlowLinkIsNamed(t *testing.T) {
 
 // Both ends keep their quorum through the third member, so stopping either would be wrong.
 func TestOneSlowLinkNamesNobody(t *testing.T) {
-	slow.Test(t)
 	for _, fence := range []int{0, 2} {
 		incident(t, func(s *site) {
 			s.Change = func(cfg *cluster.Config) { cfg.Fence = fence }

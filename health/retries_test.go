@@ -1,3 +1,5 @@
+//go:build long
+
 package health_test
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // callers is how many calls a story makes at once, each on a key of its own.
@@ -73,7 +74,6 @@ var storiesWithRetries = map[string]func(s *site, n *cluster.Node) func(ctx cont
 }
 
 func TestFailureThatARetryMakesGoodDoesNotCount(t *testing.T) {
-	slow.Test(t)
 	for name, story := range storiesWithRetries {
 		t.Run(name, func(t *testing.T) {
 			incident(t, func(s *site) {
@@ -95,7 +95,6 @@ func TestFailureThatARetryMakesGoodDoesNotCount(t *testing.T) {
 }
 
 func TestLockThatFailsCountsOnce(t *testing.T) {
-	slow.Test(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) { c.Patience = time.Minute }
 		s.start("a", "b", "c")

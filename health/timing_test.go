@@ -1,3 +1,5 @@
+//go:build long
+
 package health_test
 
 import (
@@ -9,11 +11,9 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/redisfront"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestFailuresInEachMinuteAlert(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		key := s.OwnedBy(s.nodes["b"], "c", 1)[0]
@@ -39,7 +39,6 @@ func TestNewMonitorIsNotGreenInDoubt(t *testing.T) {
 }
 
 func TestSurgeReplacesNoMissingNode(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		s.kill("c")
@@ -55,7 +54,6 @@ func TestSurgeReplacesNoMissingNode(t *testing.T) {
 }
 
 func TestEvictionsBeforeAPatternCountsAsUnmatched(t *testing.T) {
-	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) { c.Memory = 5 << 20 }
 		s.startFilled()

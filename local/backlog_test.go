@@ -1,10 +1,11 @@
+//go:build long
+
 package local_test
 
 import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/clustertest"
@@ -44,7 +45,7 @@ func (b *backlog) oldest(t *testing.T, keys []int) (age int) {
 }
 
 func TestFailingKeysLeavePlacesForTheOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		const hanging, firstRound = 500, 330 // no key is known to fail before its first timeout
 		keys, age := numbers(hanging+20), 0
 		b := newBacklog(t, len(keys), func(key int) time.Duration {
@@ -67,7 +68,7 @@ func TestFailingKeysLeavePlacesForTheOthers(t *testing.T) {
 }
 
 func TestOldestValuesAreRefreshedFirst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		keys := numbers(6000) // a round takes 75 s
 		b := newBacklog(t, len(keys), func(int) time.Duration { return 200 * time.Millisecond })
 		for second := 5; second <= 120; second += 5 {

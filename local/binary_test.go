@@ -1,3 +1,5 @@
+//go:build long
+
 package local_test
 
 import (
@@ -53,7 +55,6 @@ func programSize(t *testing.T, types int) int64 {
 }
 
 func TestTypeOfValueAddsLittleToTheBinary(t *testing.T) {
-	slow.Long(t)
 	slow.Programs(t)
 	each := (programSize(t, 4) - programSize(t, 1)) / 3
 	t.Logf("each type adds %d bytes", each)

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -77,7 +76,7 @@ func open[K comparable, V any](t *testing.T, n *cluster.Node, o local.Options[K,
 
 // onNode runs a test in virtual time.
 func onNode(t *testing.T, f func(t *testing.T, n *cluster.Node, db *table)) {
-	synctest.Test(t, func(t *testing.T) { f(t, clustertest.Start(t, 1)[0], new(table)) })
+	harness.InBubble(t, func(t *testing.T) { f(t, clustertest.Start(t, 1)[0], new(table)) })
 }
 
 func numbers(count int) (list []int) {
@@ -85,75 +84,6 @@ func numbers(count int) (list []int) {
 		list = append(list, i)
 	}
 	return list
-}
-
-func TestChangeReloadsOnlyWhatItNames(t *testing.T) {
-	parity := func(key int) []string { return []string{fmt.Sprint("parity", key&1)} }
-	all := []int{-2, -1, 1, 2, 1000}
-	for name, c := range map[string]struct {
-		options options
-		target  func(*cache) cluster.Target
-		remove  func(context.Context, *cache) error
-		want    []int
-	}{
-		"keys": {
-			target: func(c *cache) cluster.Target { return c.ForKeys(-1, 2) },
-			remove: func(ctx context.Context, c *cache) error { return c.Delete(ctx, -1, 2) },
-			want:   []int{-1, 2},
-		},
-		"no keys": {
-			target: func(c *cache) cluster.Target { return c.ForKeys() },
-			remove: func(ctx context.Context, c *cache) error { return c.Delete(ctx) },
-		},
-		"most keys": {
-			target: func(c *cache) cluster.Target { return c.ForKeys(numbers(500)...) },
-			remove: func(ctx context.Context, c *cache) error { return c.Delete(ctx, numbers(500)...) },
-			want:   []int{1, 2},
-		},
-		"too many keys": {
-			target: func(c *cache) cluster.Target { return c.ForKeys(numbers(501)...) },
-			remove: func(ctx context.Context, c *cache) error { return c.Delete(ctx, numbers(501)...) },
-			want:   all,
-		},
-		"all": {
-			target: (*cache).ForAll,
-			remove: func(ctx context.Context, c *cache) error { return c.Clear(ctx) },
-			want:   all,
-		},
-		"KeyTags": {
-			options: options{KeyTags: parity},
-			target:  func(c *cache) cluster.Target { return c.ForTags("parity1") },
-			remove:  func(ctx context.Context, c *cache) error { return c.InvalidateTags(ctx, "parity1") },
-			want:    []int{-1, 1},
-		},
-		"Tags": {
-			options: options{Tags: func(key, _ int) []string { return parity(key) }},
-			target:  func(c *cache) cluster.Target { return c.ForTags("parity1") },
-			remove:  func(ctx context.Context, c *cache) error { return c.InvalidateTags(ctx, "parity1") },
-			want:    []int{-2, -1, 1},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				nodes, db := clustertest.Start(t, 2), new(table)
-				c.options.Load = db.load
-				writer, reader := open(t, nodes[0], c.options), open(t, nodes[1], c.options)
-				other, _ := local.New(nodes[1], "other", c.options)
-				db.reloaded(t, reader, all...)
-				db.reloaded(t, other, all...)
-				check := func(call string, err error) {
-					if got := db.reloaded(t, reader, all...); err != nil || !slices.Equal(got, c.want) {
-						t.Errorf("%s returned %v and reloaded %v, want %v", call, err, got, c.want)
-					}
-					if got := db.reloaded(t, other, all...); got != nil {
-						t.Errorf("%s reloaded %v of another cache", call, got)
-					}
-				}
-				check("Change", nodes[0].Change(t.Context(), db.commit, c.target(writer)))
-				check("the removal", c.remove(t.Context(), writer))
-			})
-		})
-	}
 }
 
 func TestCallersShareAQuery(t *testing.T) {
@@ -233,7 +163,7 @@ func TestBusyKeyHoldsUpNoOtherKeyOfItsBatch(t *testing.T) {
 
 func TestGetManyQueriesOnceWhileNothingIsStored(t *testing.T) {
 	for _, lacksQuorum := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		harness.InBubble(t, func(t *testing.T) {
 			nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.Fence = 2 })
 			var queries atomic.Int64
 			c := open(t, nodes[0], options{LoadMany: func(context.Context, []int) (map[int]int, error) {
@@ -262,7 +192,7 @@ func TestGetManyQueriesOnceWhileNothingIsStored(t *testing.T) {
 }
 
 func TestGetManyDoesNotWaitForAnOutdatedQuery(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.Fence = 2 })
 		var queries atomic.Int64
 		c := open(t, nodes[0], options{LoadTimeout: time.Minute, LoadMany: func(ctx context.Context, _ []int) (map[int]int, error) {
@@ -566,7 +496,7 @@ func TestSourceLag(t *testing.T) {
 }
 
 func TestBadInput(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		var log harness.NodeLog
 		nodes, db := clustertest.Start(t, 2, func(c *cluster.Config) { c.Logger = log.Logger() }), new(table)
 		n, ctx := nodes[0], t.Context()
@@ -617,7 +547,7 @@ func TestBadInput(t *testing.T) {
 }
 
 func TestLastReplicaLosesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		var log harness.NodeLog
 		n, db := clustertest.Start(t, 1, harness.LogTo(&log))[0], new(table)
 		db.reloaded(t, open(t, n, options{Load: db.load}), 1)

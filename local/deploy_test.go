@@ -3,7 +3,6 @@ package local_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/clustertest"
@@ -17,7 +16,7 @@ func TestChangeEndsACacheWhoseKeysHaveAnotherShape(t *testing.T) {
 		oldKey struct{ TenantID, ID int }
 		newKey struct{ AccountID, ID int }
 	)
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		var log harness.NodeLog
 		nodes, db, ctx := clustertest.Start(t, 3, harness.LogTo(&log)), new(table), t.Context()
 		loadOld := local.Options[oldKey, int]{Load: func(ctx context.Context, key oldKey) (int, error) { return db.load(ctx, key.ID) }}

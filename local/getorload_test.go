@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/internal/node/requests/callback"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 type function = func(context.Context) (int, error)
@@ -87,7 +88,7 @@ func (x *call) wantValue(t *testing.T, value int) {
 }
 
 func TestGetOrLoadIsCurrentOnEachReplica(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		nodes, db, ctx := clustertest.Start(t, 2), &table{takes: time.Second}, t.Context()
 		o := options{Tags: func(int, int) []string { return []string{"tag"} }}
 		writer, c := open(t, nodes[0], o), open(t, nodes[1], o)

@@ -18,6 +18,7 @@ import (
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/dashboard"
 	"github.com/peercache/peercache/metrics"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // steps notes the ended steps of the cache "products".
@@ -39,7 +40,7 @@ func (s *steps) Begin(ctx context.Context, step *cluster.Step) (context.Context,
 }
 
 func TestCacheIsShownBesideTheOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		observer, db := new(steps), new(table)
 		n := clustertest.Start(t, 1, func(c *cluster.Config) { c.Observer = observer })[0]
 		page := dashboard.New(n, dashboard.Options{Allow: func(*http.Request) bool { return true }})

@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -32,7 +31,7 @@ func TestVerify(t *testing.T) {
 		"still missing": {before: none, after: none},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			harness.InBubble(t, func(t *testing.T) {
 				var log harness.NodeLog
 				var row, calls atomic.Int64
 				rows := open(t, clustertest.Start(t, 1, harness.LogTo(&log))[0], local.Options[string, int64]{

@@ -1,3 +1,5 @@
+//go:build long
+
 package lock
 
 import (
@@ -169,7 +171,6 @@ func TestSimRunIsTakenOverAfterItsPeriod(t *testing.T) {
 }
 
 func TestSimRunIsGivenUpAfterThreeTakeovers(t *testing.T) {
-	slow.NotShort(t)
 	for name, end := range endings {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
@@ -390,7 +391,6 @@ var jobFaults = []struct {
 // that has taken over, or the owner of one of the job's keys. The seed chooses that, and the time between them.
 // Only a long run has all pairs.
 func TestSimNoBegunJobIsLostInPairsOfFaults(t *testing.T) {
-	slow.Test(t)
 	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for i, first := range jobFaults {

@@ -9,7 +9,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // ownerOf returns the node that owns a lock's entry.
@@ -48,7 +47,6 @@ func TestSimGivingUpLeavesNoLock(t *testing.T) {
 
 // With the default TTL a holder keeps its lock while the entry's owner hangs, from just before a renewal on.
 func TestSimHolderOutlastsFailover(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		owner, holder := ownerOf(s, "a"), nodes[0]

@@ -1,3 +1,5 @@
+//go:build long
+
 package lock
 
 import (
@@ -10,12 +12,10 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The first node holds a lock, and loses its quorum for a moment.
 func TestSimLockEndsWithQuorumLease(t *testing.T) {
-	slow.NotShort(t)
 	for name, c := range map[string]struct {
 		nodes, leavers, fence, backups int
 		cut                            simnet.Cut

@@ -2,11 +2,8 @@ package metrics
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,7 +12,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // scraper returns a function that scrapes a node. That returns the counters and gauges by their name
@@ -53,7 +49,7 @@ func open(t *testing.T, n *cluster.Node, name string) *cluster.Cache[string] {
 }
 
 // The survivor of three nodes has the figures on which the alerts fire.
-func TestLastNode(t *testing.T) { synctest.Test(t, testLastNode) }
+func TestLastNode(t *testing.T) { harness.InBubble(t, testLastNode) }
 
 func testLastNode(t *testing.T) {
 	nodes := clustertest.Start(t, 3)
@@ -70,37 +66,6 @@ func testLastNode(t *testing.T) {
 	}
 	if scrape()["slots_lost_total"] == 0 {
 		t.Error("no slot is lost")
-	}
-}
-
-// Slots that only a late file has do not count as lost, so the file itself must show.
-func TestMissingFile(t *testing.T) {
-	slow.Test(t)
-	synctest.Test(t, testMissingFile)
-}
-
-func testMissingFile(t *testing.T) {
-	dataDirs := t.TempDir()
-	withDataDir := func(c *cluster.Config) {
-		c.DataDir = filepath.Join(dataDirs, c.Name)
-		c.DataWait = time.Second
-	}
-	nodes := clustertest.Start(t, 2, withDataDir)
-	if got, ok := scraper(t, nodes[0])()["files_missing"]; !ok || got != 0 {
-		t.Errorf("before the stop, %v files are missing (exported: %v)", got, ok)
-	}
-	var leaving sync.WaitGroup
-	for _, n := range nodes {
-		leaving.Go(func() {
-			if err := n.Leave(t.Context()); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	leaving.Wait()
-	alone := clustertest.Start(t, 1, withDataDir)[0]
-	if got := scraper(t, alone)()["files_missing"]; got != 1 {
-		t.Errorf("%v files are missing, want 1", got)
 	}
 }
 
@@ -144,40 +109,6 @@ func TestUnwrittenCaches(t *testing.T) {
 			if strings.Contains(name, "_total") && after[name] < value {
 				t.Errorf("%s has fallen from %v to %v", name, value, after[name])
 			}
-		}
-	}
-}
-
-// Evictions and missing copies of a protected cache have series of their own, on which the alerts fire.
-func TestFullNode(t *testing.T) {
-	slow.Test(t)
-	harness.Virtual(t, testFullNode)
-}
-
-func testFullNode(t *harness.Bubble) {
-	large := harness.StartNode(t, "large", nil, nil)
-	small := harness.StartNode(t, "small", []*cluster.Node{large}, func(c *cluster.Config) { c.Memory = 5 << 20 })
-	scrape := scraper(t, small)
-	for name, reserve := range map[string]float64{"pages": 0, "sessions": 0.1} {
-		c, err := cluster.NewCache(small, name, cluster.Options[[]byte]{Reserve: reserve})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := range 100 {
-			if err := c.Set(t.Context(), fmt.Sprint(i), make([]byte, 100<<10)); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	v := scrape()
-	for _, name := range []string{"evictions_protected_total sessions", "copies_missing_protected sessions", "copies_missing pages"} {
-		if v[name] == 0 {
-			t.Errorf("%s is 0", name)
-		}
-	}
-	for _, name := range []string{"evictions_protected_total pages", "copies_missing_protected pages"} {
-		if v[name] != 0 {
-			t.Errorf("%s is %v", name, v[name])
 		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package outbox
 
 import (
@@ -576,9 +578,6 @@ func TestOverflowIsNeverSkipped(t *testing.T) {
 func TestSimStories(t *testing.T) {
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
-			if name != "a deploy" {
-				slow.Test(t)
-			}
 			simulate(t, 1, story)
 		})
 	}
@@ -586,7 +585,6 @@ func TestSimStories(t *testing.T) {
 
 // Rows change during random faults. No read after a Wait is behind what was committed before that Wait.
 func TestSimRandomFaults(t *testing.T) {
-	slow.Test(t)
 	seeds := uint64(1)
 	if slow.IsLong() {
 		seeds = 2

@@ -7,8 +7,9 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // silentDriver ignores contexts, as lib/pq does while it waits for a host that has vanished.
@@ -26,7 +27,7 @@ func (d *silentDriver) Connect(context.Context) (driver.Conn, error) {
 }
 
 func TestStatementsEndAlthoughTheDriverHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		silent := new(silentDriver)
 		db := sql.OpenDB(silent)
 		defer db.Close()

@@ -1,3 +1,5 @@
+//go:build long
+
 package pubsub_test
 
 import (
@@ -10,11 +12,9 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestPausedClientLearnsOfAMemberThatCameAndLeft(t *testing.T) {
-	slow.Test(t)
 	for pause := 1100 * time.Millisecond; pause <= 2*time.Second; pause += 300 * time.Millisecond {
 		t.Run(fmt.Sprint(pause), func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *harness.Simulation) {
@@ -147,7 +147,6 @@ func losses(sub *pubsub.Subscription) (count int) {
 }
 
 func TestHangOfAnyLengthIsNoLossForTheOtherNode(t *testing.T) {
-	slow.Test(t)
 	for _, killed := range []bool{false, true} {
 		simulate(t, func(t *testing.T, s *harness.Simulation) {
 			nodes := s.Cluster(2)
@@ -170,7 +169,6 @@ func TestHangOfAnyLengthIsNoLossForTheOtherNode(t *testing.T) {
 }
 
 func TestLeavingNodeCountsTheMessagesThatItDiscards(t *testing.T) {
-	slow.Test(t)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		subscribe(t, nodes[1], "news")

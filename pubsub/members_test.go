@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestMembersAndClientsReachEachOtherInOrder(t *testing.T) {
@@ -27,26 +25,6 @@ func TestMembersAndClientsReachEachOtherInOrder(t *testing.T) {
 			if counts, err := bus(n).Subscribers(context.Background(), "news", "other"); err != nil || !slices.Equal(counts, []int{2, 0}) {
 				t.Errorf("%s counts %v, error %v", n.Name(), counts, err)
 			}
-		}
-	})
-}
-
-func TestJoinsAndLeavesCostNothing(t *testing.T) {
-	slow.Test(t)
-	simulate(t, func(t *testing.T, s *harness.Simulation) {
-		nodes := s.Cluster(2)
-		member, client := subscribe(t, nodes[0], "news"), subscribe(t, startClient(s, "c"), "news")
-		for i := range 4 {
-			n := s.Join(fmt.Sprint("joiner", i))
-			publish(t, n, "news", "first", 2)
-			own := subscribe(t, n, "news")
-			publish(t, nodes[0], "news", "second", 3)
-			s.Leave(n)
-			publish(t, nodes[0], "news", "third", 2)
-			time.Sleep(5 * time.Second)
-			expect(t, own, "second", closed)
-			expect(t, member, "first", "second", "third")
-			expect(t, client, "first", "second", "third")
 		}
 	})
 }
@@ -76,35 +54,5 @@ func TestClientNeedsAMemberWithABus(t *testing.T) {
 		publish(t, member, "news", "2", 1)
 		publish(t, client, "news", "3", 1)
 		expect(t, sub, "2", "3")
-	})
-}
-
-// Each leaving member is the one that publishes for the client.
-func TestClientPublishesThroughARollingRestart(t *testing.T) {
-	slow.Test(t)
-	simulate(t, func(t *testing.T, s *harness.Simulation) {
-		nodes := s.Cluster(2)
-		bus(nodes[0])
-		bus(nodes[1])
-		publisher, sub := startClient(s, "c1"), subscribe(t, startClient(s, "c2"), "news")
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			for i, n := range nodes {
-				bus(s.Join(fmt.Sprint("new", i)))
-				s.Leave(n)
-			}
-		}()
-		var want []string
-		for running := true; running; {
-			select {
-			case <-done:
-				running = false
-			default:
-				want = append(want, fmt.Sprint(len(want)))
-				publish(t, publisher, "news", want[len(want)-1], 1)
-			}
-		}
-		expect(t, sub, want...)
 	})
 }

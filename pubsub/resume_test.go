@@ -1,3 +1,5 @@
+//go:build long
+
 package pubsub_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // absences take a node away, and return what brings it back.
@@ -52,7 +53,6 @@ func expectSoon(t *testing.T, sub *pubsub.Subscription, want ...string) {
 }
 
 func TestAbsenceDelaysMessagesAndOneCall(t *testing.T) {
-	slow.Test(t)
 	for absence, goAway := range absences {
 		for _, length := range []time.Duration{2500 * time.Millisecond, 4 * time.Second, 20 * time.Second} {
 			t.Run(fmt.Sprint("a node ", absence, " for ", length), func(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package ratelimit
 
 import (
@@ -10,7 +12,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func digestOf(key string) digest {
@@ -74,7 +75,6 @@ var scanned = flag.Int("addresses", 62500, "how many addresses reach the limiter
 
 // One node holds all keys.
 func TestManyAddressesFitIntoTheBudget(t *testing.T) {
-	slow.NotShort(t)
 	addresses := *scanned
 	memory := int64(addresses) * cluster.DefaultMemory / 1_000_000
 	harness.Virtual(t, func(t *harness.Bubble) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package ratelimit
 
 import (
@@ -5,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -16,7 +17,7 @@ import (
 )
 
 func TestRemainingOfAQuietKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		l := open(t, clustertest.Start(t, 1)[0], Options{Limit: 5000, Per: time.Second})
 		for i := range 40 {
 			if r, err := l.Allow(t.Context(), "ada"); err != nil || i > 0 && r.Remaining != 4998 {
@@ -106,7 +107,7 @@ func TestSimReset(t *testing.T) {
 }
 
 func TestResetAndLookTakeNoRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		l := open(t, n, Options{Limit: 1, Per: time.Minute})
 		_, err := l.AllowN(t.Context(), "ada", 0)
@@ -123,7 +124,7 @@ func TestResetAndLookTakeNoRoom(t *testing.T) {
 }
 
 func TestRefusalOutlastsAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		o := Options{Limit: 2, Per: time.Minute}
 		l := open(t, n, o)
@@ -145,7 +146,7 @@ func TestRefusalOutlastsAnOutage(t *testing.T) {
 }
 
 func TestPlansShareACount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		free, paid := open(t, n, Options{Limit: 10, Per: time.Hour}), open(t, n, Options{Limit: 100, Per: time.Hour})
 		if before, after, back := passes(t, free, "ada", 20), passes(t, paid, "ada", 200), passes(t, free, "ada", 1); before != 10 || after != 90 || back != 0 {

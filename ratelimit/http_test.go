@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -29,7 +28,7 @@ func visit(handler http.Handler, from, target string) *httptest.ResponseRecorder
 var emptyPage = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 
 func TestEmptyKeyCountsForItsAddress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		l := open(t, clustertest.Start(t, 1)[0], Options{Limit: 1, Per: time.Minute})
 		handler := l.Middleware(func(r *http.Request) string { return r.FormValue("tenant") })(emptyPage)
 		for i, step := range []struct {
@@ -113,7 +112,7 @@ func TestSimTimeout(t *testing.T) {
 }
 
 func TestHeaders(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		handler := open(t, clustertest.Start(t, 1)[0], Options{Limit: 2, Per: time.Minute}).Middleware(nil)(emptyPage)
 		start := time.Now().Truncate(time.Second).Add(time.Second)
 		for _, step := range []struct {

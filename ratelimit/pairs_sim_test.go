@@ -1,3 +1,5 @@
+//go:build long
+
 package ratelimit
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // fault happens to one node. If it has an end, that follows 12 s later.
@@ -143,9 +144,6 @@ func TestSimBoundHoldsInPairsOfFaults(t *testing.T) {
 	for i, first := range faults {
 		for j, second := range faults[i:] {
 			t.Run(first.name+" and "+second.name, func(t *testing.T) {
-				if first.name != "crash" || second.name != "hang" {
-					slow.Long(t)
-				}
 				harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 					harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 						runPair(s, rand.New(rand.NewPCG(seed, uint64(i*len(faults)+j))), []fault{first, second})

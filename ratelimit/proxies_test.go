@@ -7,10 +7,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 const proxyAddress = "10.0.0.1"
@@ -86,7 +86,7 @@ func TestLimitsBehindProxies(t *testing.T) {
 		"visitors behind Google":  {2, 100, "203.0.113.%d,198.51.100.1"},
 		"ports from CloudFront":   {1, 10, "2001:db8:abcd::42:46%03d"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		harness.InBubble(t, func(t *testing.T) {
 			passed := 0
 			page := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { passed++ })
 			handler := open(t, clustertest.Start(t, 1)[0], Options{Limit: 10, Per: time.Minute}).Middleware(BehindProxies(row.n))(page)

@@ -1,3 +1,5 @@
+//go:build long
+
 package ratelimit
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // crowd calls with more than the limit on several keys, through every node that it is given.
@@ -139,9 +140,6 @@ func TestSimBoundHolds(t *testing.T) {
 	}
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
-			if name != "crash" {
-				slow.Test(t)
-			}
 			harness.EachSeed(t, 6, func(t *testing.T, seed uint64) {
 				harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 					s.Change = func(c *cluster.Config) { c.RequestTimeout = 0 } // the default
@@ -250,7 +248,6 @@ func scanBeside(t *testing.T, limit int) {
 
 // Another cache fills the nodes before and after a crash. A new limiter, which remembers no refusal, asks afterwards.
 func TestSimFullNodesResetNoCount(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Memory = 8 << 20 }
 		nodes := s.Cluster(3)

@@ -8,11 +8,11 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 func open(t testing.TB, n *cluster.Node, o Options) *Limiter {
@@ -41,7 +41,7 @@ func TestBadOptions(t *testing.T) {
 
 // There are more limiters than caches can have a reserve.
 func TestNamesAndKeysCountApart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		for i := range 40 {
 			l, err := New(n, fmt.Sprint("limit", i), Options{Limit: 1, Per: time.Minute})
@@ -61,7 +61,7 @@ func TestNamesAndKeysCountApart(t *testing.T) {
 }
 
 func TestRefusalsAreForgottenButStillHold(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		l := open(t, clustertest.Start(t, 1)[0], Options{Limit: 1, Per: time.Minute})
 		for i := range maxRefusals + 1 {
 			if r, err := l.Allow(t.Context(), fmt.Sprint(i)); !r.Allowed {
@@ -81,7 +81,7 @@ func reads(l *Limiter) uint64 {
 }
 
 func TestMiddleware(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		served := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 		expect := func(l *Limiter, code int, retryAfter string) {
@@ -137,7 +137,7 @@ func TestRemoteIP(t *testing.T) {
 }
 
 func TestShorterWindowIsNotHeldUpByALongerOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		daily, brief := open(t, n, Options{Limit: 5, Per: 24 * time.Hour}), open(t, n, Options{Limit: 5, Per: time.Second})
 		for i, l := range []*Limiter{daily, brief, brief, brief, brief, brief, brief, brief} {
@@ -150,7 +150,7 @@ func TestShorterWindowIsNotHeldUpByALongerOne(t *testing.T) {
 }
 
 func TestMiddlewareLimitsAddressesByDefault(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		handler := open(t, clustertest.Start(t, 1)[0], Options{Limit: 1, Per: time.Minute}).Middleware(nil)(http.NotFoundHandler())
 		for _, want := range []int{http.StatusNotFound, http.StatusTooManyRequests} {
 			w := httptest.NewRecorder()

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/clustertest"
@@ -26,7 +25,7 @@ func TestLogOfV015IsRead(t *testing.T) {
 }
 
 func TestKeysAreThoseOfV014(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		passes(t, open(t, n, Options{Limit: 1, Per: time.Minute}), "ada", 1)
 		harness.WantKeys(t, harness.OpenBytes(t, n, "ratelimit"), "api:1m0s:_e5DDUC9V97qwYbNl5ADPQ")

@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/redis/layout"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const loginPattern = "sess:*=logins,keep-deleted=1m"
@@ -44,7 +45,6 @@ func (c *client) misses(key string) {
 }
 
 func TestPatternThatOneNodeLacksFailsItsCommands(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
 	nodes := startNodes(t, 3) // the third has no listener
 	a, b := serve(t, nodes[0], patterns(t, "c:*=c")), serve(t, nodes[1], patterns(t, "c:*=c"))
@@ -89,7 +89,6 @@ func TestPatternThatOneNodeLacksFailsItsCommands(t *testing.T) {
 }
 
 func TestChangedPatternsServeNoDeletedValue(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ first, second []string }{
 		"added and removed":   {nil, []string{loginPattern}},
@@ -116,7 +115,6 @@ func TestChangedPatternsServeNoDeletedValue(t *testing.T) {
 }
 
 func TestNewPatternKeepsWhatGoCodeHasStored(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
 	f := startOne(t, Options{})
 	if err := f.cache("logins").Set(t.Context(), "1", []byte("alice")); err != nil {
@@ -126,7 +124,6 @@ func TestNewPatternKeepsWhatGoCodeHasStored(t *testing.T) {
 }
 
 func TestChangeOfPatternsIsLogged(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
 	f := startOne(t, patterns(t, "c:*=c", "old:*=old"))
 	if err := f.Shutdown(t.Context()); err != nil {
@@ -159,7 +156,6 @@ func TestOtherOptionsOnlyWarn(t *testing.T) {
 }
 
 func TestLostRecordOfPatternsIsWrittenAgain(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
 	f := startOne(t, patterns(t, loginPattern))
 	if err := f.cache(layout.Cache).Delete(t.Context(), layout.Key); err != nil {
@@ -172,7 +168,6 @@ func TestLostRecordOfPatternsIsWrittenAgain(t *testing.T) {
 }
 
 func TestClientLearnsThePatternsAndIsHeldToThem(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
 	member := startNodes(t, 1)[0]
 	node, err := cluster.Start(t.Context(), cluster.Config{Client: true, Join: []string{member.GossipAddr()}, RequestTimeout: 30 * time.Second})

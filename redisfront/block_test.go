@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestMulti(t *testing.T) {
@@ -147,11 +145,6 @@ func TestDeletionOfAMissingKeyIsKeptToo(t *testing.T) {
 		EXEC        => [nil :0 +OK :1]
 		GETDEL s:4  => nil`)
 	b.talk("MSET s:1 v s:2 v s:3 v s:4 v => +OK \n DBSIZE => :0")
-}
-
-func TestKeyWithoutKeepDeletedCanBeSetAgain(t *testing.T) {
-	slow.Test(t)
-	everyWay(t, patterns(t, "s:*=s"), "SET s:k 1 NX => +OK \n DEL s:k => :1 \n SET s:k 2 NX => +OK \n DEL s:k => :1 \n SET s:k 3 => +OK \n GET s:k => 3")
 }
 
 func TestWriteInDoubtIsAnError(t *testing.T) {

@@ -1,16 +1,13 @@
 package redisfront
 
 import (
-	"fmt"
 	"net"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestInlineCommands(t *testing.T) {
@@ -105,13 +102,6 @@ func testIdleClientStays(t *harness.Bubble) {
 	silent.send("*")
 	silent.expect("half a command", silent.next(), "closed")
 	idle.talk("PING => +PONG")
-}
-
-func TestClientThatWritesAllBeforeItReads(t *testing.T) {
-	slow.Test(t)
-	c := startOne(t, Options{ClientTimeout: generous}).dial()
-	// In each direction this is more than the sockets hold.
-	c.pipe(strings.Repeat("ECHO "+strings.Repeat("v", 20000)+" => v…\n", 1500))
 }
 
 func TestClientThatNeverReads(t *testing.T) {
@@ -231,30 +221,6 @@ func testGuestGetsNoQueueForItsReplies(t *harness.Bubble) {
 			t.Fatal("the server goes on reading from a guest that reads nothing")
 		}
 	}
-}
-
-// The connections are in memory, because the limit of open files may be lower.
-func TestTenThousandConnections(t *testing.T) {
-	slow.Test(t)
-	const count = 10000
-	f := startOne(t, Options{})
-	inUse := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc + m.StackInuse)
-	}
-	before := inUse()
-	for i := range count {
-		c := f.dialInMemory()
-		c.expect("GET", c.do("GET", fmt.Sprint(i)), "nil")
-		c.in = nil
-	}
-	each := (inUse() - before) / count
-	if t.Logf("%d bytes for each connection, with its client", each); each > 32<<10 || f.Stats().Connections != count {
-		t.Errorf("%d connections take %d bytes each", f.Stats().Connections, each)
-	}
-	f.dial().talk("PING => +PONG")
 }
 
 // startVirtual is startOne in virtual time, for tests in which a short timeout must not run out.

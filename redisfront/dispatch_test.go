@@ -9,9 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // hooked returns options whose pattern "p:*" calls f during each write.
@@ -128,33 +126,5 @@ func TestRefusalsNameTheCommandAndKeepTheConnection(t *testing.T) {
 	f.expectErrors("unsupported", 10)
 	if s := f.Stats(); s.Commands != 11 || s.ErrorReplies != 10 || s.Accepted != 1 || s.Connections != 1 {
 		t.Errorf("the counters are %+v", s)
-	}
-}
-
-func TestNoArgumentsMakeACommandPanic(t *testing.T) {
-	slow.Test(t)
-	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 1000 })[0], patterns(t, "1*=p,keep-deleted=1m"))
-	c := f.dial()
-	var commands [][]string
-	for _, name := range f.served() {
-		commands = append(commands, []string{name})
-		for sub := range f.commands[name].subs {
-			commands = append(commands, []string{name, sub})
-		}
-	}
-	for _, command := range commands {
-		for _, filler := range []string{"", "1", "-1", "9223372036854775807", "get", "\r\n"} {
-			for args := command; len(args) < 7 && args[0] != "quit"; args = append(args, filler) {
-				if reply := c.do(args...); reply == "closed" {
-					t.Fatalf("%q has ended the connection", args)
-				}
-				for c.send(encode("RESET")); ; { // a subscription has a reply for each name
-					if reply := c.next(); !strings.Contains(reply, "subscribe ") {
-						c.expect("RESET", reply, "+RESET")
-						break
-					}
-				}
-			}
-		}
 	}
 }

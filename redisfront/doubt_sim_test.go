@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -7,12 +9,10 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A nil would make the application replace its user's cookie.
 func TestSimKeysOfSilentHoldersAreNoMiss(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		nodes := s.Cluster(5)
 		f := simulated(s, nodes[2])

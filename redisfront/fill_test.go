@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -7,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // allocatedBy returns the bytes that the process allocates during f.
@@ -69,7 +70,6 @@ func TestFillingACollectionIsLinear(t *testing.T) {
 }
 
 func TestOneBlockFillsALargeCollection(t *testing.T) {
-	slow.Test(t)
 	harness.Virtual(t, func(t *harness.Bubble) {
 		c := withoutListener(t, Options{}).dialOwn()
 		for command, members := range map[string]int{"HSET": 80_000, "SADD": 100_000, "ZADD": 69_000} {
@@ -82,7 +82,6 @@ func TestOneBlockFillsALargeCollection(t *testing.T) {
 }
 
 func TestCommandWithAMillionMembersTakesLittleMemory(t *testing.T) {
-	slow.Test(t)
 	c := startOne(t, Options{}).dial()
 	args := []string{"", "k"}
 	for i := range 1_000_000 {

@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -8,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestRefusedOverwriteDropsTheOldValue(t *testing.T) {
@@ -51,7 +52,6 @@ func TestRefusedOverwriteDropsTheOldValue(t *testing.T) {
 
 // Session stores send EXPIRE with each request, so one may arrive while the value is dropped.
 func TestExpireDoesNotKeepADroppedValue(t *testing.T) {
-	slow.Test(t)
 	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 2000 })[0], Options{})
 	c, other := f.dial(), f.dial()
 	var done atomic.Bool
@@ -69,7 +69,6 @@ func TestExpireDoesNotKeepADroppedValue(t *testing.T) {
 }
 
 func TestErrorForAHugeValueNamesTheRealLimit(t *testing.T) {
-	slow.Test(t)
 	f := startOne(t, Options{})
 	c, huge := f.dial(), strings.Repeat("v", 17<<20)
 	c.talk(`
@@ -85,7 +84,6 @@ func TestErrorForAHugeValueNamesTheRealLimit(t *testing.T) {
 }
 
 func TestManyLargeValuesDoNotOverloadIdleNodes(t *testing.T) {
-	slow.Test(t)
 	nodes := startNodes(t, 2, func(c *cluster.Config) { c.Memory, c.MaxValue = 32<<20, 512<<10 })
 	f, value := serve(t, nodes[0], Options{}), strings.Repeat("v", 512<<10-1)
 	c, mset, appends := f.dial(), []string{"MSET"}, ""

@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -6,8 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Each client counts until its connection ends. It must get no error, and each INCR that ran must have its reply.
@@ -67,7 +67,6 @@ func TestShutdownFinishesAPipelineThatHasArrivedInPart(t *testing.T) {
 }
 
 func TestServerEndsWithItsNode(t *testing.T) {
-	slow.Test(t)
 	f := startOne(t, Options{})
 	c := f.dial()
 	c.talk("PING => +PONG")

@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -8,7 +10,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // startWithPatterns returns a client of each of three servers, which share a log.
@@ -34,7 +35,6 @@ func startWithPatterns(t *harness.Bubble, log *harness.NodeLog, texts ...string)
 const untilChecked = matchWait + 3*monitorEvery
 
 func TestPatternWithoutAKeyWarns(t *testing.T) {
-	slow.Test(t)
 	for script, remedy := range map[string]string{
 		"SET session:secret v => +OK":                   "compare the prefix and db=",
 		"SELECT 3 => +OK \n HSET sess:secret f v => :1": "Give it db=3",
@@ -65,7 +65,6 @@ func TestPatternWithoutAKeyWarns(t *testing.T) {
 }
 
 func TestPatternCausesNoFalseAlarm(t *testing.T) {
-	slow.Test(t)
 	for name, use := range map[string]func(a, b *client){
 		"no key is written":            func(a, _ *client) { a.talk("GET k => nil \n DEL k => :0") },
 		"only another pattern is used": func(a, _ *client) { a.talk("SET page:1 v => +OK") },

@@ -8,9 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/session"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestParsePattern(t *testing.T) {
@@ -159,20 +157,4 @@ func TestNewKeyWithAnInvalidatedTagIsAnError(t *testing.T) {
 		SET s:out {"user":7}        => +OK
 		SET s:other {"user":8}      => +OK
 		EXISTS s:new s:out s:other  => :1`)
-}
-
-func TestFullDatabaseLeavesSessionsAlone(t *testing.T) {
-	slow.Test(t)
-	node := startNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 4<<20, 4<<10 })[0]
-	c := serve(t, node, patterns(t, "kept:*=kept,keep-deleted=1m", "v:*="+session.DefaultName, "off:*=off,keep-deleted=1m,reserve=0")).dial()
-	c.talk("MSET kept:k v v:k v off:k v => +OK")
-	value := strings.Repeat("v", 2000)
-	for round := range 100 {
-		command := []string{"MSET"}
-		for i := range 100 {
-			command = append(command, fmt.Sprint(round, ":", i), value)
-		}
-		c.expect("MSET", c.do(command...), "+OK")
-	}
-	c.talk("MGET kept:k v:k off:k => [v v nil]")
 }

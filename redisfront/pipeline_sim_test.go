@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -8,7 +10,6 @@ import (
 
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimScriptsOfAPipelineShareTheirWrites(t *testing.T) {
@@ -34,7 +35,6 @@ func TestSimScriptsOfAPipelineShareTheirWrites(t *testing.T) {
 
 // Each PUBLISH waits for the write before it, so the pipeline outlasts ClientTimeout. The client reads only at the end.
 func TestSimPipelineOfWritesAndMessagesRunsOnce(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.Link{Latency: 2 * time.Millisecond}, func(s *harness.Simulation) {
 		const pairs = 5000
 		nodes := s.Cluster(2)

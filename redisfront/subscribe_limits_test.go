@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const roundTrip = 6 * time.Millisecond
@@ -30,7 +31,6 @@ func withFronts(t *testing.T, change func(*cluster.Config), f func(s *harness.Si
 }
 
 func TestPipelineOfSubscriptionsSharesItsWaits(t *testing.T) {
-	slow.Test(t)
 	const names = 2000
 	for name, lines := range map[string]func(i int) string{
 		"channels": func(i int) string { return fmt.Sprintf("SUBSCRIBE user:%d => [subscribe user:%[1]d :%d]\n", i, i+1) },
@@ -92,7 +92,6 @@ func TestPipelineOfSubscriptionsKeepsItsOrder(t *testing.T) {
 }
 
 func TestLongMessageFollowsMaxValue(t *testing.T) {
-	slow.Test(t)
 	const limit = 3 << 20
 	withFronts(t, func(c *cluster.Config) { c.MaxValue = limit }, func(s *harness.Simulation, a, b *front) {
 		subscriber, publisher := a.dialInMemory(), b.dialInMemory()
@@ -113,7 +112,6 @@ func TestLongMessageFollowsMaxValue(t *testing.T) {
 
 // The messages of a subscriber that sends commands move from its subscription to its connection's queue.
 func TestSubscribersThatDoNotReadShareOneLimit(t *testing.T) {
-	slow.Test(t)
 	const limit, subscribers = 32 << 20, 12
 	payload := strings.Repeat("v", pubsub.MaxPayload)
 	for _, pings := range []bool{false, true} {
@@ -154,7 +152,6 @@ func TestSubscribersThatDoNotReadShareOneLimit(t *testing.T) {
 }
 
 func TestBroadcastIsNotCopiedForEachSubscriber(t *testing.T) {
-	slow.Test(t)
 	payload := strings.Repeat("v", pubsub.MaxPayload)
 	withFronts(t, nil, func(s *harness.Simulation, f, _ *front) {
 		var subscribers []*client

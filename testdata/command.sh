@@ -55,13 +55,13 @@ case $command in
 "make dist"* | "make deb" | "make test-dist") long; need goreleaser ;;
 "make micro") long; need benchstat ;;
 "make update "*TRACES=*) long; skip "the traces are only examples" ;;
-"go run ./burst" | "go run ./change" | "go test -short ./..." | *"go test ./tests/cluster/loads") long ;;
+"go run ./burst" | "go run ./change" | *"-tags long "*) long ;;
 "make beside "* | "make turns "*) long; skip "it needs a tag, which a clone may lack" ;;
 *" -traces "*) long; command=${command% -traces *} ;;
 *" -bench . ./outbox") long; cd "$top/tests/frameworks" ;;
 "make bench"* | "make update "*) long; export ARGS="-quick -out results/quick" ;;
 "make one "* | "make -C bench one "*) long; export ARGS="-quick" ;;
-"make "* | *" -bench "* | *./tests/chaos* | *./tests/demo | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
+"make "* | *" -bench "* | *./tests/chaos* | *./tests/demo | *TestSimGrowth* | *./tests/tools/replay/go* | *"'TestSearch$' ./internal/protocol") long ;;
 
 # Those that need something
 *=NAME) long; command=${command%NAME}clear-does-not-wait ;;

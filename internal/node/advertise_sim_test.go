@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // misplaced is a simulated transport that advertises another address.
@@ -79,7 +80,6 @@ func TestSimUnreachableFirstNode(t *testing.T) {
 
 // The cluster stays ready, and the error of Start names the setting.
 func TestSimUnreachableJoiner(t *testing.T) {
-	slow.Test(t)
 	for name, addr := range map[string]string{"silent": "127.9.9.9:7946,7947", "wrong peer port": "127.1.0.5:7946,7947"} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
@@ -130,7 +130,6 @@ func TestSimSameAddress(t *testing.T) {
 }
 
 func TestSimUnreachableGossipPort(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Cluster(2)
 		var log harness.NodeLog
@@ -160,7 +159,6 @@ func neverBlamed(s *harness.Simulation) (stop func()) {
 
 // Each fault begins while a node starts, when it has no proof of its address yet.
 func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
-	slow.Test(t)
 	faults := map[string]func(s *harness.Simulation, fresh *harness.SimNode, others []*harness.SimNode) (end func()){
 		"partition": func(s *harness.Simulation, fresh *harness.SimNode, _ []*harness.SimNode) func() {
 			s.Isolate(fresh)
@@ -220,7 +218,6 @@ func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
 // A cluster has addresses that work only on its own host. A node on another host reaches its gossip.
 // The cluster stays ready while that node only tries to join, but not when that one serves apart.
 func TestSimReachedOnlyBySome(t *testing.T) {
-	slow.Test(t)
 	for name, servesApart := range map[string]bool{"joining": false, "serving": true} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {

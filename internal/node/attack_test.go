@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -22,7 +24,6 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // An attacker that has the secret can read and write all entries. But it cannot speak for
@@ -155,7 +156,6 @@ func TestNobodySpeaksForAnother(t *testing.T) {
 // An attacker can invent members. Nodes do not connect to them, keep a bounded number, and still
 // let others in.
 func TestInventedMembers(t *testing.T) {
-	slow.Long(t)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -196,7 +196,6 @@ func TestInventedMembers(t *testing.T) {
 // Nodes tell each other all that they know of members in one frame. If somebody could make
 // that too long, nobody could join any more.
 func TestLongRecords(t *testing.T) {
-	slow.Test(t)
 	n := harness.StartNodes(t, 1, harness.WithSecret(harness.TestSecret))[0]
 	a := newAttacker(t, n)
 	a.rec.State = roster.Joining

@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -10,13 +12,11 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The timers of idle members fire on the beats of their wall clocks. After a step of a clock they soon do so again,
 // and nobody takes the step for a pause.
 func TestSimIdleMembersBeatTogether(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		var onBeat, offBeat atomic.Int64

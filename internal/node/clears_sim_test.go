@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -9,13 +11,11 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Thousands of caches that were cleared cost a change of members next to nothing: their generations
 // cross each connection once, not with every slot.
 func TestSimClearedCaches(t *testing.T) {
-	slow.Long(t)
 	const caches, entries = 4000, 300
 	costs := func(caches int) (sent uint64, took time.Duration) {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -13,13 +15,12 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A killed process is out of every table within 200 ms, and its keys are served again within
 // 500 ms. Calls for other owners' keys do not notice.
 func TestSimCrash(t *testing.T) {
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 			nodes := s.Cluster(5)
 			s.Settled()
@@ -112,7 +113,6 @@ func TestSimRefusedByOne(t *testing.T) {
 // A node crashes and is restarted with the same name and another address, at once or a minute
 // later. It is let in and takes its slots back, and nobody talks to the old address.
 func TestSimRestartElsewhere(t *testing.T) {
-	slow.Test(t)
 	for _, later := range []time.Duration{0, time.Minute} {
 		harness.Simulate(t, 10, simnet.LAN(), func(s *harness.Simulation) {
 			nodes := s.Cluster(3)

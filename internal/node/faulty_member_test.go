@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -20,7 +22,6 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // lies are the ways in which a member says something wrong in its messages. n is any number.
@@ -46,7 +47,6 @@ var lies = map[string]func(m *protocol.Message, n uint64){
 
 // A member sends messages with wrong numbers. Once it is gone, the others serve every slot.
 func TestWrongMessagesDoNoLastingHarm(t *testing.T) {
-	slow.Long(t)
 	for name, lie := range lies {
 		t.Run(name, func(t *testing.T) { harness.Virtual(t, func(t *harness.Bubble) { tellLies(t, lie) }) })
 	}
@@ -213,7 +213,6 @@ func (l *liar) number() uint64 {
 // A member whose versions are near the highest one leaves room for others to go on once it
 // is gone.
 func TestImpossibleVersions(t *testing.T) {
-	slow.Test(t)
 	for _, fence := range []int{0, 2} {
 		for name, version := range map[string]uint64{"highest": 1<<63 - 2, "plausible": 1<<62 + 1<<59} {
 			t.Run(fmt.Sprint(name, " fence=", fence), func(t *testing.T) { harness.Virtual(t, func(t *harness.Bubble) { countAhead(t, fence, version) }) })

@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/node/formats/ring"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimFenceEndsReadsBeforeOthersWrite(t *testing.T) {
@@ -39,7 +40,6 @@ func cutOffNodeServesNoOldValue(s *harness.Simulation) {
 // After a cut, the larger side soon serves everything. The smaller one serves nothing: each Get
 // is a miss at once, and each write fails with ErrUnavailable.
 func TestSimFenceSides(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 21, simnet.LAN(), func(s *harness.Simulation) {
 		f := newFenced(s, 3)
 		nodes, ctx := f.All(), context.Background()
@@ -120,7 +120,6 @@ func (f *fenced) refuse(two, three []*harness.SimNode) {
 // serve neither these nor near copies of them. That holds also after they are let in again,
 // until all slots were taken anew.
 func TestSimFenceDroppedAtOnce(t *testing.T) {
-	slow.Long(t)
 	for _, lasts := range []time.Duration{400 * time.Millisecond, 4 * time.Second} {
 		harness.Simulate(t, 23, simnet.LAN(), func(s *harness.Simulation) {
 			s.Near = 20 * time.Second

@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // pauses makes calls while f changes the members. None of them may fail or take over 250 ms.
@@ -72,7 +73,6 @@ func pauses(s *harness.Simulation, entries int, f func()) {
 
 // Calls stay quick while the cluster grows from 3 nodes to 5 and shrinks to 2.
 func TestSimCallsDuringJoinsAndLeaves(t *testing.T) {
-	slow.Long(t)
 	entries := harness.Count(20000)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Cluster(3)
@@ -91,7 +91,6 @@ func TestSimCallsDuringJoinsAndLeaves(t *testing.T) {
 
 // Calls stay quick while all nodes are restarted one after another.
 func TestSimCallsDuringRollingRestart(t *testing.T) {
-	slow.Long(t)
 	entries := harness.Count(20000)
 	for _, b := range []int{0, 1, 2} {
 		t.Run(fmt.Sprint(b, " backups"), func(t *testing.T) {
@@ -113,7 +112,6 @@ func TestSimCallsDuringRollingRestart(t *testing.T) {
 
 // Calls take little longer while entries are copied between the same members.
 func TestSimCallsDuringCopies(t *testing.T) {
-	slow.Long(t)
 	const entries, size, callers = 20_000, 4 << 10, 8
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Near = -1

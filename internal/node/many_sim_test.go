@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -17,7 +19,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/calls"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Where many loaders hang, the keys that wait for their turn do not start more of them when
@@ -78,7 +79,6 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 
 // Reads of slots that the node is still taking wait in its memory. Those of one GetMany must not fill that.
 func TestSimGetManyWaitsForAHandoff(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) {
 			c.Memory, c.RequestTimeout, c.Fence = 8<<20, time.Minute, 2

@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -9,7 +11,6 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func missesIn(n *harness.SimNode, d time.Duration) bool {
@@ -19,7 +20,6 @@ func missesIn(n *harness.SimNode, d time.Duration) bool {
 // All members miss one that was killed, also those that join later. They do so for a day, or
 // until it runs again at its address. Nobody misses a member that has left.
 func TestSimKilledMembersAreMissed(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 4, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(4)
 		s.Settled()

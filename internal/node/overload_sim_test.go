@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -20,7 +22,6 @@ import (
 	"github.com/peercache/peercache/internal/node/state/slots"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // stuckness says what a stuck member still does: its gossip lives, and its host accepts what is
@@ -140,7 +141,6 @@ const (
 // A member does not answer, but gossip does not notice. Calls do not hang and memory does not grow,
 // whether the member has to confirm a Delete or to back up a Set.
 func TestSimUnresponsiveMember(t *testing.T) {
-	slow.Long(t)
 	const count = 30_000
 	long := strings.Repeat("long", 250)
 	for _, how := range []unresponsiveness{silent, onlyKeepAlives} {
@@ -197,7 +197,6 @@ func TestSimUnresponsiveMember(t *testing.T) {
 // A node is cut off and gets very many Deletes, before and after it notices that it is alone. Calls
 // do not hang and memory does not grow.
 func TestSimDeletesOnIsolatedNode(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) {
 			c.Backups, c.Memory = 1, floodMemory
@@ -237,7 +236,6 @@ func TestSimDeletesOnIsolatedNode(t *testing.T) {
 // If more callers wait than can be answered in time, the last ones are refused at once. Calls on
 // another cache are not.
 func TestSimTooManyCallersAreRefused(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		ctx := context.Background()

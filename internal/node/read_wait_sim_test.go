@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -12,11 +14,9 @@ import (
 	"github.com/peercache/peercache/internal/node/state/registry"
 	"github.com/peercache/peercache/tests/tools/hang"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimWaitingReadsLeaveRoomForWrites(t *testing.T) {
-	slow.Test(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the limits count processors
 	hang.Simulate(t, nil, func(h *hang.Shop) {
 		h.OpenPatient(0)

@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/internal/node/formats/ring"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // refusals sets keys, and counts how many are refused for certain, and how many in doubt.
@@ -43,7 +44,6 @@ func deleteKeys(t *testing.T, c *cluster.Cache[string], prefix string, count int
 
 // Once a whole copy is back, new keys are stored, and the deleted ones are refused for certain.
 func TestSimNoRefusalAfterTrouble(t *testing.T) {
-	slow.Test(t)
 	pause := func(s *harness.Simulation, n *harness.SimNode) func() { n.Freeze(); return n.Thaw }
 	partition := func(s *harness.Simulation, n *harness.SimNode) func() { s.Isolate(n); return s.Net.Heal }
 	for _, tt := range []struct {
@@ -127,7 +127,6 @@ func sameSlot(name string, slot, count int) (keys []string) {
 // Too many deletions in a slot concern only their own cache. There a late Set is still refused, also if the
 // key has a new value. Both hold on the next owner too.
 func TestSimTooManyDeletions(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		const slot, memory = 5, 8 << 20
@@ -160,7 +159,6 @@ func TestSimTooManyDeletions(t *testing.T) {
 
 // The node that was cut off has a clock that is behind, and nothing was ever written.
 func TestSimNoRefusalWithWrongClock(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		first := s.Host()
 		first.JumpClock(5 * time.Minute)

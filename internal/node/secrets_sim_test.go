@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -10,14 +12,12 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // The secret is changed node by node, while calls go on. None fails, and what is deleted
 // on one node is gone on all others at any moment.
 func TestSimSecretIsChanged(t *testing.T) {
-	slow.Long(t)
 	const entries = 1000
 	next := testsecret.New()
 	for name, change := range map[string]func(s *harness.Simulation, n *harness.SimNode, secret string, old ...string){

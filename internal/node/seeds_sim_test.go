@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -15,7 +17,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
@@ -65,7 +66,6 @@ func TestSimNameServerFails(t *testing.T) {
 // Start does not begin a cluster if there may be one already. It joins when the seeds answer
 // again, or ends with an error that names them.
 func TestSimStartBesideSilentSeeds(t *testing.T) {
-	slow.Long(t)
 	for name, c := range map[string]struct {
 		closed  bool          // its port for other nodes refuses connections
 		peer    bool          // Join names that port

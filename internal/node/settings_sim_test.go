@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -12,13 +14,11 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Settings are changed by restarting one node after another. Meanwhile nothing is lost,
 // and each side says once what is different.
 func TestSimSettingsChangeNodeByNode(t *testing.T) {
-	slow.Long(t)
 	const low, high, entries = 1000, 2000, 200
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()

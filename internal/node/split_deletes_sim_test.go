@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -13,13 +15,11 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A Clear on one side of a split removes newer values than those that the other side has set.
 // The older ones do not come back, even if the other side has cleared more often.
 func TestSimSplitClearRemovesNewer(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.EachSideServes(harness.Backups(1)), -1
 		nodes, ctx := s.Cluster(4), context.Background()
@@ -64,7 +64,6 @@ func TestSimSplitClearRemovesNewer(t *testing.T) {
 
 // Cleared values do not come back either if only one side has noticed the cut.
 func TestSimSplitClearedBeforeNoticed(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.EachSideServes(func(c *cluster.Config) { c.Backups, c.RequestTimeout = -1, time.Minute }), -1
 		nodes, ctx := s.Cluster(4), context.Background()
@@ -142,7 +141,6 @@ func TestSimSplitClearedBeforeNoticed(t *testing.T) {
 // Deleted values do not come back either if the network was split from the start. One member
 // knows from its Join that there may be others, and tells the members that do not know it.
 func TestSimSplitFromTheStart(t *testing.T) {
-	slow.Long(t)
 	for _, what := range []string{"cleared", "deleted"} {
 		t.Run(what, func(t *testing.T) {
 			harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) { splitFromTheStart(s, what == "cleared") })

@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // setTagged sets 100 keys with a tag.
@@ -91,7 +92,6 @@ func TestSimOldInvalidationAfterPause(t *testing.T) {
 
 // A cache with too many invalidated tags loses its own tagged entries, and says so. Other caches keep theirs.
 func TestSimTooManyTags(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = func(c *cluster.Config) { c.Memory, c.Logger = 16<<20, log.Logger() }
@@ -111,7 +111,6 @@ func TestSimTooManyTags(t *testing.T) {
 
 // Tags reach a node that was cut off, and outlast a restart of all nodes.
 func TestSimTagsTravel(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		nodes := s.Cluster(3)
@@ -141,7 +140,6 @@ func TestSimTagsTravel(t *testing.T) {
 
 // A node with less memory forgets tags first. Then the others remove the same entries.
 func TestSimWatermarkSpreads(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		large := s.Join("large")
 		s.JoinWith(s.Host(), "small", func(c *cluster.Config) { c.Memory = 16 << 20 })
@@ -157,7 +155,6 @@ func TestSimWatermarkSpreads(t *testing.T) {
 // A node that joins gets many tags over a slow link. No call fails meanwhile. The tags take
 // longer than RequestTimeout on this link, and the handoff of the slots takes much less.
 func TestSimJoinWithManyTags(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.Link{Latency: time.Millisecond, Bandwidth: 1 << 20}, func(s *harness.Simulation) {
 		ctx := context.Background()
 		room := func(c *cluster.Config) { c.Memory = 256 << 20 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package node_test
 
 import (
@@ -12,13 +14,11 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A node whose process was stopped serves no value that was changed meanwhile: not from its own
 // entries, not from near copies, and to no caller. There is no fence.
 func TestSimFrozenNodeServesNothingStale(t *testing.T) {
-	slow.Test(t)
 	for _, lasts := range []time.Duration{1500 * time.Millisecond, 4 * time.Second, 10 * time.Second, time.Minute} {
 		harness.Simulate(t, 31, simnet.LAN(), func(s *harness.Simulation) {
 			ctx := context.Background()

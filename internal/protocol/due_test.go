@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 import (
@@ -5,13 +7,10 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Before a slot is due, Tick changes nothing and sends nothing.
 func TestTickBeforeDueDoesNothing(t *testing.T) {
-	slow.Test(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	early, late := 0, 0
 	for _, sc := range scenarios() {

@@ -1,16 +1,15 @@
+//go:build long
+
 package protocol
 
 import (
 	"slices"
 	"testing"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Packets that arrive at once have no further effect if they arrive later: every other
 // event can also happen after them, and the resulting world covers the other one.
 func TestEarlyArrivalCoversLateOne(t *testing.T) {
-	slow.Test(t)
 	most := min(300, shortLimit/4)
 	if *searchFull {
 		most = 20_000
@@ -79,7 +78,6 @@ func checkAtOnce(t *testing.T, r *runner, w *world, p *packet, steps []step) {
 
 // The search finds no error, whether it leaves events out or not.
 func TestReductionsChangeNothing(t *testing.T) {
-	slow.Test(t)
 	if raced {
 		t.Skip("slow with the race detector, and uses one goroutine at a time")
 	}

@@ -62,7 +62,7 @@ import (
 // ends whenever the search lets it. A lease ends at its holder before it ends at the owner.
 var (
 	searchFull    = flag.Bool("search.full", false, "visit all states of every scenario, or -search.max of them")
-	searchMax     = flag.Int("search.max", 0, "how many states of each scenario to visit; 0: all in a full search, few in a short one")
+	searchMax     = flag.Int("search.max", slow.Rounds(0, 30_000), "how many states of each scenario to visit; 0: all in a full search, few in a short one")
 	searchPlain   = flag.Bool("search.plain", false, "leave no event out (reduce_test.go)")
 	searchWorkers = flag.Int("search.workers", 2, "goroutines of a search")
 	searchOnly    = flag.String("search.only", "", "only scenarios whose name matches this regular expression")
@@ -357,7 +357,7 @@ func (res *result) row() string {
 func TestSearch(t *testing.T) {
 	limit := shortLimit
 	if *searchOnly == "" {
-		limit = slow.Rounds(shortLimit/6, shortLimit)
+		limit = shortLimit / 6
 	}
 	if *searchFull {
 		limit = math.MaxInt

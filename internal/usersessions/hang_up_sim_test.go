@@ -1,3 +1,5 @@
+//go:build long
+
 package usersessions_test
 
 import (
@@ -5,8 +7,6 @@ import (
 	"runtime"
 	"testing"
 	"time"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // beginAndHangUp begins a request on b, whose visitor leaves while the handler runs.
@@ -20,7 +20,6 @@ func (s *site) beginAndHangUp(token string) *request {
 }
 
 func TestSimSaveOutlastsItsVisitor(t *testing.T) {
-	slow.Test(t)
 	eachKind(t, nil, func(s *site) {
 		s.want("ada", "", s.save(s.beginAndHangUp(""), "ada", ""))
 

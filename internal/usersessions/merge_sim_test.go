@@ -1,3 +1,5 @@
+//go:build long
+
 package usersessions_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // partition is a site whose replica a is on one side, and b on the other. It reports through Simulation.Errorf, so that
@@ -346,7 +347,6 @@ var cacheStories = map[string]mergeStory{
 }
 
 func TestSimMerge(t *testing.T) {
-	slow.Test(t)
 	for _, name := range slices.Sorted(maps.Keys(storeStories)) {
 		for kind, open := range kinds {
 			t.Run(name+"/"+kind, func(t *testing.T) { storeStories[name].tell(t, open, false) })

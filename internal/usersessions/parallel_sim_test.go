@@ -1,3 +1,5 @@
+//go:build long
+
 package usersessions_test
 
 import (
@@ -6,8 +8,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A browser sends many requests at once, and each changes the session. They arrive at two replicas, and go on
@@ -39,7 +39,6 @@ func TestSimParallelChangesOfOneSession(t *testing.T) {
 
 // The session's owner hangs while the saves are on their way. Its successor cannot tell which have taken effect.
 func TestSimParallelChangesDuringAHang(t *testing.T) {
-	slow.Test(t)
 	except := []string{"session"} // it never repeats a save over a later one
 	eachKind(t, except, func(s *site) {
 		token := s.loginAt("ada")

@@ -1,3 +1,5 @@
+//go:build long
+
 package usersessions_test
 
 import (
@@ -158,7 +160,6 @@ func TestSimRenewals(t *testing.T) {
 }
 
 func TestSimRenewalLongAfterTheEnd(t *testing.T) {
-	slow.Test(t)
 	simulate(t, kinds["gorilla"], nil, func(s *site) {
 		thief := s.begin(s.b, s.login(s.a, "ada"))
 		s.must(s.a.EndSessions(s.ctx, "ada"))
@@ -255,7 +256,6 @@ func TestSimNoRenewalOutlivesTheEnd(t *testing.T) {
 }
 
 func TestSimNoRenewalOutlivesTheEndBesideAFault(t *testing.T) {
-	slow.Test(t)
 	pause := func(s *site, n *harness.SimNode, d time.Duration) {
 		n.Freeze()
 		time.AfterFunc(d, n.Thaw)

@@ -1,3 +1,5 @@
+//go:build long
+
 package usersessions_test
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // view is a page view that changes nothing. It returns how long its save has taken.
@@ -196,7 +197,6 @@ func (s *site) holdSets() (release func()) {
 }
 
 func TestSimSlidingExpiry(t *testing.T) {
-	slow.Test(t)
 	for _, name := range []string{"scs", "gorilla", "fiber3"} {
 		t.Run(name, func(t *testing.T) { play(t, kinds[name], slidingRules, slidingFaults) })
 	}
@@ -217,7 +217,6 @@ func TestSimAlwaysWait(t *testing.T) {
 
 // Below the fence a write fails at once. The save is repeated until the quorum is back, or the session has ended.
 func TestSimPostponementIsRepeated(t *testing.T) {
-	slow.Test(t)
 	for cut, wantFailed := range map[time.Duration]uint64{10 * time.Second: 0, idle: 1} {
 		simulate(t, kinds["scs"], func(c *cluster.Config) { c.Fence = 2 }, func(s *site) {
 			token := s.loginAt("ada")

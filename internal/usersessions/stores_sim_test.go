@@ -1,3 +1,5 @@
+//go:build long
+
 package usersessions_test
 
 import (
@@ -16,7 +18,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -312,7 +313,6 @@ func play(t *testing.T, open kind, rules, faults map[string]func(*site)) {
 	})
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
-			slow.NotShort(t)
 			simulate(t, open, nil, fault)
 		})
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -26,7 +28,6 @@ const needSplit = "CHAOS_NEED_SPLIT"
 // here: the simulations do that.
 func TestChaos(t *testing.T) {
 	testutil.NeedsUnix(t, "signals")
-	slow.Long(t)
 	slow.Programs(t)
 	goTool, err := exec.LookPath("go")
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -6,13 +8,10 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A busy machine answers late. The story says how often, and does not fail.
 func TestStoryCountsLateAnswers(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
 	sessions, err := readSessions("../../testdata/vendure-sessions.jsonl", time.Now())
 	if err != nil {
@@ -33,7 +32,6 @@ func TestStoryCountsLateAnswers(t *testing.T) {
 
 // Every mistake of the cluster ends the story with an error.
 func TestStoryFindsMistakes(t *testing.T) {
-	slow.Test(t)
 	sessions, err := readSessions("../../testdata/vendure-sessions.jsonl", time.Now())
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build long && linux
 
 // Package dist tests what make dist has built. make test-dist runs it, through run.sh.
 package dist

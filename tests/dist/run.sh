@@ -15,7 +15,7 @@ APP_IMAGE=app PEERCACHE_SECRET=secret REDIS_PASSWORD=password "${compose[@]}" --
 export VERSION=v0.0.1-test
 "${MAKE:-make}" dist PLATFORMS="$(node -p 'process.platform + "-" + process.arch')"
 dpkg-deb --extract dist/*.deb "$work/root"
-PEERCACHE_DIST=$PWD/dist PEERCACHE_ROOT=$work/root "${GO:-go}" test -count=1 -v ./tests/dist
+PEERCACHE_DIST=$PWD/dist PEERCACHE_ROOT=$work/root "${GO:-go}" test -tags long -count=1 -v ./tests/dist
 
 cd clients/compat
 PEERCACHE_REQUIRE_ALL=1 PEERCACHE_PROGRAM=$work/root/usr/bin/peercache "${GO:-go}" test -count=1 -v -run TestMoveIn . | tee "$work/log"

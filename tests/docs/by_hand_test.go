@@ -1,3 +1,5 @@
+//go:build long
+
 package docs
 
 import (
@@ -16,7 +18,6 @@ import (
 // The README's curl commands print what their comments say, also if the first node restarts after the first write.
 func TestThreeNodesByHand(t *testing.T) {
 	testutil.NeedsUnix(t, "signals")
-	slow.Long(t)
 	slow.Programs(t)
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip(err)

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build long && unix
 
 package docs
 
@@ -28,7 +28,6 @@ var documentCommand = regexp.MustCompile("(?m)^    (" + commandStart + ".+(?:\n 
 // Every command in the documents works. Those that take long run only with -all.
 // testdata/command.sh says which these are, and prepares what a command needs.
 func TestDocumentCommands(t *testing.T) {
-	slow.Long(t)
 	slow.Programs(t)
 	limit, withLong := 2*time.Minute, ""
 	if *allCommands {
@@ -56,7 +55,7 @@ func TestDocumentCommands(t *testing.T) {
 				defer cancel()
 				cmd := exec.CommandContext(ctx, "sh", "-e", script, command)
 				cmd.Dir = dir
-				cmd.Env = append(os.Environ(), slow.Switch+"=", "TMPDIR="+t.TempDir(), "LONG="+withLong)
+				cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir(), "LONG="+withLong)
 				cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 				cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 				switch out, err := cmd.CombinedOutput(); {

@@ -1,3 +1,5 @@
+//go:build long
+
 package docs
 
 import (
@@ -26,7 +28,6 @@ func Use(ctx context.Context, n *cluster.Node, targets []cluster.Target) []any {
 // A package compiles each generic type that it reaches through a field, a method's signature or an inlined call.
 // Many packages of an application name a Node, so none of these may lead to the node's insides.
 func TestUsersOfANodeCompileLittle(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	file := filepath.Join(t.TempDir(), "app.go")
 	if err := os.WriteFile(file, []byte(usesANode), 0o600); err != nil {

@@ -1,3 +1,5 @@
+//go:build long
+
 package docs
 
 import (
@@ -11,7 +13,6 @@ import (
 
 // Two runs of the first page's program print what its table says, and nothing else.
 func TestStartPage(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	const page = "../../docs/start.md"
 	binary := buildProgram(t, page)

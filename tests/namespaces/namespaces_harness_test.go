@@ -1,3 +1,5 @@
+//go:build long
+
 package namespaces
 
 import (
@@ -37,7 +39,6 @@ var namespaceCount atomic.Int32
 // testdata/node, built from this tree.
 func needNamespaces(t *testing.T) string {
 	t.Helper()
-	slow.Long(t)
 	slow.Programs(t)
 	if _, err := exec.LookPath("nft"); err != nil {
 		t.Skip("needs the nft command")

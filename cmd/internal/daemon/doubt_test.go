@@ -1,3 +1,5 @@
+//go:build long
+
 package daemon
 
 import (
@@ -6,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // wantDoubt makes a request that must fail with this status and code, in doubt or not.
@@ -30,7 +31,6 @@ func TestRefusalInDoubt(t *testing.T) {
 
 // Without its quorum a node never says for certain that something is not there.
 func TestAnswersBelowTheFence(t *testing.T) {
-	slow.Test(t)
 	other := startTestNodeWith(t, cluster.Config{Name: "n1", Fence: 2})
 	n := startTestNodeWith(t, cluster.Config{Name: "n2", Fence: 2, Join: []string{other.node.GossipAddr()}})
 	waits := &inProcess{t: t}

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build long && unix
 
 package daemon
 
@@ -16,7 +16,6 @@ import (
 
 // With few open files the node refuses further clients. Probes are answered, and another node can join.
 func TestProcessWithFewOpenFiles(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	const limit, clients = 256, 300
 	n1 := startAs(t, Peercache, func(cmd *exec.Cmd) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package daemon
 
 import (
@@ -21,7 +23,6 @@ func TestHelpAndVersionAreCommands(t *testing.T) {
 
 // make dist names the release in this way.
 func TestVersionNamesTheRelease(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	out, err := exec.Command("go", "run", "-ldflags", "-X github.com/peercache/peercache/cmd/internal/daemon.release=1.2.3", "../../peercache", "version").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "peercache v1.2.3 go") {

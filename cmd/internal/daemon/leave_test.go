@@ -1,3 +1,5 @@
+//go:build long
+
 package daemon
 
 import (
@@ -12,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 func TestOnlyInterruptCutsALeaveShort(t *testing.T) {
@@ -25,7 +29,7 @@ func TestOnlyInterruptCutsALeaveShort(t *testing.T) {
 		{[]os.Signal{os.Interrupt, os.Interrupt}, true},
 		{[]os.Signal{syscall.SIGTERM, syscall.SIGTERM, os.Interrupt}, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		harness.InBubble(t, func(t *testing.T) {
 			signals := make(chan os.Signal)
 			stop, halt, end := untilSignals(signals)
 			defer end()
@@ -54,7 +58,7 @@ func TestOnlyASaveOutlastsTheLeaveTimeout(t *testing.T) {
 		"Ctrl-C":    {"data", time.Minute, nil, context.DeadlineExceeded, time.Minute},
 		"no folder": {"", time.Hour, nil, context.DeadlineExceeded, 10 * time.Second},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		harness.InBubble(t, func(t *testing.T) {
 			halt, cancel := context.WithTimeout(t.Context(), c.haltAfter)
 			defer cancel()
 			cfg := config{leaveTimeout: 10 * time.Second}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/peercache/peercache/internal/crowd"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
@@ -51,7 +52,7 @@ func TestSlowStrangers(t *testing.T) {
 		"body":   "PUT /v1/caches/c/k HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			harness.InBubble(t, func(t *testing.T) {
 				ln := &pipes{conns: make(chan net.Conn)}
 				log := slog.New(slog.DiscardHandler)
 				srv := newServer(&api{token: testsecret.New(), log: log, bodies: semaphore.NewWeighted(1), answers: semaphore.NewWeighted(1)}, usualHTTP, log)
@@ -87,7 +88,7 @@ func TestSlowStrangers(t *testing.T) {
 
 // A request that does not get its share in time is refused.
 func TestShares(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		all := semaphore.NewWeighted(10)
 		first, second := share{of: all}, share{of: all}
 		if err := first.take(t.Context(), 8); err != nil {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build long && unix
 
 package daemon
 
@@ -29,7 +29,6 @@ func TestMaxValueAsPeopleTypeIt(t *testing.T) {
 
 // The limit is raised node by node. Then the longest value has a backup, and a node with the old limit stays out.
 func TestProcessMaxValue(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	raised := func(join *program) *program {
 		return startSidecar(t, "-max-value", "16MiB", "-memory", "128MiB", "-http", "127.0.0.1:0", "-backups", "1", "-request-timeout", "1m", "-join", join.line.Gossip).accepts(t)

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build long && unix
 
 package daemon
 
@@ -26,7 +26,6 @@ func TestProcessWarnsOfMemoryThatDoesNotFit(t *testing.T) {
 }
 
 func TestProcessSetsItsMemoryLimit(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	const none = "9.223372036854776e+18"
 	for variable, want := range map[string]string{"GOGC=": "3.3554432e+08", "GOGC=100": none, "GOMEMLIMIT=off": none, "GOMEMLIMIT=1000000000": "1e+09"} {

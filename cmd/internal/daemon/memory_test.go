@@ -1,3 +1,5 @@
+//go:build long
+
 package daemon
 
 import (
@@ -12,7 +14,6 @@ import (
 // An idle node takes at most 14 MB beside its code, with two processors. The test compares processes with a node to one
 // that only asks for the status of another.
 func TestProcessMemory(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	t.Setenv("GOGC", "100") // the limit is for the default, and make test sets another
 	// The runtime takes memory for each processor that a process has used, which is not the node's.

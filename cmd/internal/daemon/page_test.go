@@ -1,3 +1,5 @@
+//go:build long
+
 package daemon
 
 import (
@@ -12,7 +14,6 @@ import (
 
 // The page of a node with a token asks for it, also again after a wrong one.
 func TestPageAsksForToken(t *testing.T) {
-	slow.Long(t)
 	slow.Programs(t)
 	b := browser.Start(t)
 	s := startTestNode(t, "n1")

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build long && unix
 
 package daemon
 
@@ -104,7 +104,6 @@ func (v *visitors) check(c *redisClient) {
 }
 
 func TestProcessesRebootAndOneIsLate(t *testing.T) {
-	slow.Long(t)
 	slow.Programs(t)
 	a := &packagedMachine{name: "a", bind: fixedAddress(t), dataDir: t.TempDir()}
 	b := &packagedMachine{name: "b", bind: fixedAddress(t), dataDir: t.TempDir()}

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build long && unix
 
 package daemon
 
@@ -87,7 +87,6 @@ func (c *redisClient) wantKeys() {
 
 // A node answers until it has left. Each write that it has confirmed is on the other node then.
 func TestProcessRedisSurvivesSIGTERM(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	socket := socketPath(t)
 	n1 := startSidecar(t).accepts(t)
@@ -135,7 +134,6 @@ func TestProcessAnswersWhileItLeaves(t *testing.T) {
 // The child outlasts Ctrl-C and a closed terminal. When its parent is killed, all three pipes
 // break, and it hands its entries over.
 func TestProcessLeavesWithStdin(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	n1 := startSidecar(t).accepts(t)
 	n2, stdin, stderr := startChild(t, "-join", n1.line.Gossip)
@@ -153,7 +151,6 @@ func TestProcessLeavesWithStdin(t *testing.T) {
 
 // A parent may close the input and also send SIGTERM. That is not the second signal.
 func TestProcessStdinIsNoSignal(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	n1 := startSidecar(t).accepts(t)
 	n2, stdin, _ := startChild(t, "-join", n1.line.Gossip)
@@ -166,7 +163,6 @@ func TestProcessStdinIsNoSignal(t *testing.T) {
 
 // A node whose parent is killed at once still gives back what it takes over in its start.
 func TestProcessParentDiesDuringStart(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	n1 := startSidecar(t).accepts(t)
 	c := dialRedis(t, n1.line.Redis)
@@ -207,7 +203,6 @@ func TestProcessStdinEndsAHangingStart(t *testing.T) {
 
 // A client that connects while the node joins gets its answer afterwards, from the whole cluster.
 func TestProcessClientWaitsForTheJoin(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	socket := socketPath(t)
 	n1 := startSidecar(t).accepts(t)
@@ -248,7 +243,6 @@ func writeCertificate(t *testing.T, file string) *tls.Config {
 }
 
 func TestProcessTLSAndPassword(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	const password = "Xq7#hunter2"
 	file := filepath.Join(t.TempDir(), "pair.pem")
@@ -319,7 +313,6 @@ func httpGet(t *testing.T, p *program, path string) string {
 
 // With -client the program serves HTTP and Redis clients from the members' memory.
 func TestProcessAsClient(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	member := startSidecar(t, "-http", "127.0.0.1:0").accepts(t)
 	client := startSidecar(t, "-http", "127.0.0.1:0", "-client", "-join", member.line.Gossip).accepts(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package daemon
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cmd/internal/transfer"
 	"github.com/peercache/peercache/internal/config/settings"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
@@ -87,7 +88,6 @@ func TestUnreadableSecretsAreLoggedOnce(t *testing.T) {
 
 // A new secret file changes the node's secrets. An invalid one does not.
 func TestNewSecretsWithoutARestart(t *testing.T) {
-	slow.Test(t)
 	file := filepath.Join(t.TempDir(), "secret")
 	old, next := testsecret.New(), testsecret.New()
 	write := func(lines ...string) {

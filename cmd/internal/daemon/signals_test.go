@@ -1,4 +1,4 @@
-//go:build unix
+//go:build long && unix
 
 package daemon
 
@@ -45,7 +45,6 @@ func brokenPipe(t *testing.T) *os.File {
 
 // The node serves, and hands its entries over at the end.
 func TestProcessOutlivesItsLog(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	n1, socket := startSidecar(t).accepts(t), socketPath(t)
 	n2 := startAs(t, Peercache, func(cmd *exec.Cmd) { cmd.Stdout, cmd.Stderr = brokenPipe(t), brokenPipe(t) },

@@ -1,3 +1,5 @@
+//go:build long
+
 package daemon
 
 import (
@@ -88,7 +90,6 @@ func (s *nameServer) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 
 // Every process has another port. A record comes when its process serves, and goes one step after that has ended.
 func TestProcessesDeployThroughSRV(t *testing.T) {
-	slow.Test(t)
 	slow.Programs(t)
 	const keys, join = 200, "dnssrv+" + serviceName
 	names := startNameServer(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package daemon
 
 import (
@@ -7,7 +9,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
@@ -23,7 +24,6 @@ func TestPageNeedsNoToken(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
-	slow.Test(t)
 	s := startTestNode(t, "n1")
 	token := testsecret.New()
 	s.srv.Config.Handler.(*api).token = token

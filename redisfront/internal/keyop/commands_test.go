@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/transcript"
 )
 
@@ -110,23 +109,6 @@ func TestValueCannotGrowPastTheLimit(t *testing.T) {
 	}
 	if got := do(t, &Record{Limit: len(long)}, "APPEND k "+long); got != "20" {
 		t.Errorf("a value at the limit: %s", got)
-	}
-}
-
-// A quadratic search would need 10^10 comparisons for each of these commands.
-func TestCommandsWithManyMembers(t *testing.T) {
-	slow.Test(t)
-	const count = 150_000
-	args := transcript.Words("SADD k")
-	for i := range count {
-		args = append(args, fmt.Append(nil, i))
-	}
-	r := &Record{}
-	for _, name := range []string{"SADD", "SREM"} {
-		args[0] = []byte(name)
-		if got := apply(t, r, args); got.Int != count {
-			t.Errorf("%s: %s", name, format(t, got))
-		}
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -25,14 +27,12 @@ import (
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Every method that takes a string or a slice gets arguments that are overwritten when it returns,
 // as Fiber's are. The garbage collector then proves that nothing points to their bytes, and the context
 // reports any later use. The methods are found by reflection, so new ones are covered too.
 func TestArgumentsAreNotUsedAfterTheCall(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var nodes []*harness.SimNode
 		for _, name := range []string{"caller", "healthy", "hanging"} {

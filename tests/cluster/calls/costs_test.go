@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -30,7 +32,6 @@ func traffic(nodes []*cluster.Node) map[string]uint64 {
 
 // The costs that the protocol promises, in requests and messages between nodes.
 func TestCosts(t *testing.T) {
-	slow.Test(t)
 	for _, backups := range []int{0, 1, 2} {
 		t.Run(fmt.Sprint(backups, " backups"), func(t *testing.T) {
 			harness.Virtual(t, func(t *harness.Bubble) { costs(t, uint64(backups)) })

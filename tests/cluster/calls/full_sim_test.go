@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const (
@@ -97,7 +98,6 @@ func (c *catalogue) measure(count int, item func(int) int) (remotePercent float6
 }
 
 func TestSimFullCacheKeepsHotKeysLocal(t *testing.T) {
-	slow.Test(t)
 	const reads = 8000
 	run := func(nearTTL time.Duration) (remotePercent float64, loads int) {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
@@ -122,7 +122,6 @@ func TestSimFullCacheKeepsHotKeysLocal(t *testing.T) {
 }
 
 func TestSimHotCopiesDisplaceOnlyLoadedValues(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), hotCopiesDisplaceOnlyLoadedValues)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) { displaceWithBackups(s, 1) })
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -12,13 +14,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The loader has a value for every key, so no read may end with ErrNotFound. Meanwhile the cache is
 // cleared, keys are deleted and expire, and owners change.
 func TestSimLoadingCacheNeverMisses(t *testing.T) {
-	slow.Long(t)
 	for _, near := range []time.Duration{-1, harness.NearTTL} {
 		t.Run(fmt.Sprint(near), func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -11,7 +13,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // These tests follow the reference's recipe for moving a running cache from NewCache to NewLoadingCache.
@@ -102,7 +103,6 @@ func (s *movingShop) write(r movingReplica, key string) {
 }
 
 func TestRecipeForMovingToALoadingCache(t *testing.T) {
-	slow.Test(t)
 	var (
 		old      = moveStep{}
 		prepared = moveStep{changeTimeout: 5 * time.Second, deletesInserts: true}

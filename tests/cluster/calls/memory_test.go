@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -9,13 +11,11 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Ten times as much is written as there is room for, and read on another node:
 // no node's memory is over its budget, and the process has no more than that.
 func TestMemoryStaysInBudget(t *testing.T) {
-	slow.Test(t)
 	harness.Virtual(t, testMemoryStaysInBudget)
 }
 
@@ -70,7 +70,6 @@ func testMemoryStaysInBudget(t *harness.Bubble) {
 // Entries leave no memory behind when they have ended. Go lets the heap grow to twice what is
 // live, so a node takes twice as much of a process.
 func TestIdleNodeIsSmall(t *testing.T) {
-	slow.Test(t)
 	harness.Virtual(t, testIdleNodeIsSmall)
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // These tests follow the guide's recipe for a new type and for a new cache, through deploys and rollbacks.
@@ -108,7 +109,6 @@ func staleReads(t *testing.T, releases ...plan) (stale int) {
 }
 
 func TestRecipeForANewTypeOrCache(t *testing.T) {
-	slow.Test(t)
 	var (
 		old       = plan{reads: "a", changes: []string{"a"}}
 		sameName  = plan{reads: "a", changes: []string{"a"}, newType: true}

@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -9,13 +11,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Six nodes have room for 3,000 sessions. Each request of a bot makes a new one, and each of a user reads theirs on any node.
 // After every twenty reads, the oldest user goes and a new one logs in.
 func TestSimActiveSessionsOutlastBots(t *testing.T) {
-	slow.Test(t)
 	const users, reads, sessionBytes = 600, 10_000, 400
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Memory, c.MaxValue = 1000*(sessionBytes+160), 32<<10 }

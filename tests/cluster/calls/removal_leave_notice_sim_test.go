@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -13,12 +15,10 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A node loses its quorum with its goodbye. It cannot repeat a removal that fails then, so the error must say that it is closed.
 func TestSimRemovalsDuringTheGoodbyeEndWithErrClosed(t *testing.T) {
-	slow.Test(t)
 	ctx := context.Background()
 	for _, name := range []string{"local", "Delete", "Remove"} {
 		t.Run(name, func(t *testing.T) {
@@ -59,7 +59,6 @@ func TestSimRemovalsDuringTheGoodbyeEndWithErrClosed(t *testing.T) {
 
 // Change returns the result of its commit, so only Leave can say that the removal after a late one was cut off.
 func TestSimLeaveReportsALateCommitDuringTheGoodbye(t *testing.T) {
-	slow.Test(t)
 	for timeout, isLate := range map[time.Duration]bool{100 * time.Millisecond: true, time.Minute: false} {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			var prices priceList

@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Pages of three times the memory leave idle sessions alone, also on members that have not opened
@@ -75,7 +76,6 @@ func TestSimLimitOfReserves(t *testing.T) {
 
 // Pages fill every node. All members are then replaced or lost, one at a time.
 func TestSimReserveWhileMembersChange(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const count = 300
 		join := func(name string) (*harness.SimNode, *cluster.Cache[[]byte]) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package calls
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/hang"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // writesOf returns writes whose values are their keys.
@@ -127,7 +128,6 @@ func TestSimWriteThatWaitsHasItsOwnValue(t *testing.T) {
 
 // An owner refuses writes once those that wait for its backup take a part of Memory. One call must not get there by itself.
 func TestSimSetManyDoesNotOverloadASmallNode(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Backups, c.Memory = 1, 5<<20 }
 		nodes := s.Cluster(2)

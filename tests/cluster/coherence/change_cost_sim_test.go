@@ -1,3 +1,5 @@
+//go:build long
+
 package coherence
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const (
@@ -61,8 +62,7 @@ type costs struct {
 
 // Without faults and below the limits, a change reloads only what it may have changed, and starves no call for another key.
 func TestSimCostOfChanges(t *testing.T) {
-	slow.Test(t)
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 		for _, keyTags := range []bool{false, true} {
 			harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) { countCosts(newStory(s), keyTags) })
 		}

@@ -1,3 +1,5 @@
+//go:build long
+
 package coherence
 
 import (
@@ -9,7 +11,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const roundTrip = time.Millisecond
@@ -17,7 +18,6 @@ const roundTrip = time.Millisecond
 // A transaction holds its locks while Change prepares. That takes five round trips, however many targets there are:
 // one reads the marks, two write them to the owner and its backup, and two remove the values.
 func TestSimRoundTripsBeforeTheCommit(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.Link{Latency: roundTrip / 2}, func(s *harness.Simulation) {
 		x := newStory(s)
 		x.Settled()

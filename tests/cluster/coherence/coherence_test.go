@@ -1,3 +1,5 @@
+//go:build long
+
 package coherence
 
 import (
@@ -261,7 +263,6 @@ func fitFailover(c *cluster.Config) {
 // P1: while nodes join and leave in order, no read finds anything but the
 // newest value or nothing.
 func TestCoherence(t *testing.T) {
-	slow.Test(t)
 	for _, tt := range []struct{ nodes, backups int }{{3, 0}, {5, 1}, {3, 2}, {5, 4}} {
 		nodes := tt.nodes
 		t.Run(fmt.Sprint(nodes, "/", tt.backups), func(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package coherence
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // catalog uses the recipe of docs/database.md for writers that do not wait.
@@ -48,7 +49,6 @@ func TestSimPaidDebtsDoNotAddUp(t *testing.T) {
 
 // deleteBesideASlowReplica changes 300 rows a second. It calls check just after the last one.
 func deleteBesideASlowReplica(t *testing.T, keys int64, remove func(*catalog, int64), check func(*harness.Simulation, *catalog, *health.Monitor)) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
 		ctx, nodes := context.Background(), s.Cluster(3)

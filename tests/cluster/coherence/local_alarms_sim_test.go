@@ -1,3 +1,5 @@
+//go:build long
+
 package coherence
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // alarms is a cluster whose nodes have a local cache and one log.
@@ -24,7 +25,6 @@ type alarms struct {
 }
 
 func withAlarms(t *testing.T, seed uint64, nodes int, story func(*alarms)) {
-	slow.Test(t)
 	harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 		x := &alarms{Simulation: s, rows: make(map[*harness.SimNode]*localCache)}
 		s.Quiet = true

@@ -1,3 +1,5 @@
+//go:build long
+
 // Package coherence tests that random calls never read a stale value while nodes come and go.
 package coherence
 

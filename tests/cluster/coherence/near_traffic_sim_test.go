@@ -1,3 +1,5 @@
+//go:build long
+
 package coherence
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 var trafficScale = flag.Int("traffic-scale", 1, "multiplies the keys and the callers of the tests of near copies; 80 is a catalogue of 20,000 items")
@@ -106,7 +107,6 @@ func countTraffic(nodes []*cluster.Node) (local, messages float64) {
 }
 
 func TestSimNearCatalogue(t *testing.T) {
-	slow.Test(t)
 	catalogue := traffic{replicas: 12, keys: 250, writeOneIn: 1000, zipf: true, every: 80 * time.Millisecond, warmUp: 3 * time.Minute}
 	if local, messages := catalogue.run(t, 0); local < 0.95 || messages > 0.15 {
 		t.Errorf("want 95 %% local, and 0.15 messages a call")
@@ -115,7 +115,6 @@ func TestSimNearCatalogue(t *testing.T) {
 
 // Most of these sessions are written before the same replica reads them again.
 func TestSimNearSessionsCostNoMore(t *testing.T) {
-	slow.Test(t)
 	sessions := traffic{replicas: 6, keys: 250, writeOneIn: 4, every: 100 * time.Millisecond, warmUp: 40 * time.Second}
 	_, plain := sessions.run(t, harness.NearTTL)
 	if _, messages := sessions.run(t, 0); messages > 1.01*plain {

@@ -1,3 +1,5 @@
+//go:build long
+
 // Package defaults checks that caches are right without options. Each test has a mistake that an application easily makes.
 package defaults
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -12,11 +14,9 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/hang"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimClaimsWinOrLoseWhileAReplicaHangs(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), claimsWinOrLose)
 }
 

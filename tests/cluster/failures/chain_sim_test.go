@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // brokenLinks has every way to break links between four nodes that leaves them connected, and in the chain each place of
@@ -29,7 +30,6 @@ var brokenLinks = map[string]string{
 
 // A clear that returns nil has reached every node, also one that only other members still have in their tables.
 func TestSimClearsOverBrokenLinks(t *testing.T) {
-	slow.Test(t)
 	for name, links := range brokenLinks {
 		for _, after := range []time.Duration{0, 20 * time.Second} {
 			t.Run(fmt.Sprint(name, " after ", after), func(t *testing.T) {

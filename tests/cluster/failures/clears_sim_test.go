@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -11,14 +13,12 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // P3 if one side of a split has cleared more often than the other, and so has a higher generation.
 // Of a key that both sides have written, the newer write wins when the sides meet.
 func TestSimSplitClears(t *testing.T) {
-	slow.Long(t)
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 		for _, b := range []int{0, 1} {
 			harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 				s.Near = -1

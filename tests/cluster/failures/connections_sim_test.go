@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -11,13 +13,11 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // n1 and n2 cannot reach each other, and n3 reaches both. After 3 s everything works: calls, clears,
 // changes of members, and a stop of a process.
 func TestSimBrokenLink(t *testing.T) {
-	slow.Long(t)
 	for how, cut := range map[string]func(n *simnet.Network, a, b string){
 		"dropped":         func(n *simnet.Network, a, b string) { n.Split([]string{a}, []string{b}, simnet.BlackHole) },
 		"refused":         func(n *simnet.Network, a, b string) { n.Split([]string{a}, []string{b}, simnet.Refuse) },

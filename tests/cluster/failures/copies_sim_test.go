@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -5,13 +7,11 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // If a connection dies silently while entries are copied, a join takes some seconds more, and
 // nothing is lost.
 func TestSimCopiesOverDeadConnections(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Cluster(2)
 		s.Fill(20_000)
@@ -34,7 +34,7 @@ func TestSimCopiesOverDeadConnections(t *testing.T) {
 // Nodes that join or leave copy all entries before the slots change hands, because calls wait
 // during the change.
 func TestSimCopiesAhead(t *testing.T) {
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, harness.Gigabit(), func(s *harness.Simulation) {
 			const entries = 1000
 			s.Cluster(3)

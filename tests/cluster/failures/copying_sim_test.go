@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // hangWithData is a cluster on slow links, whose last node hangs. The others then copy slots for several failovers' time.
@@ -30,7 +31,6 @@ var (
 )
 
 func TestSimFailoverDoesNotWaitForCopying(t *testing.T) {
-	slow.Test(t)
 	for name, hang := range map[string]hangWithData{
 		"one backup":  hangOfOneInThree,
 		"zones":       hangBesideSameZone,
@@ -135,7 +135,6 @@ func (h hangWithData) run(s *harness.Simulation) {
 
 // The value needs the link for several times as long as the owner waits before it repeats a message.
 func TestSimLateValueIsSentOnce(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		owner := onSlowLinks(s, 4, 0)[0]
 		key := s.OwnedBy(owner, "c", 1)[0]

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -13,12 +15,10 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Each member tells the node that it had dropped it, which makes a new table and voids the handoffs that have begun.
 func TestSimReturnFromAPartitionDelaysHandoffs(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(smallCrowd)
 		s.Settled()
@@ -47,7 +47,6 @@ func TestSimReturnFromAPartitionDelaysHandoffs(t *testing.T) {
 
 // A refusal may come from a firewall. So it must not end the wait for a member until all others were asked for a relay.
 func TestSimRefusalEndsPatienceOnlyAfterARelaySearch(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Patience = time.Hour }
 		nodes := s.Cluster(smallCrowd)
@@ -80,7 +79,6 @@ func TestSimRefusalEndsPatienceOnlyAfterARelaySearch(t *testing.T) {
 
 // Another member's report can begin the wait between two dials. Real events seldom hit that moment, so the test injects them.
 func TestSimRefusalRespectsAWaitThatHasJustBegun(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(smallCrowd)
 		s.Settled()

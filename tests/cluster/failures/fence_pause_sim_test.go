@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const patientFor = 10 * time.Second
@@ -23,7 +24,6 @@ func openTexts(t *testing.T, n *harness.SimNode, name string) *cluster.Cache[str
 
 // A process that goes on after a pause has lost its quorum, and gets it back in a moment. Its calls wait for that.
 func TestSimFenceCallsWaitAfterPause(t *testing.T) {
-	slow.Test(t)
 	for _, pause := range []time.Duration{2100 * time.Millisecond, 10 * time.Second} {
 		harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 			harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
@@ -63,7 +63,6 @@ func TestSimFenceCallsWaitAfterPause(t *testing.T) {
 
 // If the process goes on in a partition, its writes do not succeed, and soon fail at once again.
 func TestSimFencePausedIntoPartition(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 9, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = fenceOfTwo
 		ctx, n := context.Background(), s.Cluster(3)[0]

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // fenceMargin is how much longer a duration may last after a departure. docs/reference.md states it.
@@ -42,7 +43,6 @@ func refusedFor(t *testing.T, c *cluster.Cache[string], key string) time.Duratio
 // Ages are taken from versions, and each departure raises the versions. That must not add up, and a
 // connected client must not make it add up.
 func TestSimFenceRestartsKeepDurations(t *testing.T) {
-	slow.Test(t)
 	for _, how := range []string{"leave", "kill"} {
 		t.Run(how, func(t *testing.T) {
 			harness.Simulate(t, 7, simnet.LAN(), func(s *harness.Simulation) { restartsKeepDurations(s, how) })
@@ -84,7 +84,6 @@ func restartsKeepDurations(s *harness.Simulation, how string) {
 
 // The members' versions follow the stamps of a client whose clock is ahead. So their announcements must too.
 func TestSimFenceFollowsClientsClock(t *testing.T) {
-	slow.Test(t)
 	for _, ahead := range []time.Duration{3990 * time.Millisecond, time.Minute} {
 		harness.Simulate(t, 8, distant, func(s *harness.Simulation) { clientIsAhead(s, ahead) })
 	}

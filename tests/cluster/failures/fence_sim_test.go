@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -12,13 +14,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A quorum has to confirm a version before it is made. That delays no call, even if a clock is
 // ahead, the latency is high, and slots move.
 func TestSimFenceDelaysNoWrite(t *testing.T) {
-	slow.Long(t)
 	for _, ahead := range []time.Duration{10 * time.Second, 0, time.Hour} {
 		for _, link := range []simnet.Link{simnet.LAN(), {Latency: 25 * time.Millisecond}} {
 			harness.Simulate(t, 5, link, func(s *harness.Simulation) {

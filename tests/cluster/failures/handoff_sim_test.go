@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -16,7 +18,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // slowHandoff is a change of the members whose handoff outlasts every lease. The links are slow, and
@@ -33,7 +34,6 @@ var (
 )
 
 func TestSimReadsGoOnDuringAHandoff(t *testing.T) {
-	slow.Test(t)
 	t.Run("join", slowJoin.test)
 	t.Run("leave", slowLeave.test)
 	t.Run("no backups", slowHandoff{from: 3, to: 2, backups: -1}.test)
@@ -132,7 +132,6 @@ func readsOf(s *harness.Simulation, nodes []*harness.SimNode, keys []string) map
 
 // Many new owners lack their slots, or have to merge them.
 func TestSimListingsDoNotWaitForCopying(t *testing.T) {
-	slow.Test(t)
 	t.Run("zones", listingsWithZones)
 	t.Run("unequal copies", func(t *testing.T) { listingsAfterHang(t, hangWithData{zones: make([]string, 4), backups: 2}) })
 }
@@ -213,7 +212,6 @@ func listingsAfterHang(t *testing.T, h hangWithData) {
 
 // The caller is far from the giver, which therefore lists long after the new owner, and has freed further slots by then.
 func TestSimListingFindsKeysThatMove(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(0)
 		nodes := s.Cluster(2)

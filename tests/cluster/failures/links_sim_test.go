@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // onSlowLinks starts three nodes, each of which sends so many megabits a second.
@@ -104,7 +105,6 @@ func readingSessions(s *harness.Simulation, nodes []*harness.SimNode, sessions i
 
 // One node writes more than its link carries in several quorum leases.
 func TestSimLargeValuesCostNoQuorum(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 25, 2)
 		read := readingSessions(s, nodes, 100)
@@ -123,7 +123,6 @@ func TestSimLargeValuesCostNoQuorum(t *testing.T) {
 
 // The members that are left send each other a third of all entries. Calls for other slots go on meanwhile.
 func TestSimSmallCallsPassCopiesOfSlots(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 25, 0)
 		write := writingValues(s, nodes, 20_000)

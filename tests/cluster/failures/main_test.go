@@ -1,3 +1,5 @@
+//go:build long
+
 // Package failures tests clusters under crashes, pauses and network partitions.
 package failures
 

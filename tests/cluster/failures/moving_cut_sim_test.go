@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -10,13 +12,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A is cut off, and B's deletions wait for it. Around the time that B drops A, B is cut off instead, and A returns.
 // A deletion that only B has must not be confirmed, because A still has the value.
 func TestSimNoConfirmedDeleteReturnsWithItsBackup(t *testing.T) {
-	slow.Test(t)
 	for _, fence := range []int{2, 0} {
 		confirmed := 0
 		for after := 1500 * time.Millisecond; after <= 2400*time.Millisecond; after += 300 * time.Millisecond {

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func noNearCopies(c *cluster.Config) { c.NearTTL = -1 }
@@ -48,7 +49,6 @@ func readingValues(s *harness.Simulation, owners, readers []*harness.SimNode, si
 // Links of 20 Mbit/s carry 7.5 MB a second together. Four fifths of that fit only if few hedged reads bring a value twice.
 // That is not so for values that take far longer than a read waits for its owner.
 func TestSimReadsThatFillTheLinks(t *testing.T) {
-	slow.Test(t)
 	for size, percentAfter := range map[int]int{20_000: 80, 250_000: 33} {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			const seconds = 8
@@ -82,7 +82,6 @@ func TestSimReadsThatFillTheLinks(t *testing.T) {
 
 // The backup cannot send all values at once, and the owner never answers.
 func TestSimBusyBackupAnswersForAPausedOwner(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 20, 0, noNearCopies)
 		read := readingValues(s, nodes[:1], nodes[1:2], 100_000, 0)
@@ -95,7 +94,6 @@ func TestSimBusyBackupAnswersForAPausedOwner(t *testing.T) {
 }
 
 func TestSimSmallCallsPassLoadedValues(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 20, 0)
 		load := func(context.Context, string) ([]byte, error) { return make([]byte, 100_000), nil }
@@ -127,7 +125,6 @@ func TestSimSmallCallsPassLoadedValues(t *testing.T) {
 
 // Only the owner's link is slow. A single value trickles, and several are put off.
 func TestSimBackupAnswersForASlowOwner(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 30, 0, noNearCopies)
 		read := readingValues(s, nodes[:1], nodes[1:2], 1_000_000, 0)

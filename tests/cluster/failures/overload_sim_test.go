@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // writingValues returns a call that stores a value of that size on one of the nodes.
@@ -24,7 +25,6 @@ func writingValues(s *harness.Simulation, nodes []*harness.SimNode, size int) fu
 
 // The writes fill two thirds of the links, and go on during a short pause and after it.
 func TestSimBusyLinksRecoverFromAPause(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const pauseAt, pause = time.Second, 900 * time.Millisecond
 		nodes := onSlowLinks(s, 20, 0)
@@ -40,7 +40,6 @@ func TestSimBusyLinksRecoverFromAPause(t *testing.T) {
 
 // Links of 20 Mbit/s carry 7.5 MB a second together. A value crosses 5/3 of them on average.
 func TestSimTwiceTheLoadThatLinksCarry(t *testing.T) {
-	slow.Test(t)
 	for _, load := range []struct{ size, peak int }{{10_000, 450}, {50_000, 90}, {250_000, 18}} {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			const seconds = 4
@@ -69,7 +68,6 @@ func TestSimTwiceTheLoadThatLinksCarry(t *testing.T) {
 
 // The caller's own link is fast, so only the owners see the backlog.
 func TestSimOwnerRefusesWhatItCannotBackUp(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const peak, seconds = 50, 4
 		nodes := onSlowLinks(s, 20, 0)
@@ -125,7 +123,6 @@ func (c lateConn) Read(b []byte) (int, error) {
 
 // Receipts come late here, but the links have room for everything.
 func TestSimSlowNodesRefuseNothing(t *testing.T) {
-	slow.Test(t)
 	for _, size := range []int{10_000, 100_000} {
 		harness.Simulate(t, 1, simnet.Link{}, func(s *harness.Simulation) {
 			var turn atomic.Int64
@@ -152,7 +149,6 @@ func TestSimSlowNodesRefuseNothing(t *testing.T) {
 
 // The burst takes a third of the time that its writes have.
 func TestSimSetWithLittleTimeWaitsForRoom(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const timeout = 250 * time.Millisecond
 		nodes := onSlowLinks(s, 100, 0)

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // departures returns a function that counts the members that the nodes have dropped since now.
@@ -35,7 +36,6 @@ func departures(nodes []*harness.SimNode) func() int {
 }
 
 func TestSimPausesDropNobody(t *testing.T) {
-	slow.Test(t)
 	type pauses struct {
 		of          int // members
 		lasts, runs time.Duration

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -8,7 +10,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // smallCrowd is a number of nodes that is still more than a few without one of them.
@@ -23,7 +24,6 @@ func relayRequests(nodes []*harness.SimNode) (count int) {
 
 // In a round, each survivor asks each other one. The first rounds come before the drop.
 func TestSimCrashTakesFewRelayRequests(t *testing.T) {
-	slow.Test(t)
 	const mostRounds = 5
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(cmp.Or(*harness.Nodes, smallCrowd))
@@ -42,7 +42,6 @@ func TestSimCrashTakesFewRelayRequests(t *testing.T) {
 
 // The others find the only relay as soon as it lists the member, and do not wait for their next regular search.
 func TestSimDroppedMemberReturnsOverOneRelay(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), returnOverOneRelay)
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // withEmptiedExtras stores locks that only two new replicas hold, and then fills the old ones, which empties their extra backups.
@@ -44,7 +45,6 @@ func withEmptiedExtras(t *testing.T, story func(r release, fresh []*harness.SimN
 }
 
 func TestSimEmptiedExtraBackupIsNoCopy(t *testing.T) {
-	slow.Test(t)
 	withEmptiedExtras(t, func(r release, fresh []*harness.SimNode, locks *cluster.Cache[string], keys []string) {
 		ctx := context.Background()
 		for _, n := range fresh {
@@ -69,7 +69,6 @@ func TestSimEmptiedExtraBackupIsNoCopy(t *testing.T) {
 }
 
 func TestSimLossBesideEmptiedExtraBackupsIsCounted(t *testing.T) {
-	slow.Test(t)
 	withEmptiedExtras(t, func(r release, fresh []*harness.SimNode, _ *cluster.Cache[string], _ []string) {
 		r.Crash(false, fresh...)
 		r.Agreed()
@@ -81,7 +80,6 @@ func TestSimLossBesideEmptiedExtraBackupsIsCounted(t *testing.T) {
 
 // Only the first replica is old when the deploy begins.
 func TestSimDeployAfterAStaggeredStartSparesTheFirst(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		r := release{s, s.Cluster(1)}
 		time.Sleep(20 * time.Second)

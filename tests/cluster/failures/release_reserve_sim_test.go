@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -11,11 +13,9 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimEndOfExtraBackupsEvictsNoSession(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), extrasEndOnAFullNode)
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -7,7 +9,6 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func takesSentBy(nodes []*harness.SimNode) (sum int) {
@@ -18,7 +19,6 @@ func takesSentBy(nodes []*harness.SimNode) (sum int) {
 }
 
 func TestSimReturnsOfACrowdShareOneHandoff(t *testing.T) {
-	slow.Test(t)
 	const members, paused, entries = 12, 3, 100
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(members)

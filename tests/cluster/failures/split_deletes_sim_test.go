@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -11,12 +13,10 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Two sides of a split write a key at the same moment. In the end all take the same value.
 func TestSimSplitWritesAtTheSameTime(t *testing.T) {
-	slow.Long(t)
 	const keys = 100
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.EachSideServes(harness.Backups(1))
@@ -61,7 +61,6 @@ func TestSimSplitWritesAtTheSameTime(t *testing.T) {
 // A Delete on one side of a split removes a value that a member of that side had read or set
 // before the split, even if the clock of its owner on the other side was ahead.
 func TestSimSplitDeletesWhatWasKnown(t *testing.T) {
-	slow.Long(t)
 	for _, read := range []bool{true, false} {
 		t.Run(fmt.Sprintf("read=%v", read), func(t *testing.T) { deletesWhatWasKnown(t, read) })
 	}
@@ -113,7 +112,6 @@ func deletesWhatWasKnown(t *testing.T, read bool) {
 // of the side a do not come back when the split is healed. then returns the deleted keys.
 func deletedApart(t *testing.T, then func(s *harness.Simulation, a, b []*harness.SimNode) (keys []string)) {
 	t.Helper()
-	slow.Long(t)
 	harness.Simulate(t, 3, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.EachSideServes(harness.Backups(0)), -1
 		nodes, ctx := s.Cluster(4), context.Background()

@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -16,7 +18,6 @@ import (
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // userCodec stores only the user of a session. It is cheaper than gob.
@@ -133,7 +134,6 @@ func (a *accounts) round(r *rand.Rand, user string, number int) {
 
 // Users log out their other devices while members join, leave, crash and pause.
 func TestSimEndOtherSessionsWhileMembersChange(t *testing.T) {
-	slow.Test(t)
 	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 			a := newAccounts(s, s.Cluster(2))

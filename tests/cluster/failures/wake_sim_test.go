@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -10,14 +12,12 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Two of five nodes are frozen together, and the others overwrite everything. One of the two notices that
 // it was frozen before the other does, and drops its copies. It must not get the other's old ones instead:
 // they are the only ones left when two more nodes are killed.
 func TestSimFrozenNoticesLate(t *testing.T) {
-	slow.Test(t)
 	const count = 100
 	harness.Simulate(t, 48, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
@@ -95,7 +95,6 @@ func TestSimFrozenNodeIsNotMissed(t *testing.T) {
 // The first node has nobody in its table to ask, and still serves no old value when it goes on. It may
 // hear of the other before it notices that it was frozen.
 func TestSimFrozenAlone(t *testing.T) {
-	slow.Test(t)
 	for later := time.Duration(0); later < 2*time.Millisecond; later += 150 * time.Microsecond {
 		t.Run(later.String(), func(t *testing.T) { frozenAlone(t, later) })
 	}

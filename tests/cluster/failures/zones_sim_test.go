@@ -1,3 +1,5 @@
+//go:build long
+
 package failures
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // threeZones puts n1 and n4 into zone 1, n2 and n5 into zone 2, and n3 and n6 into zone 0.
@@ -33,7 +34,6 @@ func slotsInOneZone(s *harness.Simulation) (sum int) {
 
 // The loss of one zone of several loses no entries, so the log does not say so. Other double crashes do.
 func TestSimLogOfALostZone(t *testing.T) {
-	slow.Test(t)
 	for _, c := range []struct {
 		zones    string // of n1, n2 and so on; the last two crash
 		warnings int
@@ -59,7 +59,6 @@ func TestSimLogOfALostZone(t *testing.T) {
 
 // Nodes get their zones in a rolling restart. It loses nothing, and at its end a zone may fail.
 func TestSimZonesArriveOneByOne(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const entries = 500
 		s.Cluster(5)
@@ -89,7 +88,6 @@ func TestSimZonesArriveOneByOne(t *testing.T) {
 
 // With zones, the next owner of a slot is often not its backup. A Set outlasts a paused owner all the same.
 func TestSimSetsOutlastAPauseInZones(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = threeZones
 		nodes := s.Cluster(6)

@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -11,12 +13,10 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The answers are more than a connection queues.
 func TestSimAnswersToAskWaitForRoom(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		s.Settled()
@@ -40,7 +40,6 @@ func TestSimAnswersToAskWaitForRoom(t *testing.T) {
 
 // This is how the adapter for groupcache asks.
 func TestSimPatientAskWaitsForASlowFunction(t *testing.T) {
-	slow.NotShort(t)
 	for _, c := range []struct {
 		name         string
 		takes, waits time.Duration

@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const (
@@ -143,24 +144,19 @@ func (g *gallery) keysAwayFrom(reader, owner *harness.SimNode, count int) (keys 
 }
 
 func TestSimBurstLoadsEachValueOnce(t *testing.T) {
-	slow.NotShort(t)
 	for _, c := range []struct {
 		name                  string
 		view                  viewer
 		count, size, megabits int
-		isSlow                bool
 	}{
-		{"Get on narrow links", withGet, 30, 300_000, 40, false},
-		{"GetMany on narrow links", withGetMany, 80, 150_000, 40, false},
-		{"GetOrLoad on narrow links", withGetOrLoad, 30, 300_000, 40, true},
-		{"more than a connection queues", withGet, 36, 3_000_000, 10_000, true},
-		{"more than a connection queues, with GetMany", withGetMany, 36, 3_000_000, 10_000, true},
-		{"more than an owner has room for", withGet, 200, 900_000, 1000, true},
+		{"Get on narrow links", withGet, 30, 300_000, 40},
+		{"GetMany on narrow links", withGetMany, 80, 150_000, 40},
+		{"GetOrLoad on narrow links", withGetOrLoad, 30, 300_000, 40},
+		{"more than a connection queues", withGet, 36, 3_000_000, 10_000},
+		{"more than a connection queues, with GetMany", withGetMany, 36, 3_000_000, 10_000},
+		{"more than an owner has room for", withGet, 200, 900_000, 1000},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.isSlow {
-				slow.Test(t)
-			}
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 				g := newGallery(s, c.size, 100*time.Millisecond)
 				g.narrow(c.megabits, g.nodes...)
@@ -179,7 +175,6 @@ func TestSimBurstLoadsEachValueOnce(t *testing.T) {
 
 // The values take two seconds to arrive. How long a reader waits for them depends on what else it could do.
 func TestSimReaderWaitsAsLongAsALoadIsWorth(t *testing.T) {
-	slow.NotShort(t)
 	const count, size = 5, 500_000
 	for _, c := range []struct {
 		name            string
@@ -224,7 +219,6 @@ func TestSimReaderWaitsAsLongAsALoadIsWorth(t *testing.T) {
 
 // A costly query waits until the owner is overdue, and a cheap one does not.
 func TestSimReaderGivesUpOnASilentOwner(t *testing.T) {
-	slow.NotShort(t)
 	for _, fault := range []struct {
 		name   string
 		begin  func(g *gallery, owner, reader string)
@@ -256,7 +250,6 @@ func TestSimReaderGivesUpOnASilentOwner(t *testing.T) {
 
 // A saturated owner may lack the processor time to send anything.
 func TestSimReaderWaitsUntilTheOwnerIsOverdue(t *testing.T) {
-	slow.NotShort(t)
 	for _, c := range []struct {
 		name         string
 		pause, waits time.Duration
@@ -292,7 +285,6 @@ func TestSimReaderWaitsUntilTheOwnerIsOverdue(t *testing.T) {
 
 // The owner has the values and sends them as fast as it can. It needs no backup for that.
 func TestSimReaderWaitsForABusyOwnerWhoseBackupIsOverdue(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 1_000_000, 100*time.Millisecond)
 		owner, reader, backup := g.nodes[0], g.nodes[1], g.nodes[2]
@@ -313,7 +305,6 @@ func TestSimReaderWaitsForABusyOwnerWhoseBackupIsOverdue(t *testing.T) {
 
 // The readers of one replica share a request that waits for another replica's load. One has no time for the slow value.
 func TestSimHurriedReaderLeavesAPatientOne(t *testing.T) {
-	slow.NotShort(t)
 	for _, deadline := range []time.Duration{time.Second, 750 * time.Millisecond} {
 		t.Run(deadline.String(), func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
@@ -338,7 +329,6 @@ func TestSimHurriedReaderLeavesAPatientOne(t *testing.T) {
 
 // A GetMany gets leases for its new keys at once, and runs its loader only when the slow values have arrived.
 func TestSimGetManyKeepsItsLeasesWhileItWaits(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 500_000, 100*time.Millisecond)
 		stored := g.keysAwayFrom(g.nodes[1], g.nodes[0], 5)
@@ -358,7 +348,6 @@ func TestSimGetManyKeepsItsLeasesWhileItWaits(t *testing.T) {
 
 // A paused backup lets large values fill all the room that the owner has for writes.
 func TestSimLargeSetsLeaveRoom(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 1000, time.Millisecond)
 		owner, paused := g.nodes[0], g.nodes[2]
@@ -384,7 +373,6 @@ func TestSimLargeSetsLeaveRoom(t *testing.T) {
 
 // Large values for a paused backup fill the owner's room, so it refuses a result. The caller has no time to try again.
 func TestSimRefusedResultLeavesItsCallerInTime(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 20_000, time.Millisecond)
 		owner, paused := g.nodes[0], g.nodes[2]
@@ -410,7 +398,6 @@ func TestSimRefusedResultLeavesItsCallerInTime(t *testing.T) {
 
 // The way to the owner is cut while the loader runs.
 func TestSimResultWaitsAsLongAsItsLoadIsWorth(t *testing.T) {
-	slow.NotShort(t)
 	for takes, waits := range map[time.Duration]time.Duration{4 * time.Millisecond: ownerTimeout, 100 * time.Millisecond: untilDropped} {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			g := newGallery(s, 20_000, takes)
@@ -427,7 +414,6 @@ func TestSimResultWaitsAsLongAsItsLoadIsWorth(t *testing.T) {
 
 // The load takes most of the second reader's time, and is far slower than the last one.
 func TestSimHurriedReaderWaitsForASlowLoader(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 1000, 10*time.Millisecond)
 		key := g.keysAwayFrom(g.nodes[1], g.nodes[0], 1)[0]

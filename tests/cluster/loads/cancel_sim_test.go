@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // abandonedReads are the ways in which a caller gives up after some time.
@@ -75,7 +76,6 @@ func TestSimAbandonedReadCostsOthersNothing(t *testing.T) {
 
 // The backup has just answered before the owner did, and then a reader gives up while its lease is on the way.
 func TestSimSlowOwnerGetsItsLeaseBack(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const latency = 50 * time.Millisecond
 		g := newGallery(s, 1000, time.Millisecond)

@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const fresh = 10 * time.Second
@@ -49,7 +50,6 @@ func (c *clockCache) ageWithin(timeout time.Duration, key string) (time.Duration
 
 // A hurried caller always comes just before a patient one.
 func TestSimHurriedCallersPauseNoRefresh(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 30*time.Millisecond)
 		for end := after(4 * fresh); time.Now().Before(end); time.Sleep(time.Second / 2) {
@@ -70,7 +70,6 @@ func TestSimHurriedCallersPauseNoRefresh(t *testing.T) {
 }
 
 func TestSimHungSourcePausesRefreshes(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 30*time.Millisecond)
 		_, _ = c.ageWithin(time.Second, "row")
@@ -86,7 +85,6 @@ func TestSimHungSourcePausesRefreshes(t *testing.T) {
 
 // After one slow query, all callers seem to have too little time.
 func TestSimRefreshesResumeAfterASlowQuery(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 3*time.Second)
 		_, _ = c.ageWithin(time.Minute, "row")
@@ -101,7 +99,6 @@ func TestSimRefreshesResumeAfterASlowQuery(t *testing.T) {
 }
 
 func TestSimPageOfDueRowsMeetsItsDeadline(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		c := newClockCache(s, 20*time.Millisecond)
 		showPage := func(timeout time.Duration) (oldest time.Duration) {
@@ -130,7 +127,6 @@ func TestSimPageOfDueRowsMeetsItsDeadline(t *testing.T) {
 
 // The inner reads use the context of the request, so they compete with the outer functions for the same places.
 func TestSimNestedFunctionsRecoverFromAStall(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		db := &source{Simulation: s, pool: make(chan struct{}, connections), reported: make(map[string]bool)}
 		c := harness.Open(t, s.Cluster(1)[0].Node, "rows", cluster.Options[int]{})

@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // hotKey is a key that all of three healthy replicas read all the time, and that one of them deletes.
@@ -87,7 +88,6 @@ func (h *hotKey) read(c *cluster.Cache[int]) {
 }
 
 func TestSimFunctionEndsBeforeItsCallHasAValue(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		h := hotKey{deadline: func() time.Duration { return between(300*time.Millisecond, 500*time.Millisecond) }}
 		h.query = func() time.Duration {
@@ -104,7 +104,6 @@ func TestSimFunctionEndsBeforeItsCallHasAValue(t *testing.T) {
 }
 
 func TestSimHurriedReadersShareOneQueryForADelete(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		h := hotKey{
 			deadline: func() time.Duration { return 200 * time.Millisecond },
@@ -119,7 +118,6 @@ func TestSimHurriedReadersShareOneQueryForADelete(t *testing.T) {
 
 // The 16 values need 0.56 s on the link, which is more than a quarter of the caller's time.
 func TestSimGetManyWaitsForStoredValues(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		g := newGallery(s, 43_750, 100*time.Millisecond)
 		page := g.keysAwayFrom(g.nodes[1], g.nodes[0], 16)
@@ -146,7 +144,6 @@ func TestSimGetManyWaitsForStoredValues(t *testing.T) {
 // Just after a join, the start of a load waits until all members have dropped their near copies. One of them is
 // saturated for a moment, as replicas are that share a few processors.
 func TestSimNewClusterLoadsEachValueOnce(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const count = 120
 		s.Near = harness.NearTTL

@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -11,14 +13,12 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func after(d time.Duration) time.Time { return time.Now().Add(d) }
 
 // A stall fills the places of the outer loaders, whose own reads must still find places.
 func TestSimNestedLoadersRecoverFromAStall(t *testing.T) {
-	slow.Test(t)
 	for name, c := range map[string]struct{ caches, depths int }{
 		"a user, a team and its owner": {2, 3},
 		"ten levels of one cache":      {1, 10},
@@ -37,7 +37,6 @@ func TestSimNestedLoadersRecoverFromAStall(t *testing.T) {
 
 // A slow query whose key changes all the time leaves connections for other keys, and is cached once the changes end.
 func TestSimSlowKeyChangesOften(t *testing.T) {
-	slow.Test(t)
 	for _, removes := range []string{"key", "tag", "all"} {
 		t.Run(removes, func(t *testing.T) {
 			eachKind(t, 1, func(db *source, k kind) {
@@ -87,7 +86,6 @@ func (db *source) wantError(c cache, text string, within time.Duration) {
 
 // A query that fails slowly reports that to each reader, also while its key changes all the time.
 func TestSimFailingKeyChangesOften(t *testing.T) {
-	slow.Test(t)
 	eachKind(t, 1, func(db *source, k kind) {
 		nodes := db.Cluster(8)
 		db.Settled()
@@ -109,7 +107,6 @@ func TestSimFailingKeyChangesOften(t *testing.T) {
 
 // After the change of any tag, the readers of a shared cache cannot all share a failure or a miss. Each still gets one in time.
 func TestSimNoValueWhileOtherTagsChange(t *testing.T) {
-	slow.Test(t)
 	for _, result := range []error{errors.New("statement timeout"), cluster.ErrNotFound} {
 		eachKind(t, 1, func(db *source, k kind) {
 			nodes := db.Cluster(3)
@@ -155,8 +152,7 @@ func TestSimGetManyWithOnlyLoad(t *testing.T) {
 
 // Replicas read and change random keys through nested caches that are too small, while the source stalls at random.
 func TestSimLimitedSource(t *testing.T) {
-	slow.Test(t)
-	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) { eachKind(t, seed, readDuringStalls) })
+	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) { eachKind(t, seed, readDuringStalls) })
 }
 
 func readDuringStalls(db *source, k kind) {

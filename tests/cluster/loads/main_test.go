@@ -1,3 +1,5 @@
+//go:build long
+
 // Package loads tests local and shared caches in front of a source that is slow, stalls, and has few connections.
 package loads
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // These tests are about whose function runs next, in each place that chooses one.
@@ -94,7 +95,6 @@ func TestSimPatientCallerQueriesDuringAChange(t *testing.T) {
 }
 
 func TestSimPatientCallerQueriesWithoutAQuorum(t *testing.T) {
-	slow.NotShort(t)
 	for name, o := range map[string]cluster.Options[int]{"plain": {}, "ChangeTimeout": {ChangeTimeout: time.Second}} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
@@ -112,7 +112,6 @@ func TestSimPatientCallerQueriesWithoutAQuorum(t *testing.T) {
 
 // A new caller asks for the lease at once, so among so many one is always before the patient one.
 func TestSimPatientCallerQueriesOnAHotKey(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		s.Settled()

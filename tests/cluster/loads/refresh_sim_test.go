@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // anyCache is a shared or a local cache whose values say when they were queried.
@@ -32,7 +33,6 @@ type shop struct {
 }
 
 func inShop(t *testing.T, kind string, play func(s *shop)) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(simulation *harness.Simulation) {
 		s := &shop{Simulation: simulation}
 		s.Change = harness.LogTo(&s.log)
@@ -196,7 +196,6 @@ func TestSimTryEndsBeforeItsCall(t *testing.T) {
 }
 
 func TestSimValueThatEndsSoonGetsNoTry(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const life, takes = 70 * time.Second, 600 * time.Millisecond
 		o := cluster.Options[time.Time]{Fresh: fresh, TTLOf: func(string, time.Time) time.Duration { return life }}
@@ -232,7 +231,6 @@ type (
 
 // The stored value lacks a field, so the hit queries.
 func TestSimReloadEndsBeforeItsCall(t *testing.T) {
-	slow.NotShort(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(2)
 		old := harness.Open(s.T, nodes[0].Node, "rows", cluster.Options[oldRow]{})

@@ -1,3 +1,5 @@
+//go:build long
+
 package loads
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/local"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The reference states these limits for each replica.
@@ -65,7 +66,6 @@ const (
 
 // eachKind runs a simulation for each kind of cache.
 func eachKind(t *testing.T, seed uint64, f func(*source, kind)) {
-	slow.NotShort(t)
 	for _, k := range []kind{localKind, sharedKind, markedKind} {
 		t.Run(string(k), func(t *testing.T) {
 			harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {

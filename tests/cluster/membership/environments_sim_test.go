@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const refusalLine = "shares no history with this cluster"
@@ -41,7 +42,6 @@ func star(s *harness.Simulation, prefix string, count int, change func(*cluster.
 
 // Two environments have one secret and no name. A node of one gets the address of the other's crashed node.
 func TestSimEnvironmentsStayApart(t *testing.T) {
-	slow.Test(t)
 	for name, c := range map[string]struct {
 		after time.Duration
 		alone bool // its seed is down
@@ -91,7 +91,6 @@ func addressPasses(s *harness.Simulation, after time.Duration, alone bool) {
 
 // A client that has lost all members asks at their addresses, and must not follow the other environment.
 func TestSimClientStaysInItsEnvironment(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 12, simnet.LAN(), func(s *harness.Simulation) {
 		ctx, production, staging := context.Background(), star(s, "production", 2, nil), star(s, "staging", 1, nil)
 		client := startWith(s, s.Host(), "client", func(c *cluster.Config) { c.Client = true }, production[0].Host)
@@ -109,7 +108,6 @@ func TestSimClientStaysInItsEnvironment(t *testing.T) {
 
 // In each case no Join leads from one side to the other, so only the address of a lost member brings them together.
 func TestSimOwnNodesAtLostAddresses(t *testing.T) {
-	slow.Test(t)
 	named := func(c *cluster.Config) { c.Cluster = "shop" }
 	for name, happen := range map[string]func(*harness.Simulation){
 		"the first node is restarted without Join": func(s *harness.Simulation) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // slowNames answers late. Go's resolver loses 5 s for each name of its search list if the first DNS server is silent.
@@ -87,7 +88,6 @@ func discovering(list []string) discoverFunc {
 }
 
 func TestSimJoinAmongDeadAddresses(t *testing.T) {
-	slow.Test(t)
 	for dead, limit := range map[int]time.Duration{24: 3 * time.Second, 120: 3 * time.Second, 255: 3 * time.Second, 1023: 15 * time.Second} {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			t.Logf("%d dead addresses", dead)
@@ -100,7 +100,6 @@ func TestSimJoinAmongDeadAddresses(t *testing.T) {
 }
 
 func TestSimNoStartAloneWithTooManyAddresses(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		n, err := startDiscovering(s, false, discovering(deadAddresses(s, 1025)))
 		if err == nil {

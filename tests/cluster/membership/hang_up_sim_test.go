@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // hangUpWait is how long nodes wait for a seed that hangs up.
@@ -34,7 +35,6 @@ func hangUp(c net.Conn) { _ = c.Close() }
 
 // A service mesh's proxy accepts connections for a pod that has not started, and closes them.
 func TestSimSeedHangsUp(t *testing.T) {
-	slow.Test(t)
 	for name, serve := range map[string]func(net.Conn){
 		"at once":       hangUp,
 		"after reading": func(c net.Conn) { _, _ = c.Read(make([]byte, 1024)); hangUp(c) },

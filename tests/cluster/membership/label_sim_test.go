@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A node of another cluster gets both addresses of a member that was killed, and the members
@@ -18,7 +19,6 @@ import (
 // cluster at an address that a node of the first one gets. The clusters stay apart, with a
 // common secret and without one.
 func TestSimAddressOfAnotherCluster(t *testing.T) {
-	slow.Long(t)
 	for _, secret := range []string{"", harness.TestSecret} {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			ctx := context.Background()

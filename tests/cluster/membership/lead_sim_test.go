@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -10,12 +12,10 @@ import (
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A departure and an unconfirmed invalidation move versions ahead by some seconds. If those added up, right clocks would raise an alarm.
 func TestSimRightClocksAfterHundredsOfDepartures(t *testing.T) {
-	slow.Long(t)
 	for _, fence := range []int{0, 2} {
 		t.Run(fmt.Sprint("fence", fence), func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {

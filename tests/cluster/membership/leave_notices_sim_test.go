@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -6,11 +8,9 @@ import (
 
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimStarvedNodesCollectGoodbyes(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.SwitchTakes = time.Second
 		var log harness.NodeLog

@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -10,13 +12,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Leave returns when its context ends, whatever the others do, and its error says so. The node
 // is closed then, or soon after.
 func TestSimLeaveInTime(t *testing.T) {
-	slow.Long(t)
 	for name, befall := range map[string]func(s *harness.Simulation, others []*harness.SimNode){
 		"all others are stopped": func(_ *harness.Simulation, others []*harness.SimNode) {
 			for _, n := range others {

@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -11,12 +13,10 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Each thing that happens to the members is one line on every node.
 func TestSimLog(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var log harness.NodeLog
 		s.Change = func(c *cluster.Config) {
@@ -98,7 +98,6 @@ level=INFO msg="cluster: left" name=n1
 
 // A node that leaves as soon as it has started logs its start first.
 func TestSimLogShortLife(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		for range 20 {
 			var log harness.NodeLog
@@ -125,7 +124,6 @@ func TestSimLogShortLife(t *testing.T) {
 
 // A wrong entry of Join beside a right one is one line, once the node has served for a while.
 func TestSimLogWrongSeed(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Join("n1")
 		var log harness.NodeLog

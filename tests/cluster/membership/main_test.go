@@ -1,3 +1,5 @@
+//go:build long
+
 // Package membership tests how nodes start, join and leave, and whom they let in.
 package membership
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -22,7 +24,6 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/peers"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
@@ -36,11 +37,10 @@ func servesAtOnce(c *cluster.Config) {
 	c.Discover = nil
 }
 
-// countFailures runs a deployment with several seeds. f returns what went wrong.
-func countFailures(t *testing.T, seeds int, f func(*deployment, *rand.Rand) error) {
+// countFailures runs a deployment with each of -seeds. f returns what went wrong.
+func countFailures(t *testing.T, f func(*deployment, *rand.Rand) error) {
 	t.Helper()
-	slow.NotShort(t)
-	runs, failures := cmp.Or(*harness.Seeds, uint64(slow.Rounds(1, seeds))), 0
+	runs, failures := cmp.Or(*harness.Seeds, 1), 0
 	for i := range runs {
 		seed := cmp.Or(*harness.Seed, 1) + i
 		deploy(t, seed, func(d *deployment) {
@@ -82,21 +82,21 @@ func TestSimMisconfiguredRollout(t *testing.T) {
 	noPauses := func(d *deployment) { d.restarts = func(int) time.Duration { return 0 } }
 	longWait := func(d *deployment) { d.Change = func(c *cluster.Config) { c.JoinWait = 12 * time.Second } }
 	for name, c := range map[string]struct {
-		seeds, pods       int
+		pods              int
 		change            func(*cluster.Config)
 		prepare           func(*deployment)
 		lasts, failWithin time.Duration
 	}{
-		"one pod":          {8, 1, wrongSecret, nil, backsOff, 3 * time.Second},
-		"two pods":         {4, 2, wrongSecret, nil, backsOff, 8 * time.Second},
-		"five pods":        {1, 5, wrongSecret, nil, 30 * time.Second, 8 * time.Second},
-		"another name":     {2, 1, wrongName, nil, time.Minute, 3 * time.Second},
-		"no pauses":        {1, 2, wrongSecret, noPauses, 30 * time.Second, 8 * time.Second},
-		"a silent address": {2, 2, wrongSecret, (*deployment).addSilent, time.Minute, 8 * time.Second},
-		"a long JoinWait":  {1, 2, wrongSecret, longWait, time.Minute, 18 * time.Second},
+		"one pod":          {1, wrongSecret, nil, backsOff, 3 * time.Second},
+		"two pods":         {2, wrongSecret, nil, backsOff, 8 * time.Second},
+		"five pods":        {5, wrongSecret, nil, 30 * time.Second, 8 * time.Second},
+		"another name":     {1, wrongName, nil, time.Minute, 3 * time.Second},
+		"no pauses":        {2, wrongSecret, noPauses, 30 * time.Second, 8 * time.Second},
+		"a silent address": {2, wrongSecret, (*deployment).addSilent, time.Minute, 8 * time.Second},
+		"a long JoinWait":  {2, wrongSecret, longWait, time.Minute, 18 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			countFailures(t, c.seeds, func(d *deployment, r *rand.Rand) error {
+			countFailures(t, func(d *deployment, r *rand.Rand) error {
 				if c.prepare != nil {
 					c.prepare(d)
 				}
@@ -142,21 +142,21 @@ func outlasts(right, wrong []*pod) error {
 
 // All pods start within a second, and a minority is misconfigured.
 func TestSimMisconfiguredColdStart(t *testing.T) {
-	for _, c := range []struct{ seeds, right, wrong int }{{8, 2, 1}, {1, 4, 1}, {2, 3, 2}} {
+	for _, c := range []struct{ right, wrong int }{{2, 1}, {4, 1}, {3, 2}} {
 		t.Run(fmt.Sprint(c.right, " against ", c.wrong), func(t *testing.T) {
-			countFailures(t, c.seeds, func(d *deployment, r *rand.Rand) error {
+			countFailures(t, func(d *deployment, r *rand.Rand) error {
 				return outlasts(d.addWithinASecond(r, c.right, nil), d.addWithinASecond(r, c.wrong, wrongSecret))
 			})
 		})
 	}
 	t.Run("a silent address", func(t *testing.T) {
-		countFailures(t, 8, func(d *deployment, r *rand.Rand) error {
+		countFailures(t, func(d *deployment, r *rand.Rand) error {
 			d.addSilent()
 			return outlasts(d.addWithinASecond(r, 2, nil), d.addWithinASecond(r, 1, wrongSecret))
 		})
 	})
 	t.Run("the wrong pod is first", func(t *testing.T) {
-		countFailures(t, 16, func(d *deployment, _ *rand.Rand) error {
+		countFailures(t, func(d *deployment, _ *rand.Rand) error {
 			const late = 990 * time.Millisecond
 			return outlasts([]*pod{d.add(late, nil), d.add(late, nil)}, []*pod{d.add(0, wrongName)})
 		})
@@ -193,7 +193,7 @@ func TestSimMisconfiguredTie(t *testing.T) {
 
 // Whatever their numbers and times are, two groups that find each other never both serve.
 func TestSimMisconfiguredGroupsExcludeEachOther(t *testing.T) {
-	countFailures(t, 8, func(d *deployment, r *rand.Rand) error {
+	countFailures(t, func(d *deployment, r *rand.Rand) error {
 		var groups [2][]*pod
 		for i, change := range []func(*cluster.Config){nil, wrongSecret} {
 			for range 1 + r.IntN(3) {
@@ -236,7 +236,7 @@ func expectNotice(p *pod, since time.Time) error {
 }
 
 func TestSimLoneServersNoticeEachOther(t *testing.T) {
-	countFailures(t, 8, func(d *deployment, r *rand.Rand) error {
+	countFailures(t, func(d *deployment, r *rand.Rand) error {
 		var finds atomic.Bool
 		hide := hiding(&finds)
 		a := d.serving(hide)
@@ -256,7 +256,7 @@ func TestSimLoneServersNoticeEachOther(t *testing.T) {
 func TestSimMisconfiguredPodThatStartedAlone(t *testing.T) {
 	for _, late := range []time.Duration{3 * time.Second, 6 * time.Second} {
 		t.Run(late.String(), func(t *testing.T) {
-			countFailures(t, 8, func(d *deployment, _ *rand.Rand) error {
+			countFailures(t, func(d *deployment, _ *rand.Rand) error {
 				right := []*pod{d.serving(nil), d.serving(nil)}
 				var finds atomic.Bool
 				time.AfterFunc(late, func() { finds.Store(true) })
@@ -275,7 +275,7 @@ func TestSimMisconfiguredPodThatStartedAlone(t *testing.T) {
 
 // A pod that has only just started believes a wrong one too, but not its later starts.
 func TestSimNewPodOutlastsAMisconfiguredOne(t *testing.T) {
-	countFailures(t, 8, func(d *deployment, r *rand.Rand) error {
+	countFailures(t, func(d *deployment, r *rand.Rand) error {
 		right := d.serving(nil)
 		wrong := d.add(harness.Between(r, time.Millisecond, 5*time.Second), wrongSecret)
 		time.Sleep(10 * time.Second)

@@ -1,1 +1,3 @@
+//go:build long
+
 package membership

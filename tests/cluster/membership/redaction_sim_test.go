@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -15,7 +17,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
@@ -35,7 +36,6 @@ func (m unreadable) MarshalText() ([]byte, error) { return nil, errors.New("cann
 
 // No error and no log line has a key, a value or the secret in it, whatever fails.
 func TestSimErrorsAndLogsHideEntries(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		var all harness.NodeLog
 		var errorCount atomic.Int64

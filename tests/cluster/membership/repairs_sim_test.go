@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -11,13 +13,11 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // TestSimRepairCosts logs what each change of one member costs a cluster of -nodes. No entry may be lost, and the
 // messages of a return must not grow with the cluster. The requests for relays go on after a crash, and count for -for.
 func TestSimRepairCosts(t *testing.T) {
-	slow.Long(t)
 	if cache.Slots < 4096 {
 		t.Skip("its counts need all slots")
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -13,14 +15,12 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // TestSimGrowth measures what calls, joins and gossip cost with more and more nodes. Virtual time
 // has the latencies of a LAN, but not the time that processors need. Each call takes as many
 // messages as docs/internals/scaling.md says.
 func TestSimGrowth(t *testing.T) {
-	slow.Long(t)
 	most := cmp.Or(*harness.Nodes, 10)
 	var b strings.Builder
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
@@ -152,7 +152,6 @@ func sent(s *harness.Simulation) (sum uint64) {
 
 // Many nodes join one after another, each in little time, and in the end all agree.
 func TestSimManyNodes(t *testing.T) {
-	slow.Long(t)
 	count := cmp.Or(*harness.Nodes, 40)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(1)

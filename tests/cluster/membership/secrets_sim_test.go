@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -12,14 +14,12 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
 // One node keeps the old secret. When the others remove it, that node can no longer read from
 // them, although it was connected, and they go on without it.
 func TestSimRemovedSecretCutsOff(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Secret = harness.TestSecret
 		nodes := s.Cluster(4)
@@ -54,7 +54,6 @@ func TestSimRemovedSecretCutsOff(t *testing.T) {
 // A node that was forgotten when the secret changed is refused for as long as it runs. The
 // others log that once.
 func TestSimLogForgottenSecret(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		s.Secret = testsecret.New()
 		var log harness.NodeLog

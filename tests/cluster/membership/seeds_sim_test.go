@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -15,13 +17,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A node starts alone and serves if none of its seeds runs, and joins them when they come up. A
 // node whose seed is a name that does not exist yet does the same.
 func TestSimSeedsDown(t *testing.T) {
-	slow.Long(t)
 	for _, name := range []bool{false, true} {
 		for _, later := range []time.Duration{10 * time.Second, 5 * time.Minute} {
 			harness.Simulate(t, 42, simnet.LAN(), func(s *harness.Simulation) {
@@ -113,7 +113,6 @@ func (d *detour) DialTimeout(addr string, timeout time.Duration) (net.Conn, erro
 // A node's only seed leads back to the node itself for three hours. Meanwhile a cluster runs behind it.
 // That one was never found. So both know what the other has deleted when they meet.
 func TestSimSeedLeadsBack(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 42, simnet.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		here, there := s.Host(), s.Host()

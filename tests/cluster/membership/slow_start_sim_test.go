@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -12,11 +14,9 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimStartGoesOnWhileItCopies(t *testing.T) {
-	slow.Test(t)
 	simulateFleet(t, 1, 1, 1000, func(f fleet) {
 		h := f.Host()
 		f.throttle(h, 150<<10)
@@ -33,7 +33,6 @@ func TestSimStartGoesOnWhileItCopies(t *testing.T) {
 }
 
 func TestSimStartSaysWhatWasSlow(t *testing.T) {
-	slow.Test(t)
 	simulateFleet(t, 1, 1, 1000, func(f fleet) {
 		h := f.Host()
 		f.throttle(h, 150<<10)
@@ -48,7 +47,6 @@ func TestSimStartSaysWhatWasSlow(t *testing.T) {
 
 // Some slots have moved to the wave alone when all its Starts are canceled.
 func TestSimCanceledStartsHandBack(t *testing.T) {
-	slow.Test(t)
 	t.Run("in memory", func(t *testing.T) { cancelStartsOfAWave(t, func() string { return "" }) })
 	t.Run("with data folders", func(t *testing.T) { cancelStartsOfAWave(t, t.TempDir) })
 }
@@ -94,7 +92,6 @@ func cancelStartsOfAWave(t *testing.T, dataDir func() string) {
 
 // The seed has answered, but the starved node handles that news only after its JoinWait.
 func TestSimStarvedNodeDoesNotStartAlone(t *testing.T) {
-	slow.Test(t)
 	simulateFleet(t, 1, 1, 20, func(f fleet) {
 		f.Change = func(c *cluster.Config) { c.JoinWait = 200 * time.Millisecond }
 		joiner := f.begin()

@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -9,13 +11,11 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Start returns soon if a living node has the name. It waits for one that leaves, and for
 // one whose process or host is gone.
 func TestSimNameOfAnother(t *testing.T) {
-	slow.Long(t)
 	for name, c := range map[string]struct {
 		ends   func(*harness.Simulation, *harness.SimNode) // what becomes of the node that has the name
 		atMost time.Duration

@@ -1,3 +1,5 @@
+//go:build long
+
 package membership
 
 import (
@@ -11,14 +13,12 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A stranger without the secret keeps 200 idle connections to each port of a node, and opens
 // another as soon as one is closed. A joining node becomes a member all the same, and copies
 // its share.
 func TestIdleStrangersKeepNobodyOut(t *testing.T) {
-	slow.Test(t)
 	first := harness.StartNode(t, "n1", nil, harness.WithSecret(harness.TestSecret))
 	keys := harness.FillCache(t, harness.OpenBytes(t, first, "c"), 500)
 	const most = 100_000 // connections, in all

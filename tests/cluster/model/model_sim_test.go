@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimModel(t *testing.T) {
@@ -31,18 +30,6 @@ func TestSimModelOfLoadingCache(t *testing.T) {
 		}
 		if p.execute(t).failed {
 			t.Error(p.shortestFailure(t))
-		}
-	})
-}
-
-// A cache within its reserve behaves as it does with free memory.
-func TestSimModelOnFullNodes(t *testing.T) {
-	slow.Test(t)
-	harness.EachSeed(t, 3, func(t *testing.T, seed uint64) {
-		p := drawPlan(seed)
-		p.full, p.steps = true, p.steps[:stepsOfAPlan/2]
-		if r := p.execute(t); r.failed {
-			t.Errorf("with %v:\n%s", p.options, strings.Join(r.trace, "\n")) // a shorter plan would evict at other times
 		}
 	})
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package patience
 
 import (
@@ -8,7 +10,6 @@ import (
 	"github.com/peercache/peercache/internal/node/membership/roster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // In these stories two of five nodes are cut off for a day, and return. The majority has a copy of each entry.
@@ -16,18 +17,15 @@ import (
 var fiveWithQuorum = shape{nodes: 5, backups: 2, fence: 3}
 
 func TestSimMinorityReturnsAfterADay(t *testing.T) {
-	slow.Long(t)
 	eachSeed(t, fiveWithQuorum, func(tr *trial) { cutOffTwo(tr, passDay) })
 }
 
 // The new process and the other node of the minority merge their copies, so the majority's copies do not descend from theirs.
 func TestSimMinorityRestartsAfterADay(t *testing.T) {
-	slow.Long(t)
 	eachSeed(t, fiveWithQuorum, func(tr *trial) { cutOffTwo(tr, passDay, restartLast) })
 }
 
 func TestSimMinorityRestartsBeforeADay(t *testing.T) {
-	slow.Long(t)
 	eachSeed(t, fiveWithQuorum, func(tr *trial) { cutOffTwo(tr, restartLast, passDay) })
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package patience
 
 import (
@@ -7,7 +9,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/base/miss"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimUnfinishedDeleteSparesLaterWrite(t *testing.T) { eachSeed(t, five, ownerPausesInDeletes) }
@@ -17,7 +18,6 @@ func ownerPausesInDeletes(tr *trial) {
 }
 
 func TestSimUnfinishedDeleteBelowTheFence(t *testing.T) {
-	slow.Test(t)
 	eachSeed(t, shape{nodes: 5, backups: 1, fence: 3}, func(tr *trial) {
 		ownerFailsInDeletes(tr, func() { tr.Isolate(tr.nodes[0]) }, 25*time.Second)
 	})

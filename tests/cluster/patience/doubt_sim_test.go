@@ -1,3 +1,5 @@
+//go:build long
+
 package patience
 
 import (
@@ -15,7 +17,6 @@ import (
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 var five = shape{nodes: 5, backups: 1}
@@ -97,7 +98,6 @@ func doubtIsNoMiss(tr *trial) {
 }
 
 func TestSimCounterOutlastsSilentHolders(t *testing.T) {
-	slow.Test(t)
 	eachSeed(t, five, func(tr *trial) {
 		ctx, key := context.Background(), tr.keysOfFirstTwo("counters", 1)[0]
 		counter := harness.Patient(harness.Open(tr.T, tr.nodes[2].Node, "counters", cluster.Options[int64]{}), 8*time.Second)
@@ -133,7 +133,6 @@ func sessionsWait(tr *trial) {
 }
 
 func TestSimDoubtPassesToAJoinerAndEnds(t *testing.T) {
-	slow.Test(t)
 	eachSeed(t, five, doubtPassesToAJoiner)
 }
 
@@ -162,7 +161,6 @@ func doubtPassesToAJoiner(tr *trial) {
 }
 
 func TestSimListingsAreCompleteOrFail(t *testing.T) {
-	slow.Test(t)
 	eachSeed(t, five, listingsWait)
 }
 
@@ -185,7 +183,6 @@ func listingsWait(tr *trial) {
 }
 
 func TestSimLockGetsNoSecondHolder(t *testing.T) {
-	slow.Test(t)
 	eachSeed(t, five, func(tr *trial) {
 		ctx, name := context.Background(), tr.keysOfFirstTwo("jobs", 1)[0]
 		options := lock.Options{Name: "jobs", TTL: time.Minute}

@@ -1,3 +1,5 @@
+//go:build long
+
 // Package patience tests clusters whose nodes are paused, starved or cut off, and may come back.
 package patience
 

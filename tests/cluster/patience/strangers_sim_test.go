@@ -1,3 +1,5 @@
+//go:build long
+
 package patience
 
 import (
@@ -6,7 +8,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // joinBeside starts a node that is told of only one member.
@@ -16,7 +17,6 @@ func (tr *trial) joinBeside(name string, member *harness.SimNode) *harness.SimNo
 
 // Two nodes that have never met resume. Each has heard that the other was lost, and waits for its writes.
 func TestSimStrangersAwaitEachOther(t *testing.T) {
-	slow.Test(t)
 	eachSeed(t, fivePatient, strangersResume)
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 // Package requests tests how a node answers each request of a peer.
 package requests
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package restart
 
 import (
@@ -7,12 +9,10 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A signal comes for all nodes during their start, when the last of them takes a step on its disk.
 func TestSimCanceledStartKeepsTheEntries(t *testing.T) {
-	slow.Test(t)
 	for name, c := range map[string]struct {
 		nodes, fence int
 		step         string

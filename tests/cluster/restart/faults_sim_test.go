@@ -1,3 +1,5 @@
+//go:build long
+
 package restart
 
 import (
@@ -20,7 +22,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/metrics"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testsecret"
 )
 
@@ -77,7 +78,6 @@ func scrape(m *machine) string {
 }
 
 func TestSimFaultsOfTheFile(t *testing.T) {
-	slow.Test(t)
 	for name, c := range map[string]struct {
 		fault      func(*site, *machine)
 		cause, why string

@@ -1,3 +1,5 @@
+//go:build long
+
 package restart
 
 import (
@@ -6,12 +8,10 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The copies of full nodes differ, so their merge evicts, before the application has opened its caches.
 func TestSimFullNodesKeepTheirSessionsOverAStop(t *testing.T) {
-	slow.Test(t)
 	simulate(t, 3, func(s *site, all ...*machine) {
 		s.Full = true
 		s.filled(all...)
@@ -25,7 +25,6 @@ func TestSimFullNodesKeepTheirSessionsOverAStop(t *testing.T) {
 
 // Only the reserve tells the sessions from pages that are set, and the application has not named it yet.
 func TestSimFileCarriesTheReserves(t *testing.T) {
-	slow.Test(t)
 	simulate(t, 1, func(s *site, all ...*machine) {
 		s.Full = true
 		s.start(all...)

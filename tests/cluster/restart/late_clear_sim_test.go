@@ -1,3 +1,5 @@
+//go:build long
+
 package restart
 
 import (
@@ -7,13 +9,11 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A node that has handed everything over still takes calls while its functions of OnLeave run. If the others
 // save their files meanwhile, these would miss a clear that it confirms.
 func TestSimNoClearAfterOthersHaveSaved(t *testing.T) {
-	slow.Test(t)
 	for name, remove := range map[string]func(ctx context.Context, member, client *machine) error{
 		"Clear":             func(ctx context.Context, m, _ *machine) error { return m.cache().Clear(ctx) },
 		"InvalidateTags":    func(ctx context.Context, m, _ *machine) error { return m.cache().InvalidateTags(ctx, "user") },

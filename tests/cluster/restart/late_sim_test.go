@@ -1,3 +1,5 @@
+//go:build long
+
 package restart
 
 import (
@@ -7,13 +9,11 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // pair runs f with two nodes that serve the entries of fill.
 func pair(t *testing.T, f func(s *site, a, b *machine)) {
 	t.Helper()
-	slow.Test(t)
 	simulate(t, 2, func(s *site, all ...*machine) {
 		s.filled(all...)
 		f(s, all[0], all[1])
@@ -60,7 +60,6 @@ func TestSimLateNodeWithoutJoinIsFound(t *testing.T) {
 }
 
 func TestSimOverride(t *testing.T) {
-	slow.Test(t)
 	simulate(t, 3, func(s *site, all ...*machine) {
 		a, b := all[0], all[1]
 		s.filled(all...)
@@ -103,7 +102,6 @@ func TestSimStartThatEndsWhileItWaitsKeepsTheFile(t *testing.T) {
 }
 
 func TestSimMemberWithoutAFolderIsNotNeeded(t *testing.T) {
-	slow.Test(t)
 	simulate(t, 2, func(s *site, all ...*machine) {
 		a, b := all[0], all[1]
 		a.change = func(cfg *cluster.Config) { cfg.DataDir = "" }

@@ -1,3 +1,5 @@
+//go:build long
+
 // Package restart tests what nodes with data folders keep across a stop of all of them.
 package restart
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package restart
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestSimOrderlyStopKeepsEverything(t *testing.T) {
@@ -28,9 +29,6 @@ func TestSimOrderlyStopKeepsEverything(t *testing.T) {
 		{"one after the other, with the fence", 3, 2, inTurn, 5 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.nodes > 2 {
-				slow.Test(t)
-			}
 			simulate(t, c.nodes, func(s *site, all ...*machine) {
 				s.Secret = harness.TestSecret
 				s.Change = func(cfg *cluster.Config) { cfg.Fence = c.fence }
@@ -104,7 +102,6 @@ func small(cfg *cluster.Config) {
 
 // No node has room for all entries, so each has to save its own.
 func TestSimFullNodesThatStopAtOnceKeepEverything(t *testing.T) {
-	slow.Test(t)
 	simulate(t, 3, func(s *site, all ...*machine) {
 		s.Change = small
 		s.start(all...)
@@ -117,7 +114,6 @@ func TestSimFullNodesThatStopAtOnceKeepEverything(t *testing.T) {
 }
 
 func TestSimLastNodeLogsWhatDoesNotFit(t *testing.T) {
-	slow.Test(t)
 	simulate(t, 2, func(s *site, all ...*machine) {
 		a, b := all[0], all[1]
 		s.Change = small

@@ -1,3 +1,5 @@
+//go:build long
+
 package restart
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A story is a mishap and its right result. It reports through site.Errorf, so that it can also find a deliberate mistake.
@@ -42,7 +43,6 @@ func (x story) tell(t *testing.T, expectsErrors bool) (found []string) {
 }
 
 func tellAll(t *testing.T, stories map[string]story) {
-	slow.Test(t)
 	for _, name := range slices.Sorted(maps.Keys(stories)) {
 		t.Run(name, func(t *testing.T) { stories[name].tell(t, false) })
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package sim
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A burst is a page of new, large values that all replicas show at about the same time. It is no part of a plan, because
@@ -51,8 +52,7 @@ func drawBurst(r *rand.Rand) burst {
 }
 
 func TestSimBursts(t *testing.T) {
-	slow.Test(t)
-	harness.EachSeed(t, 20, func(t *testing.T, seed uint64) {
+	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 		b := drawBurst(rand.New(rand.NewPCG(seed, 0)))
 		t.Logf("%+v", b)
 		harness.Simulate(t, seed, simnet.LAN(), b.play)

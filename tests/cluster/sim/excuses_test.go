@@ -1,3 +1,5 @@
+//go:build long
+
 package sim
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func seconds(from, to time.Duration) harness.Span {
@@ -96,7 +97,6 @@ func TestExcusesEndWhereTheGuaranteesDo(t *testing.T) {
 
 // Only a check on a process that is killed meanwhile has an excuse in these plans.
 func TestSimChecksAreBinding(t *testing.T) {
-	slow.Test(t)
 	for text, what := range map[string]string{
 		"run ledger; start a b c; pause a; 1s; kill a":                               lost,
 		"run ledger; start a b c; pause a; 3s; kill a":                               lost,
@@ -159,7 +159,6 @@ func TestSeedsDrawOverlapsAndJointLeaves(t *testing.T) {
 }
 
 func TestSimOverlapsAreBinding(t *testing.T) {
-	slow.Test(t)
 	for seed := uint64(overlapsEvery); seed <= 2*overlapsEvery; seed += overlapsEvery {
 		w := play(t, read(t, "run shared;"+draw(seed).withoutSettings().String()))
 		faults := w.around(&incident{Span: harness.Always[0]}, outage|pause)

@@ -2,7 +2,7 @@
 //
 // A plan is a short text. A seed draws one, and you can write your own:
 //
-//	go test -v -run 'TestSim$' ./tests/cluster/sim -plan 'start a b c; partition c; 3s; start d; heal'
+//	go test -tags long -v -run 'TestSim$' ./tests/cluster/sim -plan 'start a b c; partition c; 3s; start d; heal'
 //
 // "make sim" runs seeds so that they replay, and shrinks a plan that fails. Once the fault is mended, keep
 // that plan as a .txt file in testdata.

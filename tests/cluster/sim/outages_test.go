@@ -1,3 +1,5 @@
+//go:build long
+
 package sim
 
 import (
@@ -5,8 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // An outageEdge has a plan in which a healthy majority stops, and others that differ as little as possible, in which it
@@ -186,7 +186,6 @@ func playEndings(t *testing.T, text string) []ending {
 }
 
 func TestSimEdgesOfOutages(t *testing.T) {
-	slow.Test(t)
 	for _, e := range outageEdges {
 		t.Run(e.name, func(t *testing.T) {
 			for _, remedy := range e.remedies {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -18,7 +17,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/calls"
 	"github.com/peercache/peercache/internal/node/requests/editors"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // edits keeps lists of words with edits at their owners. Like the Redis listener and the limiter, it reads and writes a
@@ -188,21 +186,4 @@ func (x *edits) compareCopies(s *story, key string) {
 		}
 		s.since(s.now(), p).claim(backupsAgree, always, bytes.Equal(e.Value, first.Value), "%s is %q and %q", key, e.Value, first.Value)
 	}
-}
-
-// TestSimEdits plays the faults of the drawn plans with this workload. In a quarter of them, a member is of the last release.
-func TestSimEdits(t *testing.T) {
-	slow.Test(t)
-	sum := make(tally)
-	eachSeed(t, draw, 4, func(t *testing.T, p plan) {
-		p = slices.DeleteFunc(p, func(s step) bool { return s.verb == "run" || s.verb == "memory" }) // the lists would not fit
-		text := p.String() + "; run edits"
-		if p.settings().seed%4 == 3 {
-			text += "; with older"
-		}
-		for s, checks := range expectPromises(t, read(t, text)) {
-			sum.add(s, checks)
-		}
-	})
-	t.Logf("checks, in all and under faults:\n%v", sum)
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package sim
 
 import (
@@ -15,7 +17,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The plans in testdata have once failed, or tell a story that seeds seldom draw. They allow fewer exceptions than seeds do.
@@ -27,7 +28,6 @@ import (
 //	3*{kill a|1s}      it chooses three times
 //	10ms..2s           it draws a duration, and prefers short ones
 func TestSimPlans(t *testing.T) {
-	slow.Test(t)
 	plans := writtenPlans()
 	if len(plans) == 0 {
 		t.Fatal("there are no plans")
@@ -44,7 +44,6 @@ func TestSimPlans(t *testing.T) {
 
 // This is the part of the written plans that make test plays.
 func TestSimMainJobUnderEachFault(t *testing.T) {
-	slow.NotShort(t)
 	plans := writtenPlans()
 	for column, fault := range countedFaults {
 		t.Run(fault.name, func(t *testing.T) {
@@ -174,7 +173,6 @@ func TestWrittenPlansVary(t *testing.T) {
 
 // A demand takes the excuse away, and a step reports what it does not get.
 func TestSimDemandsCanFail(t *testing.T) {
-	slow.Test(t)
 	for what, text := range map[string]string{
 		lost:     "demand no-lost-entry; backups 0; kill a",
 		lastWins: "demand last-write-wins; backups 0; kill a",

@@ -1,3 +1,5 @@
+//go:build long
+
 package recipes
 
 import (
@@ -5,12 +7,12 @@ import (
 	"os"
 	"regexp"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/local"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -41,7 +43,7 @@ func TestTimesOfBeginChangeOutlastAFailover(t *testing.T) {
 		if deadline == 0 || deadline >= local.DefaultChangeTimeout {
 			t.Errorf("%s: the deadline is %v, and ChangeTimeout %v", file, deadline, local.DefaultChangeTimeout)
 		}
-		synctest.Test(t, func(t *testing.T) {
+		harness.InBubble(t, func(t *testing.T) {
 			nodes := startWithLongFailover(t)
 			load := func(context.Context, string) (int, error) { return 12, nil }
 			var rows *local.Cache[string, int]

@@ -1,3 +1,5 @@
+//go:build long
+
 package recipes
 
 import (
@@ -17,7 +19,7 @@ func TestLocksAndSessionsWarnALaterDefaultLogger(t *testing.T) {
 	defer log.SetOutput(log.Writer())
 	defer log.SetFlags(log.Flags())
 	defer slog.SetDefault(slog.Default())
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		locker, err := lock.New(n, lock.Options{})
 		must(t, err)

@@ -1,3 +1,5 @@
+//go:build long
+
 // Package recipes tests the manual's advice while a replica hangs, in virtual time.
 package recipes
 

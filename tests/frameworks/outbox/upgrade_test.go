@@ -14,7 +14,6 @@ import (
 
 	"github.com/peercache/peercache/outbox"
 	"github.com/peercache/peercache/tests/frameworks/released"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // printsMigration makes the released test program print its migration for a Config.
@@ -61,9 +60,7 @@ func startReleasedDatabase(t *testing.T, program string) (db *database, app stri
 }
 
 // A deploy does not migrate the database, so the tables may be much older than any follower in the cluster.
-// It builds five releases, so only .ci/nightly runs it.
 func TestOldTablesOpen(t *testing.T) {
-	slow.Long(t)
 	for _, old := range []struct {
 		version, commit string
 		oldTriggers     bool

@@ -2,6 +2,7 @@
 package released
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,12 +13,17 @@ import (
 // Release is a version and its commit.
 type Release struct{ Version, Commit string }
 
-// Compatible are the releases that may share a cluster with this version.
+// Compatible are the releases that may share a cluster with this version, oldest first.
 var Compatible = []Release{{"v0.15.0", "532e9e99"}, {"v0.16.0", "61cb0ad6"}}
+
+var all = flag.Bool("all-releases", false, "also build the releases before the last one, as the night does")
 
 // CheckOut returns a folder with the release's source, or skips the test if the clone lacks it. There, tests/frameworks
 // is a part of the main module, and may import lib/pq. So it shares its compiled packages with make upgrade.
 func (r Release) CheckOut(t testing.TB) string {
+	if r != Compatible[len(Compatible)-1] && !*all {
+		t.Skip("an earlier release than the last needs -all-releases")
+	}
 	if exec.Command("git", "cat-file", "-e", r.Commit).Run() != nil {
 		t.Skip("this clone lacks the commit " + r.Commit)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"os"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/tests/tools/replay"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -25,7 +25,7 @@ var (
 )
 
 // EachSeed runs a simulation with one seed, in a long run with a few, or as -seed and -seeds say. It runs
-// one on each processor at a time, and starts no more when one has failed.
+// one on each processor at a time, unless they replay, and starts no more when one has failed.
 func EachSeed(t *testing.T, few uint64, run func(*testing.T, uint64)) {
 	if !slow.IsLong() || *Seed != 0 {
 		few = 1
@@ -35,7 +35,11 @@ func EachSeed(t *testing.T, few uint64, run func(*testing.T, uint64)) {
 	var next atomic.Uint64
 	var failed atomic.Bool
 	var workers sync.WaitGroup
-	for range runtime.GOMAXPROCS(0) {
+	atOnce := runtime.GOMAXPROCS(0)
+	if replay.On {
+		atOnce = 1
+	}
+	for range atOnce {
 		workers.Go(func() {
 			for !failed.Load() {
 				num := next.Add(1) - 1
@@ -60,14 +64,19 @@ func EachSeed(t *testing.T, few uint64, run func(*testing.T, uint64)) {
 
 // repeat returns the command that runs a simulation again with a seed.
 func repeat(test string, seed uint64) string {
-	overlay := ""
-	if cache.Slots < 1<<12 {
-		overlay = "-overlay testdata/fewslots.json "
+	command := "go test"
+	switch {
+	case replay.On:
+		command = "go run ./tests/tools/replay/go test"
+	case cache.Slots < 1<<12:
+		command += " -tags long -overlay testdata/fewslots.json"
+	case slow.IsLong():
+		command += " -tags long"
 	}
 	test = strings.TrimSuffix(test, fmt.Sprint("/seed", seed))
 	pkg := "."
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg += strings.TrimSuffix(strings.TrimPrefix(info.Path, info.Main.Path), ".test")
 	}
-	return fmt.Sprintf("%s=%s go test %s-run '^%s$' %s -seed %d", slow.Switch, os.Getenv(slow.Switch), overlay, test, pkg, seed)
+	return fmt.Sprintf("%s -run '^%s$' %s -seed %d", command, test, pkg, seed)
 }

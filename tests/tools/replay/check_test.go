@@ -1,10 +1,10 @@
+//go:build long
+
 package replay
 
 import (
 	"testing"
 	"testing/synctest"
-
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestCheckAcceptsAnUnchangedRuntime(t *testing.T) {
@@ -17,7 +17,6 @@ func TestCheckAcceptsAnUnchangedRuntime(t *testing.T) {
 
 // Otherwise make sim goes on without the overlay, and CI would replay nothing.
 func TestOverlayFitsThisGo(t *testing.T) {
-	slow.Test(t)
 	if _, err := Overlay(t.TempDir()); err != nil {
 		t.Error(err)
 	}

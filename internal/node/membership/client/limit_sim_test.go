@@ -1,3 +1,5 @@
+//go:build long
+
 package client_test
 
 import (
@@ -13,12 +15,10 @@ import (
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A member takes 512 clients. It tells the next one so, and still has room for members.
 func TestSimTooManyClients(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		ctx, member, p := context.Background(), s.Cluster(1)[0], s.Host().Process()
 		connect := func(id int) *wire.Conn {

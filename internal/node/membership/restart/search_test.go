@@ -1,11 +1,13 @@
+//go:build long
+
 package restart
 
 import (
+	"flag"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The search runs the real machines of up to three nodes through every order of stops, starts and crashes within some
@@ -207,16 +209,15 @@ func trace(visits []visit, last int32) string {
 	return ", after:\n\t" + strings.Join(lines, "\n\t")
 }
 
+var searchDeep = flag.Bool("search.deep", false, "add the large cases, as the night does")
+
 func TestSearch(t *testing.T) {
 	list := searches
-	if slow.IsLong() {
+	if *searchDeep {
 		list = slices.Concat(searches, longSearches)
 	}
 	for _, b := range list {
 		t.Run(b.name, func(t *testing.T) {
-			if b.nodes > 2 {
-				slow.Test(t)
-			}
 			states, wrong := b.search()
 			t.Logf("%d states", states)
 			if wrong != "" {

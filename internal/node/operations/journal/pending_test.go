@@ -1,3 +1,5 @@
+//go:build long
+
 package journal
 
 import (
@@ -5,7 +7,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // In these scenarios any time passes between BeginChange and Commit. The scripts are those of a Commit that goes ahead
@@ -21,7 +22,6 @@ var pendingScenarios = []scenario{
 }
 
 func TestSearchOfPendingChanges(t *testing.T) {
-	slow.Test(t)
 	for _, sc := range pendingScenarios {
 		if violation, _ := search(&sc); violation != "" {
 			t.Errorf("%s: %s", sc.name, violation)

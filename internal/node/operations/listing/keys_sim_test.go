@@ -1,3 +1,5 @@
+//go:build long
+
 package listing_test
 
 import (
@@ -13,12 +15,10 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A listing waits for a new owner after a crash, and fails while an owner is paused.
 func TestSimKeysWithoutAnOwner(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.Cluster(4)
 		want := harness.FillCache(t, nodes[0].Keep, 200)
@@ -40,7 +40,6 @@ func TestSimKeysWithoutAnOwner(t *testing.T) {
 }
 
 func TestSimKeysBelowFence(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 21, simnet.LAN(), func(s *harness.Simulation) {
 		nodes := s.FencedCluster(3)
 		s.Fill(50)

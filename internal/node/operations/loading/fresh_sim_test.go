@@ -1,3 +1,5 @@
+//go:build long
+
 package loading_test
 
 import (
@@ -14,13 +16,11 @@ import (
 	"github.com/peercache/peercache/internal/node/operations/loading"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // One node of the cluster at a time loads an old value anew. Meanwhile, and while the source is
 // down, that value is served without a wait.
 func TestSimFresh(t *testing.T) {
-	slow.Long(t)
 	for _, near := range []time.Duration{-1, harness.NearTTL} {
 		t.Run(fmt.Sprint(near), func(t *testing.T) {
 			harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {

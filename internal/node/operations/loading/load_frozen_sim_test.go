@@ -1,3 +1,5 @@
+//go:build long
+
 package loading_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/node/operations/loading"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // loading is a cluster whose cache has a loader that always has a value.
@@ -78,7 +79,6 @@ func (l *loadingCluster) readElsewhere(keys []string) (longest time.Duration) {
 
 // Whatever part a frozen member has in a key, the others get the value of a healthy source.
 func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
-	slow.Long(t)
 	const ttl, takes = 300 * time.Millisecond, 20 * time.Millisecond
 	const untilOverdue = 750 * time.Millisecond
 	get := func(l *loadingCluster, at int, key string) {
@@ -162,7 +162,6 @@ func TestSimShortLoadTimeoutOutlastsAFrozenLoader(t *testing.T) {
 
 // However long a loader takes, it runs once for all readers of a cold key.
 func TestSimSlowLoadRunsOnce(t *testing.T) {
-	slow.Long(t)
 	harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 		const takes = 3 * time.Second
 		l := newLoading(s, 7, takes, cluster.Options[string]{})

@@ -1,3 +1,5 @@
+//go:build long
+
 package typedcache_test
 
 import (
@@ -128,7 +130,6 @@ func machineCode(t *testing.T, types int) (sum int) {
 }
 
 func TestTypeOfValueAddsLittleToAPackage(t *testing.T) {
-	slow.Long(t)
 	slow.Programs(t)
 	for types, limit := range map[int]int{1: 200_000, 10: 800_000} {
 		size := machineCode(t, types)

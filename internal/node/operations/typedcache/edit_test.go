@@ -1,3 +1,5 @@
+//go:build long
+
 package typedcache_test
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/peercache/peercache/internal/node/operations/typedcache"
 	"github.com/peercache/peercache/internal/node/requests/gate"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // editor is the function of an Edit of a number.
@@ -79,7 +80,6 @@ func mustSet(t testing.TB, c *cluster.Cache[int], v int, opts ...cluster.SetOpti
 }
 
 func TestEditAndExpiry(t *testing.T) {
-	slow.Test(t)
 	for _, ttl := range []time.Duration{0, time.Minute} {
 		onEachNode(t, cluster.Options[int]{TTL: ttl}, func(t *harness.Bubble, c *cluster.Cache[int]) {
 			byDefault := func() (at time.Time) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package typedcache_test
 
 import (
@@ -17,7 +19,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 type fork struct {
@@ -103,7 +104,6 @@ func TestEncodingStopsSoonAfterMaxValue(t *testing.T) {
 }
 
 func TestGetManyOfMissingKeysTakesLittleMemory(t *testing.T) {
-	slow.Long(t) // the race detector empties pools
 	harness.Virtual(t, func(t *harness.Bubble) {
 		c, keys := harness.OpenBytes(t, harness.StartNodes(t, 3, nil)[0], "c"), numberedKeys(300_000)
 		stored := []string{keys[0], keys[4095], keys[4096], keys[len(keys)-1]}

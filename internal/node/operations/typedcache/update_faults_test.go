@@ -1,3 +1,5 @@
+//go:build long
+
 package typedcache_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/peercache/peercache/internal/node/operations/typedcache"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // appends is what calls of Update have reported that add a word of their own to one text.
@@ -53,7 +54,6 @@ func (a *appends) add(c *cluster.Cache[string], key, word string, r *rand.Rand) 
 
 // The text only grows. So each text that a call has reported is the beginning of the last one.
 func TestSimUpdateWhileTheOwnerGoes(t *testing.T) {
-	slow.Test(t)
 	for seed := range uint64(6) {
 		harness.Simulate(t, seed, simnet.LAN(), func(s *harness.Simulation) {
 			nodes := s.Cluster(3)

@@ -1,3 +1,5 @@
+//go:build long
+
 package waiting_test
 
 import (
@@ -17,7 +19,6 @@ import (
 	"github.com/peercache/peercache/internal/node/requests/server"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // shortestPoll is how soon a waiter asks again if the owner cannot park its wait.
@@ -75,7 +76,6 @@ func TestWaitRunsNoLoaderAndSleepsOnUndecodable(t *testing.T) {
 
 // An owner without room for more waits still answers calls, and further waiters poll it.
 func TestSimWaitAtFullOwner(t *testing.T) {
-	slow.Test(t)
 	harness.Simulate(t, 6, simnet.LAN(), func(s *harness.Simulation) {
 		t, nodes := s.T, s.Cluster(2)
 		c, conn := nodes[0].C, node.Of(nodes[0]).Peers.Get(node.Of(nodes[1]).ID).Conn()

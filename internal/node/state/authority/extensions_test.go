@@ -1,3 +1,5 @@
+//go:build long
+
 package authority
 
 import (
@@ -8,7 +10,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // This search drives the Extensions of a holder and an owner as near_test.go drives their NearLeases. No copy may be
@@ -128,7 +129,6 @@ func searchExtensions() (way string, hits int) {
 }
 
 func TestNoExtensionOutlastsTheOwnersWait(t *testing.T) {
-	slow.Test(t)
 	if way, hits := searchExtensions(); way != "" || hits == 0 {
 		t.Errorf("%d worlds have a hit, and a stale copy counts after:%s", hits, way)
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package authority
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // This search drives the NearLeases of a holder and an owner through every order of a few events, in real times. Messages
@@ -156,7 +157,6 @@ var leaseLengths = []time.Duration{timing.Of(timing.Min).Lease, timing.Of(timing
 const nearDepth = 9
 
 func TestNoNearCopyOutlastsTheOwnersWait(t *testing.T) {
-	slow.NotShort(t)
 	way, hits, stales := searchNear(leaseLengths, nearDepth)
 	if way != "" {
 		t.Errorf("a stale copy counts after:%s", way)

@@ -1,16 +1,16 @@
+//go:build long
+
 package datadir
 
 import (
 	"os"
 	"testing"
 
-	"github.com/peercache/peercache/tests/tools/slow"
 	"github.com/peercache/peercache/tests/tools/testutil"
 )
 
 // A process with fips140=only reads all earlier folders, and a process without it reads what that one writes.
 func TestFolderWithFIPS(t *testing.T) {
-	slow.Test(t)
 	if testutil.IsFIPS() {
 		TestSamplesOfAllFormats(t)
 		TestValuesOfAllSizes(t)

@@ -40,7 +40,7 @@ func By(t *testing.T, mistake string, test func(*testing.T), violation string) {
 		}
 		only := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run", only, "-test.cpu", "1", "-test.timeout", flag.Lookup("test.timeout").Value.String())
-		child.Env = append(os.Environ(), inChild+"=1", "PEERCACHE_TESTS=slow")
+		child.Env = append(os.Environ(), inChild+"=1")
 		output, err := child.CombinedOutput()
 		_, finding, failed := strings.Cut(string(output), "--- FAIL: "+t.Name())
 		if !failed || strings.Contains(finding, "panic: ") {

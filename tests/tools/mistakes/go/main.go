@@ -10,7 +10,7 @@
 //
 // A mistake is a file in testdata/mistakes; the README there describes it. The command
 // applies all of them to copies of the source files, and names the copies in an overlay.
-// The build has the tag "mistakes", and few slots, as simulations want it.
+// The build has the tags "mistakes" and "long", and few slots, as simulations want it.
 package main
 
 import (
@@ -66,7 +66,7 @@ func command(root, name string, args ...string) (cmd *exec.Cmd, done func(), err
 		done()
 		return nil, nil, err
 	}
-	tags := "-tags=mistakes"
+	tags := "-tags=mistakes,long"
 	if *replays {
 		tags += "," + replay.Tag
 	}

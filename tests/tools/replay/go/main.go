@@ -1,4 +1,4 @@
-// Command go runs the go command with few slots and with the overlay of package replay:
+// Command go runs the go command at the long level, with few slots and with the overlay of package replay:
 //
 //	go run ./tests/tools/replay/go test -run 'TestSim$' ./tests/cluster/sim -seed 7
 //
@@ -40,12 +40,12 @@ func run(args []string) error {
 	defer os.RemoveAll(dir)
 
 	file := filepath.Join(dir, "overlay.json")
-	flags := []string{args[0], "-overlay=" + file}
+	tags := "-tags=long"
 	if copies, err := replay.Overlay(dir); err != nil {
 		fmt.Fprintf(os.Stderr, "%v\nA seed will repeat its faults, but not the order of goroutines.\n", err)
 	} else {
 		maps.Copy(overlay.Replace, copies)
-		flags = append(flags, "-tags="+replay.Tag)
+		tags += "," + replay.Tag
 	}
 	b, err := json.Marshal(overlay)
 	if err != nil {
@@ -54,7 +54,7 @@ func run(args []string) error {
 	if err := os.WriteFile(file, b, 0o600); err != nil {
 		return err
 	}
-	cmd := exec.Command("go", append(flags, args[1:]...)...)
+	cmd := exec.Command("go", append([]string{args[0], "-overlay=" + file, tags}, args[1:]...)...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	return cmd.Run()
 }

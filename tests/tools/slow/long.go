@@ -1,0 +1,5 @@
+//go:build long
+
+package slow
+
+const long = true
