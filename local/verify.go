@@ -45,7 +45,7 @@ func (c *core) verify(ending context.Context, cached *record, f *flight) {
 		return
 	}
 	defer cached.isVerifying.Store(false)
-	if f.wait() != nil { // the error is already counted in LoadFailures
+	if f.wait() != nil { // the error is already counted in LoadFailures or NotStored
 		return
 	}
 	tasks.Sleep(ending, c.o.ChangeTimeout)

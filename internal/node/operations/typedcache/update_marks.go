@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/formats/codec"
 	"github.com/peercache/peercache/internal/node/operations/loading"
+	"github.com/peercache/peercache/internal/node/requests/callback"
 	"github.com/peercache/peercache/internal/node/requests/calls"
 	"github.com/peercache/peercache/internal/node/requests/failure"
 	"github.com/peercache/peercache/internal/protocol"
@@ -68,7 +69,10 @@ func (u *update) missAgain(ctx context.Context, r *round, f *calls.Found) error 
 	if before.Basis == (protocol.Basis{}) || marks.Err != nil {
 		return nil
 	}
-	_, err := c.parts.Loads.LoadUnstored(ctx, calls.Reading(u.namespace, r.hash, u.key, codec.Want{Load: true}), c.loader)
+	loaded, err := c.parts.Loads.LoadUnstored(ctx, calls.Reading(u.namespace, r.hash, u.key, codec.Want{Load: true}), c.loader)
+	if loaded.IsLate {
+		return callback.ErrLate
+	}
 	if failure.IsMiss(err) {
 		*f, r.markedTags = before, marks.Tags
 	}
