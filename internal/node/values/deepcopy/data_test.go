@@ -54,6 +54,8 @@ var (
 	}
 	copiedParts = []any{
 		new(string), new(time.Time), new(date), new(netip.Prefix), new([16]byte), new(json.RawMessage), pointer(nil),
+		new(big.Int),
+		big.Int{},
 		[]byte{},
 		net.IP{},
 		labels{},
@@ -82,7 +84,9 @@ var (
 		{spinLock(0), " (deepcopy.spinLock) is a lock"},
 		{secretive{}, ".list ([]int) is unexported and needs a copy"},
 		{struct{ labels }{}, ".labels (deepcopy.labels) is unexported and needs a copy"},
-		{big.Int{}, " is unexported and needs a copy"},
+		{big.Float{}, " is unexported and needs a copy"},
+		{struct{ n *big.Int }{}, ".n (*big.Int) is unexported and needs a copy"},
+		{struct{ handle uintptr }{}, ".handle (uintptr) is possibly a handle, which the original's cleanup frees"},
 		{map[*string]int{}, " (map[*string]int) is a map whose keys cannot be copied"},
 		{map[any]int{}, " (map[interface {}]int) is a map whose keys cannot be copied"},
 		{menu{}, " is recursive, and may form a cycle"},

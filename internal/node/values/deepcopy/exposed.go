@@ -1,0 +1,134 @@
+package deepcopy
+
+import (
+	"reflect"
+	"slices"
+	"sync"
+	"unsafe"
+)
+
+// Exposed turns own, a shallow copy of v, into a deep copy of all that its exported fields reach, whatever its type.
+// local.Copy lists what stays shared.
+func Exposed(own, v reflect.Value) { exposedPlan(v.Type()).unshare(own, v, copies{}) }
+
+var exposedPlans sync.Map // from reflect.Type to *Plan
+
+func exposedPlan(t reflect.Type) *Plan {
+	plan, ok := exposedPlans.Load(t)
+	if !ok {
+		all := planner{isForeign: isHandle, plans: map[reflect.Type]*Plan{bigInt: {isBigInt: true}}}
+		plan, _ = exposedPlans.LoadOrStore(t, all.add(t))
+	}
+	return plan.(*Plan)
+}
+
+// isHandle reports whether t points to something whose copy would not work, such as a pool or a regular expression.
+func isHandle(t reflect.Type) bool {
+	if t.Kind() != reflect.Pointer || isOpaqueData(t.Elem()) {
+		return false
+	}
+	target := t.Elem()
+	hidesAll := target.Kind() == reflect.Struct && !slices.ContainsFunc(reflect.VisibleFields(target), reflect.StructField.IsExported)
+	return hidesAll || holdsLockOrUintptr(target)
+}
+
+// holdsLockOrUintptr follows no pointer.
+func holdsLockOrUintptr(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Array:
+		return t.Len() > 0 && holdsLockOrUintptr(t.Elem())
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if holdsLockOrUintptr(f.Type) {
+				return true
+			}
+		}
+	}
+	return IsLock(t) || t.Kind() == reflect.Uintptr
+}
+
+// Parts returns t and the types of all parts of its values, except those that only an unexported field points to.
+func Parts(t reflect.Type) []reflect.Type {
+	type visit struct {
+		t         reflect.Type
+		isExposed bool
+	}
+	var parts []reflect.Type
+	seen := make(map[visit]bool)
+	var add func(t reflect.Type, isExposed bool)
+	add = func(t reflect.Type, isExposed bool) {
+		if seen[visit{t, isExposed}] {
+			return
+		}
+		seen[visit{t, isExposed}] = true
+		parts = append(parts, t)
+		switch kind := t.Kind(); {
+		case kind == reflect.Struct:
+			for f := range t.Fields() {
+				add(f.Type, isExposed && isSettable(f))
+			}
+		case kind == reflect.Array, isExposed && (kind == reflect.Pointer || kind == reflect.Slice):
+			add(t.Elem(), isExposed)
+		case isExposed && kind == reflect.Map:
+			add(t.Key(), isExposed)
+			add(t.Elem(), isExposed)
+		}
+	}
+	add(t, true)
+	return parts
+}
+
+// copies has the address of the copy of each block that Exposed has met. So a cycle ends, and many references to one block
+// cost one copy. The nil map remembers nothing.
+type copies map[block]unsafe.Pointer
+
+// block is the memory that a pointer, a slice or a map refers to.
+type block struct {
+	at     unsafe.Pointer
+	typ    unsafe.Pointer // identifies the reference's type, and is faster to hash than a reflect.Type
+	length int            // of a slice
+}
+
+func blockOf(v reflect.Value) block {
+	b := block{at: v.UnsafePointer(), typ: reflect.ValueOf(v.Type()).UnsafePointer()}
+	if v.Kind() == reflect.Slice {
+		b.length = v.Len()
+	}
+	return b
+}
+
+// add records that own refers to the copy of v's block. Both are pointers, slices or maps, which begin with an address.
+func (made copies) add(own, v reflect.Value) {
+	if made != nil {
+		made[blockOf(v)] = *(*unsafe.Pointer)(own.Addr().UnsafePointer())
+	}
+}
+
+// reuse lets own, a shallow copy of v, refer to the copy of v's block, and reports whether there is one.
+func (made copies) reuse(own, v reflect.Value) bool {
+	if len(made) == 0 {
+		return false
+	}
+	at, ok := made[blockOf(v)]
+	if !ok {
+		return false
+	}
+	if v.Kind() == reflect.Slice {
+		own.SetCap(v.Len()) // the copy may have less room than the original
+	}
+	set(own, at)
+	return true
+}
+
+// copyAny copies what an empty interface holds.
+func (made copies) copyAny(held any) any {
+	v := reflect.ValueOf(held)
+	plan := exposedPlan(v.Type())
+	if plan == nil {
+		return held
+	}
+	own := reflect.New(v.Type()).Elem()
+	own.Set(v)
+	plan.unshare(own, v, made)
+	return own.Interface()
+}
