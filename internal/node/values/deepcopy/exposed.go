@@ -9,7 +9,14 @@ import (
 
 // Exposed turns own, a shallow copy of v, into a deep copy of all that its exported fields reach, whatever its type.
 // local.Copy lists what stays shared.
-func Exposed(own, v reflect.Value) { exposedPlan(v.Type()).unshare(own, v, copies{}) }
+func Exposed(own, v reflect.Value) {
+	plan := exposedPlan(v.Type())
+	blocks := 0 // an estimate, because a map that grows is slow
+	if v.Kind() == reflect.Slice && plan.elem != nil {
+		blocks = 2 * v.Len()
+	}
+	plan.unshare(own, v, make(copies, blocks))
+}
 
 var exposedPlans sync.Map // from reflect.Type to *Plan
 
