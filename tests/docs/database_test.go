@@ -10,7 +10,7 @@ import (
 const databasePage = "../../docs/database.md"
 
 func TestDatabasePageHasTheTestedCode(t *testing.T) {
-	tested := readText(t, "../../examples/frameworks/catalog/main.go")
+	tested := readText(t, "../../examples/frameworks/catalog/main.go") + readText(t, "../../examples/frameworks/catalog/recipes.go")
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, databasePage), -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")

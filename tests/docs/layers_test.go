@@ -15,7 +15,7 @@ import (
 // layer of the nearest folder that is listed. The other packages build on cluster, and are in ".".
 var layers = []string{
 	"cache", "internal", "gossip", "internal/node", "internal/redis/growth", "internal/symptoms", "internal/usersessions",
-	"cluster", ".", "cmd", "examples", "tests/tools", "tests", "bench", "clients",
+	"cluster", ".", "cmd", "gormchange", "examples", "tests/tools", "tests", "bench", "clients",
 }
 
 func layerOf(dir string) int {
@@ -25,8 +25,8 @@ func layerOf(dir string) int {
 	return slices.Index(layers, dir)
 }
 
-// No package imports one of a higher layer. So the product imports no test tool. Test files may import
-// any layer.
+// No package imports one of a higher layer. So the product imports no test tool, and no other part of it
+// links GORM. Test files may import any layer.
 func TestImportsPointDown(t *testing.T) {
 	const module = `"github.com/peercache/peercache/`
 	top, imports := os.DirFS("../.."), 0

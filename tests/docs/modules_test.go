@@ -11,8 +11,8 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// An application that imports only this package gets these modules into its go.mod, and none for
-// Prometheus, OpenTelemetry, sessions or tests. Think twice before you add one.
+// An application that imports only cluster and local gets these modules into its go.mod, and none for
+// Prometheus, OpenTelemetry, GORM, sessions or tests. Think twice before you add one.
 func TestModulesOfApplications(t *testing.T) {
 	slow.UsesSources(t)
 	want := []string{
@@ -41,7 +41,8 @@ func TestModulesOfApplications(t *testing.T) {
 	}
 	app := t.TempDir()
 	for name, text := range map[string]string{
-		"main.go": "package main\n\nimport _ \"github.com/peercache/peercache/cluster\"\n\nfunc main() {}\n",
+		"main.go": "package main\n\nimport _ \"github.com/peercache/peercache/cluster\"\n" +
+			"import _ \"github.com/peercache/peercache/local\"\n\nfunc main() {}\n",
 		"go.mod": "module example.com/app\n\ngo 1.27.0\n\nrequire github.com/peercache/peercache v0.0.0\n\n" +
 			"replace github.com/peercache/peercache => " + top + "\n",
 		"go.sum": readText(t, "../../go.sum"), // so that no sum has to be looked up
