@@ -1,4 +1,4 @@
-//go:build long && nightly
+//go:build nightly
 
 // SQLite's C source takes long to compile, and so does the ClickHouse driver that the OpenTelemetry plugin imports.
 

@@ -1,5 +1,3 @@
-//go:build long
-
 // Package gormchange tries package gormchange and its example's callbacks on real databases, with three replicas.
 package gormchange
 

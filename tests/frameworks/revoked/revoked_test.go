@@ -1,5 +1,3 @@
-//go:build long
-
 // Package revoked tries the recipe for revoked tokens on PostgreSQL.
 package revoked
 
