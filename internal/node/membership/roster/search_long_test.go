@@ -21,6 +21,7 @@ import (
 //	search_deploys_test.go nodes that join and leave
 //	search_seats_test.go   processes that end in silence, lookups, and which side must serve
 //	search_returns_test.go returns that must spare no slot
+//	search_shows_test.go   single schedules with more phases
 //	search_slots_test.go   the data
 //	search_checks_test.go  the invariants of the cluster
 //	invariants_test.go     those of each part of a roster

@@ -50,9 +50,24 @@ func (w *world) lookUp(i int) {
 	w.nodes[i].Quorum.Listed(listing)
 }
 
-// checkOneSide excepts a firewall that rejects connections, a split DNS, and a side that joiners may have
-// brought to its full size after the patience.
+// noteRestored notes the sides that joiners have made as large as the cluster was before, once the patience is over.
+func (w *world) noteRestored() {
+	for i := range w.running().all() {
+		side := (w.linked(i) | 1<<i) & w.members()
+		before := w.clusterOf[i]
+		hasOutwaited := before&w.living()&^side&^w.outwaited == 0 && w.isQuorumOf(side&before, before)
+		switch {
+		case side == w.members(), hasOutwaited:
+			w.clusterOf[i] = side
+		case w.outwaits && before != 0 && (side&^before)>>w.founders != 0 && side.size() >= before.size():
+			w.restored |= side
+		}
+	}
+}
+
+// checkOneSide excepts a firewall that rejects connections, a split DNS, and a side that joiners have restored.
 func (w *world) checkOneSide() {
+	w.noteRestored()
 	if w.refusedAlive || w.splitDNS || w.shiftsInDeploy() {
 		return
 	}
@@ -65,8 +80,7 @@ func (w *world) checkOneSide() {
 	}
 	for i := range serving.all() {
 		for j := range serving.all() {
-			mayBeRestored := w.outwaits && (w.nodes[i].members|w.nodes[j].members|w.those(left))>>w.founders != 0
-			if w.nodes[i].members&w.nodes[j].members == 0 && !mayBeRestored {
+			if w.nodes[i].members&w.nodes[j].members == 0 && !w.restored.has(i) && !w.restored.has(j) {
 				w.fail(twoSides)
 			}
 		}
