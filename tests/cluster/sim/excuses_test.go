@@ -47,12 +47,16 @@ func TestExcusesEndWhereTheGuaranteesDo(t *testing.T) {
 	leaveDuringPartition := func(ends time.Duration) run {
 		return run{cutOff(partition, 3, seconds(10, ends), "c"), splitOf(3, seconds(12, ends)), at("a", departure, seconds(13, ends))}
 	}
+	firewallUntil40 := run{cutOff(firewall, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40), 13)}
 	longPause, drop := at("c", pause, seconds(10, 40)), at("c", droppedInDoubt, seconds(40, 41))
 	const day = 24 * 60 * 60
 	dropAfter := func(ends time.Duration, hosts ...string) run {
 		return run{cutOff(partition, 5, seconds(10, ends), hosts...), at("c", droppedInDoubt, seconds(ends, ends+1))}
 	}
 	lossAfterADay := claim{Span: seconds(0, 2*day), needs: kept}
+	crashLeaving := func(members int) *incident {
+		return &incident{kind: crash, Span: seconds(11, 14), of: on["a"], members: members}
+	}
 	powerLossOfA := at("a", powerLoss, seconds(25, 41))
 
 	for name, test := range map[string]struct {
@@ -61,13 +65,15 @@ func TestExcusesEndWhereTheGuaranteesDo(t *testing.T) {
 		claim     claim
 		excused   bool
 	}{
-		"a loss within Patience":               {0, leaveDuringPartition(15), loss, false},
-		"a loss beyond Patience":               {0, leaveDuringPartition(40), loss, true},
-		"a stale local value before the merge": {0, leaveDuringPartition(40), localRead(35), true},
-		"a stale local value after the merge":  {0, leaveDuringPartition(40), localRead(42), false},
+		"a loss within Patience":               {0, leaveDuringPartition(24), loss, false},
+		"a loss beyond Patience":               {0, leaveDuringPartition(25), loss, true},
+		"a stale read beside a leave":          {0, leaveDuringPartition(40), staleRead, false},
+		"a stale local value before the merge": {0, firewallUntil40, localRead(35), true},
+		"a stale local value after the merge":  {0, firewallUntil40, localRead(42), false},
 
 		"a crash during the node's own pause": {0, run{at("a", pause, seconds(10, 13)), splitOf(3, seconds(12, 13)), at("a", crash, seconds(13, 14))}, loss, false},
-		"a crash during another's pause":      {0, run{at("b", pause, seconds(10, 13)), at("a", crash, seconds(11, 14))}, loss, true},
+		"a crash during the other's pause":    {0, run{at("b", pause, seconds(10, 13)), crashLeaving(1)}, loss, true},
+		"a crash beside a third voter":        {0, run{at("b", pause, seconds(10, 13)), crashLeaving(2)}, loss, false},
 
 		"a minority serves within Patience":   {0, run{cutOff(partition, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40), 13)}, staleRead, false},
 		"a minority serves after Patience":    {0, run{cutOff(partition, 3, seconds(10, 40), "c"), splitOf(3, seconds(12, 40), 25)}, staleRead, false},

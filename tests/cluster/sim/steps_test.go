@@ -169,6 +169,7 @@ func (w *world) starve(s step) {
 				time.Sleep(harness.Between(r, s.time/4, s.time))
 				w.setFrozen(p, pause, false)
 				time.Sleep(harness.Between(r, 10*time.Millisecond, 100*time.Millisecond))
+				w.noteAnswers(p, pause)
 				goesOn = w.setFrozen(p, pause, true)
 			}
 		})
