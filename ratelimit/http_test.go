@@ -173,6 +173,9 @@ func TestSimOnlyAnOutageIsUnavailable(t *testing.T) {
 		l := open(s.T, nodes[0].Node, Options{Limit: 5, Per: time.Minute, OnError: func(_ http.ResponseWriter, _ *http.Request, _ http.Handler, err error) {
 			failure = err
 		}})
+		if _, err := l.Allow(s.T.Context(), "ada"); err != nil { // so that Reset needs another node, whoever owns the key
+			s.T.Fatal(err)
+		}
 		nodes[1].Freeze()
 		nodes[2].Freeze()
 		defer nodes[1].Thaw()

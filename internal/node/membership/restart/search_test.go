@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
 )
 
 // The search runs the real machines of up to three nodes through every order of stops, starts and crashes within some

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
 )
 
 // The search runs the real rosters of a small cluster through every schedule of faults within some bounds. A schedule is a few
