@@ -40,6 +40,7 @@ base:
 	git -C .. archive $(or $(BASE),$(error set BASE to a commit)) | tar -x -C $(BIN)/base
 	cd $(BIN)/base/internal/node && { grep -q '^func Behind' access.go || echo 'func Behind[T any](f Facade[T]) *T { return Of(f) }' >>access.go; }
 	cd $(BIN)/base/local && { grep -q '^func Share' *.go || echo 'func Share[V any](v V) V { return v }' >>options.go; }
+	cd $(BIN)/base/scsstore && { grep -q '^type GobCodec' *.go || echo 'type GobCodec = scs.GobCodec' >>scsstore.go; }
 	cp go.mod go.sum $(BIN)/base/bench
 	$(GO) mod edit -replace github.com/peercache/peercache=$(BIN)/base $(BIN)/base/bench/go.mod
 

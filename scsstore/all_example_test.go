@@ -24,6 +24,7 @@ func ExampleStore_AllCtx() {
 		}
 	}()
 	manager := scs.New()
+	manager.Codec = scsstore.GobCodec{}
 	if manager.Store, err = scsstore.New(node, scsstore.Options{UserKey: "user"}); err != nil {
 		log.Panic(err)
 	}

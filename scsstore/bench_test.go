@@ -19,7 +19,7 @@ func BenchmarkPageView(b *testing.B) {
 		b.Fatal(err)
 	}
 	manager := scs.New()
-	manager.Store, manager.IdleTimeout = store, time.Hour
+	manager.Store, manager.Codec, manager.IdleTimeout = store, GobCodec{}, time.Hour
 	end := time.Now().Add(time.Hour)
 	session, _ := manager.Codec.Encode(end, map[string]any{"user": "ada"})
 	if err := store.Commit("hit", session, end); err != nil {

@@ -29,7 +29,7 @@ func Example() {
 		log.Panic(err)
 	}
 	manager := scs.New()
-	manager.Store = store
+	manager.Store, manager.Codec = store, scsstore.GobCodec{}
 
 	mux := http.NewServeMux()
 	mux.HandleFunc("/login", func(w http.ResponseWriter, r *http.Request) {

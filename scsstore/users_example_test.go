@@ -28,7 +28,7 @@ func ExampleStore_EndOtherSessions() {
 		log.Panic(err)
 	}
 	manager := scs.New()
-	manager.Store = store
+	manager.Store, manager.Codec = store, scsstore.GobCodec{}
 
 	var request context.Context // LoadAndSave does this for each request
 	for _, device := range []string{"phone", "laptop"} {

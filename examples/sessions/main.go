@@ -25,6 +25,7 @@ func newSessions(node *cluster.Node) (*scs.SessionManager, error) {
 	}
 	sessions := scs.New()
 	sessions.Store = store
+	sessions.Codec = scsstore.GobCodec{}
 	sessions.IdleTimeout = 30 * time.Minute
 	sessions.ErrorFunc = func(w http.ResponseWriter, _ *http.Request, err error) {
 		log.Print(err)

@@ -42,6 +42,7 @@ func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
 	}
 	sessions := scs.New() // its cookies are HttpOnly and SameSite=Lax
 	sessions.Store = store
+	sessions.Codec = scsstore.GobCodec{}
 	sessions.Cookie.Secure = false // true behind HTTPS
 	return &shop{node.Name(), db, users, sessions, store, newEndings(store), pubsub.Open(node)}, nil
 }

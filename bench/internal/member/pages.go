@@ -14,6 +14,7 @@ import (
 
 	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/product"
+	"github.com/peercache/peercache/scsstore"
 )
 
 // site serves pages through scs's middleware.
@@ -31,7 +32,7 @@ func newPages(p *product.Part, w Work) (*work, error) {
 		return nil, errNone
 	}
 	s := &site{manager: scs.New(), tokens: load.Keys(0, w.Keys), draws: w.draws()}
-	s.manager.Store, s.manager.IdleTimeout = p.Store, w.IdleTimeout
+	s.manager.Store, s.manager.Codec, s.manager.IdleTimeout = p.Store, scsstore.GobCodec{}, w.IdleTimeout
 	s.next.Store(uint64(w.Share * len(s.draws) / w.Of))
 	s.pages = s.manager.LoadAndSave(http.HandlerFunc(s.page))
 	return &work{call: s.view, pages: s.pages}, w.eachOfShare(s.logIn)

@@ -12,11 +12,13 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/peercache/peercache/local"
+	"github.com/peercache/peercache/scsstore"
 )
 
 // OnRedis opens the service with scs's store for Redis, redis_rate, and Redis as the cache. It has no hourly job.
 func OnRedis(store scs.Store, client *redis.Client, load NameFunc) *Replica {
 	sessions := scs.New()
+	sessions.Codec = scsstore.GobCodec{}
 	sessions.Store = store
 	return &Replica{sessions: sessions, limit: limitWith(redis_rate.NewLimiter(client)), Name: redisNames{client, load}.get}
 }
