@@ -211,8 +211,11 @@ func (v *visitors) visit(ctx context.Context, s *site, group int) {
 
 func TestServicesThroughDeployAndHang(t *testing.T) { testDeployAndHang(t, os.Args[0]) }
 
-// The users who stay have logged in on the last release, so its sessions must remain valid.
-func TestServicesThroughUpgradeAndHang(t *testing.T) { testDeployAndHang(t, buildLastRelease(t)) }
+// The users who stay have logged in on the last release, so its sessions must remain valid, also after a rollback.
+func TestServicesThroughUpgradeAndHang(t *testing.T) {
+	last := buildLastRelease(t)
+	testDeployAndHang(t, last, os.Args[0], last)
+}
 
 // buildLastRelease returns this test program as it was released. It has the same build flags, and so shares
 // the compiled frameworks.
@@ -241,9 +244,9 @@ func buildLastRelease(t *testing.T) string {
 	return program
 }
 
-// testDeployAndHang replaces the replicas of a program with this one, and then pauses a replica. No request fails,
-// no answer is another user's, nobody is logged out, and no logout is undone.
-func testDeployAndHang(t *testing.T, program string) {
+// testDeployAndHang replaces the replicas of a program with each of the later ones, and finally with this one. It then
+// pauses a replica. No request fails, no answer is another user's, nobody is logged out, and no logout is undone.
+func testDeployAndHang(t *testing.T, program string, later ...string) {
 	s := &site{t: t, client: &http.Client{Timeout: harness.Slowest, Transport: &http.Transport{MaxIdleConnsPerHost: 8}}}
 	defer s.client.CloseIdleConnections()
 	s.gate = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -283,14 +286,16 @@ func testDeployAndHang(t *testing.T, program string) {
 	}
 	goOn(replicas...)
 
-	t.Log("a deploy begins")
-	for i, old := range replicas {
-		replicas[i] = s.start(os.Args[0], old.addresses["node"])
-		s.drain(old)
-		must(t, old.input.Close())
-		must(t, old.cmd.Wait())
+	for _, next := range append(later, os.Args[0]) {
+		t.Log("a deploy begins")
+		for i, old := range replicas {
+			replicas[i] = s.start(next, old.addresses["node"])
+			s.drain(old)
+			must(t, old.input.Close())
+			must(t, old.cmd.Wait())
+		}
+		goOn(replicas...)
 	}
-	goOn(replicas...)
 
 	t.Log("a replica hangs")
 	s.drain(replicas[2])
