@@ -1,5 +1,6 @@
 import type { Injector } from '@vendure/core';
 import type { Store } from './store';
+import type { Transactions } from './transactions';
 
 /**
  * Lifecycle starts the node for the first strategy that Vendure initializes, and stops it after the last.
@@ -28,7 +29,7 @@ export class Lifecycle {
 
 /** The base class of the cache strategy and the session cache strategy. */
 export abstract class Strategy {
-    constructor(protected readonly store: Store, private readonly lifecycle: Lifecycle) {}
+    constructor(protected readonly store: Store, protected readonly transactions: Transactions, private readonly lifecycle: Lifecycle) {}
 
     init(injector: Injector): Promise<void> {
         return this.lifecycle.acquire(injector);
