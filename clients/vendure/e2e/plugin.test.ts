@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { testBuyers } from './cases/buyers';
 import { testChores } from './cases/chores';
 import { testHangs } from './cases/hangs';
 import { testPermissions } from './cases/permissions';
+import { repeatedWithinMs, testLostCommits, testManyLogouts, testOldSnapshot, testScript, testTransactions } from './cases/transactions';
 import { conditionsOf, untilBackedUp } from './harness/cluster';
 import type { Instance } from './harness/instance';
 import { freePort } from './harness/ports';
@@ -17,9 +19,11 @@ describe('three servers and a worker with the plugin', () => {
     const shop = new Shop();
     const a = shop.add('a', 'server');
     const b = shop.add('b', 'server');
-    const c = shop.add('c', 'server', 3);
+    const c = shop.add('c', 'server', { poolSize: 2 });
     const worker = shop.add('worker', 'worker');
     const http = new Map<Instance, string>();
+
+    shop.settle = settle;
 
     before(async () => {
         const secret = randomBytes(32).toString('base64');
@@ -50,19 +54,22 @@ describe('three servers and a worker with the plugin', () => {
     });
 
     // The others forget a dead instance after a minute, which passes during the next tests.
-    it('a script ends with process.exit()', async () => {
-        await worker.ask('setValue', 'one-time code', { code: 42 });
-        await worker.ask('exit');
-        await worker.child.stop();
-        await worker.start();
-        await settle();
+    describe('the worker as a script', () => {
+        before(() => worker.ask('setValue', 'one-time code', { code: 42 }));
+        after(() => worker.start().then(settle));
+        testScript(shop, worker, a);
     });
 
     testSessions(shop, a, b);
     testBuyers(shop, [a, b, c]);
     testPermissions(shop, a, b);
     testChores(shop, a, b);
-    testHangs(shop, [a, b, c], settle);
+    testTransactions(shop, a, c);
+    testOldSnapshot(shop, c, 'REPEATABLE READ');
+    testOldSnapshot(shop, c, 'SERIALIZABLE');
+    testLostCommits(shop, a, c);
+    testManyLogouts(shop, a, b);
+    testHangs(shop, [a, b, c]);
 
     it('the worker sees the logins and logouts of the servers', async () => {
         const login = await shop.newLogin(a);
@@ -109,8 +116,10 @@ describe('three servers and a worker with the plugin', () => {
     describe('when processes end', () => {
         const logins: Login[] = [];
         let leavers: Login[];
+        let clerk: Login;
 
         before(async () => {
+            clerk = await shop.newClerk(a);
             leavers = [await shop.newLogin(a), await shop.newLogin(a)];
             // So many that each node owns some.
             logins.push(await shop.newLogin(a));
@@ -119,16 +128,17 @@ describe('three servers and a worker with the plugin', () => {
             }
         });
 
-        it('a server dies just after the commit of a logout: that holds, no orphan is left, and no other session is lost', async () => {
+        it('a server dies at the commits of a logout and a revocation: they hold within 3 s, no orphan is left, and no other session is lost', async () => {
             const [node, leaving] = [await b.node(), leavers[0]];
+            const resume = await b.hold('commit', () => Promise.allSettled([shop.logOut(b, leaving), b.rest('revokeRoles', clerk.user)]), 2);
             await shop.untilCached(a, leaving);
-            const resume = await b.hold('commit', () => shop.logOut(b, leaving).then(() => 'answered', () => 'died'));
-            // The plugin holds the transaction for only 50 ms, which a busy machine may exceed.
-            await b.child.until('has sent the early removal', async () => (await b.ask('pendingRemovals')) === 0);
-            await b.ask('dieAfterCommit');
-            assert.equal(await resume().catch(() => 'died'), 'died');
+            await shop.untilCached(a, clerk);
+            assert.ok(await a.readsProducts(clerk.token));
+            await b.ask('loseCommits', 2, 'die');
+            await resume().catch(() => undefined); // it may die before it confirms that the gate is open
             await b.child.stop();
-            await assertEnds(node);
+            await Promise.all([a.rest('revokeRoles', clerk.user), sleep(repeatedWithinMs), assertEnds(node)]);
+            assert.equal((await shop.observe(() => a.readsProducts(clerk.token))).result, false);
             await shop.assertRejected(a, leaving);
             await shop.assertCached(a, ...logins);
             await b.start();

@@ -7,7 +7,7 @@ import { type Shop, vendureWaitsMs } from '../harness/shop';
 import { until } from '../harness/until';
 import { Visitor } from '../harness/visitor';
 
-/** Adds the tests of carts, and of the queries that buyers cost. The last server has a pool of three connections. */
+/** Adds the tests of carts, and of the queries that buyers cost. The last server has a pool of two connections. */
 export function testBuyers(shop: Shop, servers: Instance[]): void {
     const [a, b, c] = servers;
 
@@ -35,14 +35,14 @@ export function testBuyers(shop: Shop, servers: Instance[]): void {
         assert.ok(fewest <= 1);
     });
 
-    it("a buyer's journey costs at most 0.6 session queries a request", async t => {
-        const fewest = await fewestLookups(0.6, async () => {
+    it("a buyer's journey costs at most 0.5 session queries a request", async t => {
+        const fewest = await fewestLookups(0.5, async () => {
             const buyer = new Visitor(shop);
             const { lookups, queries, disturbed } = await shop.observe(() => buyer.buy(servers));
             t.diagnostic(`${String(buyer.requests)} requests, ${String(lookups)} lookups, ${String(queries)} statements on the sessions in all`);
             return !disturbed && lookups / buyer.requests;
         });
-        assert.ok(fewest > 0 && fewest <= 0.6, `${String(fewest)} a request`);
+        assert.ok(fewest > 0 && fewest <= 0.5, `${String(fewest)} a request`);
     });
 
     it('queries of 80 ms, for which Vendure does not wait, still fill the cache', async () => {
@@ -62,7 +62,7 @@ export function testBuyers(shop: Shop, servers: Instance[]): void {
         }
     });
 
-    it('a pool of three connections serves 16 guests at once', async () => {
+    it('a pool of two connections serves 16 guests at once', async () => {
         const shopping = Array.from({ length: 16 }, async () => {
             const guest = new Visitor(shop);
             await guest.cart(c);
@@ -92,21 +92,15 @@ export function testRaces(shop: Shop, a: Instance, b: Instance): void {
         }
     });
 
-    async function setFacetValues(ids: string[]): Promise<void> {
-        const removals = await a.ask('cacheDeletes');
-        await shop.administer(a, `mutation { updateProduct(input: { id: "${shop.catalog.onSale.product}", facetValueIds: ${JSON.stringify(ids)} }) { id } }`);
-        await a.child.until('has deleted the cached facet values', async () => (await a.ask('cacheDeletes')) > removals);
-    }
-
     // On MariaDB, a request that is held before its lease still reads the old facet values, from its transaction's snapshot.
     for (const held of ['before', 'after']) {
         it(`a promotion ends while a request is held ${held} its lease: the product does not stay on sale`, async () => {
             const { variant } = shop.catalog.onSale;
             const [slow, next] = [new Visitor(shop), new Visitor(shop)];
-            await setFacetValues([shop.catalog.sale]);
+            await shop.setFacetValues(a, [shop.catalog.sale]);
             await slow.cart(b);
             const resume = await b.hold(held === 'before' ? `change ${slow.token}` : 'facets', () => slow.add(b, variant));
-            await setFacetValues([]);
+            await shop.setFacetValues(a, []);
             await shop.observe(resume);
             if (held === 'after') {
                 assert.equal((await slow.cart(b))?.subTotal, price / 2, 'the slow request must have read the old facet values');

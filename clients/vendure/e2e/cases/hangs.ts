@@ -1,24 +1,61 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 
+import { price } from '../harness/catalog';
 import type { Instance } from '../harness/instance';
 import type { Shop } from '../harness/shop';
-import { deadlineMs } from '../harness/until';
+import { deadlineMs, until } from '../harness/until';
 import { Visitor } from '../harness/visitor';
 
-/** Adds the tests in which a process hangs. `settle` waits until the cluster is whole again. */
-export function testHangs(shop: Shop, [a, b, c]: Instance[], settle: () => Promise<void>): void {
-    /** The server `viewer` waits for its cache meanwhile, so that a busy machine hides no wrong hit. */
-    async function whileHanging(ids: number[], viewer: Instance, step: () => Promise<void>): Promise<void> {
-        await viewer.ask('setPatience', deadlineMs);
-        ids.forEach(id => process.kill(id, 'SIGSTOP'));
-        try {
-            await step();
-        } finally {
-            ids.forEach(id => process.kill(id, 'SIGCONT'));
-        }
-        await shop.observe(settle);
+/** The server `viewer` waits for its cache meanwhile, so that a busy machine hides no wrong hit. */
+async function whileHanging(shop: Shop, ids: number[], viewer: Instance, step: () => Promise<void>): Promise<void> {
+    await viewer.ask('setPatience', deadlineMs);
+    ids.forEach(id => process.kill(id, 'SIGSTOP'));
+    try {
+        await step();
+    } finally {
+        ids.forEach(id => process.kill(id, 'SIGCONT'));
     }
+    await shop.observe(shop.settle);
+}
+
+/** Adds the tests in which the node of server a hangs. Each change is the first of its hang, so a is not behind yet. */
+export function testHungNode(shop: Shop, a: Instance, b: Instance): void {
+    it('a sale ends on a server whose node hangs: the other charges the new price', async () => {
+        const subTotal = async (): Promise<number | undefined> => {
+            const buyer = new Visitor(shop);
+            await buyer.add(b, shop.catalog.onSale.variant);
+            return (await buyer.cart(b))?.subTotal;
+        };
+        await shop.setFacetValues(a, [shop.catalog.sale]);
+        await until('the sale is cached', async () => {
+            const misses = (await b.ask('stats'))?.cache.misses;
+            assert.equal(await subTotal(), price / 2);
+            return (await b.ask('stats'))?.cache.misses === misses;
+        });
+        await whileHanging(shop, [await a.node()], b, async () => {
+            await shop.setFacetValues(a, []);
+            await a.request(undefined, 'mutation { __typename }'); // its response waits for all earlier removals
+            assert.equal(await subTotal(), price);
+        });
+    });
+
+    it("a logout by REST holds with its response, although its instance's node hangs", async () => {
+        // So many that the hung node does not own them all.
+        const [endings, logins] = [['service', 'query, commit, delete'] as const, await shop.newUsers(a, 8)];
+        for (const login of logins) {
+            await shop.untilCached(b, login);
+        }
+        await whileHanging(shop, [await a.node()], b, async () => {
+            const users = logins.map(({ token }, i) => a.rest('endSession', token, endings[i % 2]).then(() => b.userOf(token)));
+            assert.deepEqual(await Promise.all(users), logins.map(() => undefined));
+        });
+    });
+}
+
+/** Adds the tests in which a process hangs. */
+export function testHangs(shop: Shop, [a, b, c]: Instance[]): void {
+    testHungNode(shop, a, b);
 
     it('one instance hangs: guests add a first item on a second, and see it on the third', async () => {
         const guests = Array.from({ length: 6 }, () => new Visitor(shop));
@@ -27,7 +64,7 @@ export function testHangs(shop: Shop, [a, b, c]: Instance[], settle: () => Promi
                 await Promise.all(guests.map(guest => guest.cart(instance)));
             }
         });
-        await whileHanging([Number(a.child.process.pid), await a.node()], c, async () => {
+        await whileHanging(shop, [Number(a.child.process.pid), await a.node()], c, async () => {
             const carts = guests.map(guest => guest.add(b).then(() => guest.cart(c)));
             assert.deepEqual((await Promise.all(carts)).map(cart => cart?.totalQuantity), Array(6).fill(1));
         });
@@ -39,7 +76,7 @@ export function testHangs(shop: Shop, [a, b, c]: Instance[], settle: () => Promi
             await shop.untilCached(b, login);
         }
         const [before, logged] = [await a.ask('stats'), a.child.lines.length];
-        await whileHanging([await a.node()], b, async () => {
+        await whileHanging(shop, [await a.node()], b, async () => {
             for (const login of logins) {
                 const start = performance.now();
                 await shop.logOut(a, login);

@@ -23,9 +23,7 @@ export function testPermissions(shop: Shop, a: Instance, b: Instance): void {
 
         async function assertReadsProducts(want: boolean, who: string | { apiKey: string } = clerk.token): Promise<void> {
             for (const instance of [b, a]) {
-                const reads = async (): Promise<boolean> =>
-                    (await instance.request(who, '{ products { totalItems } }')).data !== undefined;
-                await shop.observeInTime(reads, want, `${instance.name} has the wrong permissions`);
+                await shop.observeInTime(() => instance.readsProducts(who), want, `${instance.name} has the wrong permissions`);
             }
         }
 

@@ -38,6 +38,12 @@ export class Instance {
         return this.history[this.history.length - 1];
     }
 
+    /** The size of its pool. SQLite has one connection. */
+    get connections(): number {
+        const { database } = this.settings;
+        return database.type === 'sqljs' ? 1 : (database.poolSize ?? 10);
+    }
+
     get url(): string {
         return `http://127.0.0.1:${String(this.port)}`;
     }
@@ -49,16 +55,17 @@ export class Instance {
         return children[0];
     }
 
-    /** Starts a request, and returns when the gate holds it. The result opens the gate, and waits for the request. */
-    async hold<T>(at: Point, request: () => Promise<T>): Promise<() => Promise<T>> {
+    /** Starts so many requests, and returns when the gate holds them. The result opens the gate, and waits for them. */
+    async hold<T>(at: Point, request: () => Promise<T>, requests = 1): Promise<() => Promise<T>> {
         await this.ask('closeGate', at);
         const result = request();
-        await this.child.until(`holds a request at "${at.split(' ')[0]}"`, () => this.ask('gateHolds'));
+        await this.child.until(`holds a request at "${at.split(' ')[0]}"`, () => this.ask('gateHolds', requests));
         return () => this.ask('openGate').then(() => result);
     }
 
     async start(synchronize = false): Promise<void> {
         const args = [
+            '--expose-gc',
             join(__dirname, '../shop/main.js'),
             JSON.stringify({ ...this.settings, ...this.cache, synchronize }),
         ];
@@ -78,13 +85,25 @@ export class Instance {
         return (await this.answer()) as Awaited<ReturnType<Probe[M]>>;
     }
 
+    /** Calls the server's Probe in a REST request. */
+    async rest<M extends keyof Probe>(method: M, ...args: Parameters<Probe[M]>): Promise<Awaited<ReturnType<Probe[M]>>> {
+        const response = await fetch(`${this.url}/rest`, {
+            method: 'POST',
+            headers: { 'content-type': 'application/json' },
+            body: JSON.stringify({ method, args } satisfies Question),
+            signal: AbortSignal.timeout(deadlineMs),
+        });
+        const { result, error } = (await response.json()) as Answer;
+        assert.ok(!error, `${this.name}: ${String(error)}`);
+        return result as Awaited<ReturnType<Probe[M]>>;
+    }
+
     /** Sends a GraphQL query. Any error but FORBIDDEN fails the test. */
     async request<T>(token: string | { apiKey: string } | undefined, query: string, api: 'admin' | 'shop' = 'admin'): Promise<Reply<T>> {
         const response = await fetch(`${this.url}/${api}-api`, {
             method: 'POST',
             headers: {
                 'content-type': 'application/json',
-                connection: 'close', // a busy server may close an idle connection just as it is used again
                 ...(typeof token === 'object' ? { 'vendure-api-key': token.apiKey } : token && { authorization: `Bearer ${token}` }),
             },
             body: JSON.stringify({ query }),
@@ -107,6 +126,10 @@ export class Instance {
             return this.ask('userOf', token);
         }
         return (await this.request<{ me: { identifier: string } }>(token, '{ me { identifier } }')).data?.me.identifier;
+    }
+
+    async readsProducts(who: string | { apiKey: string }): Promise<boolean> {
+        return (await this.request(who, '{ products { totalItems } }')).data !== undefined;
     }
 
     private async answer(): Promise<unknown> {

@@ -29,6 +29,8 @@ export class Shop {
     /** The token of the superadmin's session. */
     superadmin = '';
     catalog!: Catalog;
+    /** Waits until the cluster is whole again. */
+    settle = (): Promise<unknown> => Promise.resolve();
     private readonly password = randomUUID();
     private readonly calls: Call[] = [];
     private readonly tokens: string[] = [];
@@ -36,9 +38,9 @@ export class Shop {
 
     constructor(private readonly database: Database = new Postgres()) {}
 
-    add(name: string, role: Settings['role'], connections?: number): Instance {
+    add(name: string, role: Settings['role'], options?: { poolSize?: number; extra?: object }): Instance {
         const superadmin = { identifier: 'superadmin', password: this.password };
-        const database = { ...this.database.address, poolSize: connections } as Settings['database'];
+        const database = { ...this.database.address, ...options } as Settings['database'];
         const instance = new Instance(name, { role, database, superadmin });
         this.instances.push(instance);
         return instance;
@@ -127,6 +129,30 @@ export class Shop {
         return this.logIn(instance, user);
     }
 
+    /** Makes users who may only log in, each with a session that is not cached yet. That clears no session. */
+    async newUsers(server: Instance, count: number): Promise<Login[]> {
+        const users = Array.from({ length: count }, () => `user${String(++this.users)}@shop.example`);
+        await server.rest('createUsers', users);
+        const logins: Login[] = [];
+        for (const user of users) {
+            logins.push({ user, token: await server.rest('logIn', user) });
+        }
+        this.tokens.push(...logins.map(({ token }) => token));
+        return logins;
+    }
+
+    async newUser(server: Instance): Promise<Login> {
+        const [login] = await this.newUsers(server, 1);
+        await this.untilCached(server, login);
+        return login;
+    }
+
+    /** Makes a user who may read products. Its new role clears the plugin's sessions. */
+    async newClerk(server: Instance): Promise<Login> {
+        const user = `user${String(++this.users)}@shop.example`;
+        return { user, token: await server.rest('createClerk', user) };
+    }
+
     /** Returns with the response, whatever the plugin still does. */
     async logOut(instance: Instance, { token }: Pick<Login, 'token'>, api?: 'shop'): Promise<void> {
         const { data } = await instance.request<{ logout: { success: boolean } }>(token, 'mutation { logout { success } }', api);
@@ -147,6 +173,13 @@ export class Shop {
         const { data } = await instance.request<T>(this.superadmin, query);
         assert.ok(data, `${instance.name} rejects the superadmin`);
         return data;
+    }
+
+    /** Changes the product that can be on sale. Vendure deletes its cached facet values after the response, and this waits for that. */
+    async setFacetValues(instance: Instance, ids: string[]): Promise<void> {
+        const removals = await instance.ask('cacheDeletes');
+        await this.administer(instance, `mutation { updateProduct(input: { id: "${this.catalog.onSale.product}", facetValueIds: ${JSON.stringify(ids)} }) { id } }`);
+        await instance.child.until('has deleted the cached facet values', async () => (await instance.ask('cacheDeletes')) > removals);
     }
 
     assertNoTokenLogged(): void {

@@ -55,12 +55,7 @@ export class Chores {
         }
     }
 
-    /** Ends as a careless script does, but after the answer to this call. */
-    exit(): void {
-        setImmediate(() => process.exit(0));
-    }
-
-    private context(): Promise<RequestContext> {
+    protected context(): Promise<RequestContext> {
         return this.app.get(RequestContextService).create({ apiType: 'admin' });
     }
 }

@@ -54,10 +54,15 @@ const hashingStrategy: PasswordHashingStrategy = {
 
 let probe: Probe;
 
+/** A REST route that calls the Probe. */
+function rest({ body }: { body: Question }, response: ServerResponse): void {
+    void ask(body).then(answer => response.end(JSON.stringify(answer)));
+}
+
 function configure(settings: Settings, queries: SessionQueries): VendureConfig {
     const handler = (request: IncomingMessage, response: ServerResponse): void => void probe.answerAndFail(request, response);
     return {
-        apiOptions: { hostname: '127.0.0.1', port: 0, cors: false, middleware: [{ route: 'answer-and-fail', handler }] },
+        apiOptions: { hostname: '127.0.0.1', port: 0, cors: false, middleware: [{ route: 'answer-and-fail', handler }, { route: 'rest', handler: rest }] },
         authOptions: {
             tokenMethod: ['bearer', 'api-key'],
             requireVerification: false,
@@ -95,7 +100,9 @@ async function start(settings: Settings): Promise<number> {
     }
     const app = await bootstrap(config);
     probe = new Probe(app, queries);
-    return ((app.getHttpServer() as Server).address() as AddressInfo).port;
+    const server = app.getHttpServer() as Server;
+    server.keepAliveTimeout = 0; // a busy server could close an idle connection just as the test uses it again
+    return (server.address() as AddressInfo).port;
 }
 
 async function ask({ method, args }: Question): Promise<Answer> {
