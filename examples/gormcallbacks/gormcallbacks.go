@@ -7,6 +7,7 @@ package gormcallbacks
 import (
 	"errors"
 	"reflect"
+	"strings"
 
 	"gorm.io/gorm"
 
@@ -38,7 +39,7 @@ func Register(db *gorm.DB, products *local.Cache[int64, Product]) error {
 		return gormchange.Invalidate(tx, products.ForAll())
 	}
 	beforeChange := func(tx *gorm.DB) error {
-		if p, ok := onlyProduct(tx); ok && p.ID != 0 && !tx.Statement.Changed("ID") {
+		if p, ok := onlyProduct(tx); ok && p.ID != 0 && !maySetID(tx.Statement) {
 			return gormchange.Invalidate(tx, products.ForKeys(p.ID))
 		}
 		return gormchange.Invalidate(tx, products.ForAll())
@@ -72,6 +73,17 @@ func forOurTables(f func(*gorm.DB) error) func(*gorm.DB) {
 func onlyProduct(tx *gorm.DB) (Product, bool) {
 	p, ok := productOf(tx)
 	return p, ok && len(tx.Statement.Clauses) == 0
+}
+
+// maySetID reports whether an update may give its row another ID.
+func maySetID(s *gorm.Statement) bool {
+	columns, _ := reflect.TypeAssert[map[string]any](reflect.Indirect(reflect.ValueOf(s.Dest)))
+	for name := range columns { // Changed overlooks a pointer to a map, and a spelling such as "Id"
+		if strings.EqualFold(name, "id") {
+			return true
+		}
+	}
+	return s.Changed("ID")
 }
 
 // productOf returns false for a batch, a map and a row of another table.

@@ -55,6 +55,10 @@ var otherWrites = map[string]func(*gorm.DB) error{
 	"Delete by ID":      func(db *gorm.DB) error { return db.Delete(&Product{}, 2).Error },
 	"only a table":      func(db *gorm.DB) error { return db.Table("products").Where("id = 2").Delete(nil).Error },
 	"an associated row": func(db *gorm.DB) error { return db.Model(&Review{ID: -1}).Update("product_id", 2).Error },
+	"an ID in a pointer to a map": func(db *gorm.DB) error {
+		return db.Model(&Product{ID: 2}).Updates(&map[string]any{"id": 4}).Error
+	},
+	"an ID in another spelling": func(db *gorm.DB) error { return db.Model(&Product{ID: 2}).Update("Id", 4).Error },
 	"Save with an association": func(db *gorm.DB) error {
 		return db.Save(&Product{ID: 2, Name: "Mate", Reviews: []Review{{ID: -1}}}).Error // takes it from the first product
 	},
