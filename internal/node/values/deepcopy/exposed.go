@@ -15,7 +15,18 @@ func Exposed(own, v reflect.Value) {
 	if v.Kind() == reflect.Slice && plan.elem != nil {
 		blocks = 2 * v.Len()
 	}
-	plan.unshare(own, v, make(copies, blocks))
+	var later []postponed
+	w := &walk{copies: make(map[block]unsafe.Pointer, blocks), later: &later}
+	plan.unshare(own, v, w)
+	for len(later) > 0 {
+		next := later[0]
+		later = later[1:]
+		original := reflect.ValueOf(next.reference)
+		copied := reflect.New(original.Type()).Elem()
+		copied.Set(original)
+		w.reuse(copied, original)
+		next.plan.unshareContent(copied, original, w)
+	}
 }
 
 var exposedPlans sync.Map // from reflect.Type to *Plan
@@ -85,9 +96,24 @@ func Parts(t reflect.Type) []reflect.Type {
 	return parts
 }
 
-// copies has the address of the copy of each block that Exposed has met. So a cycle ends, and many references to one block
-// cost one copy. The nil map remembers nothing.
-type copies map[block]unsafe.Pointer
+const (
+	maxDepth   = 100 // blocks; deeper ones are postponed, because a long linked list would overflow the stack
+	smallSlice = 256 // bytes
+)
+
+// walk is the state of one call of Exposed. The nil walk remembers nothing.
+type walk struct {
+	// copies has the address of the copy of each block. So a cycle ends, and many references to one block cost one copy.
+	copies map[block]unsafe.Pointer
+	depth  int          // the number of blocks that enclose the current value
+	later  *[]postponed // a pointer, because an append to a field would move copies to the heap
+}
+
+// postponed is a block whose copy still needs unshareContent.
+type postponed struct {
+	plan      *Plan
+	reference any // the original pointer, slice or map
+}
 
 // block is the memory that a pointer, a slice or a map refers to.
 type block struct {
@@ -105,18 +131,18 @@ func blockOf(v reflect.Value) block {
 }
 
 // add records that own refers to the copy of v's block. Both are pointers, slices or maps, which begin with an address.
-func (made copies) add(own, v reflect.Value) {
-	if made != nil {
-		made[blockOf(v)] = *(*unsafe.Pointer)(own.Addr().UnsafePointer())
+func (w *walk) add(own, v reflect.Value) {
+	if w != nil {
+		w.copies[blockOf(v)] = *(*unsafe.Pointer)(own.Addr().UnsafePointer())
 	}
 }
 
 // reuse lets own, a shallow copy of v, refer to the copy of v's block, and reports whether there is one.
-func (made copies) reuse(own, v reflect.Value) bool {
-	if len(made) == 0 {
+func (w *walk) reuse(own, v reflect.Value) bool {
+	if w == nil || len(w.copies) == 0 {
 		return false
 	}
-	at, ok := made[blockOf(v)]
+	at, ok := w.copies[blockOf(v)]
 	if !ok {
 		return false
 	}
@@ -128,7 +154,7 @@ func (made copies) reuse(own, v reflect.Value) bool {
 }
 
 // copyAny copies what an empty interface holds.
-func (made copies) copyAny(held any) any {
+func (w *walk) copyAny(held any) any {
 	v := reflect.ValueOf(held)
 	plan := exposedPlan(v.Type())
 	if plan == nil {
@@ -136,6 +162,6 @@ func (made copies) copyAny(held any) any {
 	}
 	own := reflect.New(v.Type()).Elem()
 	own.Set(v)
-	plan.unshare(own, v, made)
+	plan.unshare(own, v, w)
 	return own.Interface()
 }
