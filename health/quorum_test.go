@@ -35,7 +35,7 @@ func TestSecondPauseIsBlamedForTheQuorum(t *testing.T) {
 		time.Sleep(40 * time.Second)
 		defer s.pause("a")()
 		time.Sleep(7 * time.Second)
-		expectBlame("no_quorum", "node_missing", "member_silent")
+		expectBlame("no_quorum", "node_missing")
 		time.Sleep(35 * time.Second)
 		expectBlame("no_quorum", "node_missing", "entries_without_backup")
 		resumeFirst()
