@@ -7,6 +7,7 @@ package gormcallbacks
 import (
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 
 	"gorm.io/gorm"
@@ -59,10 +60,14 @@ func Register(db *gorm.DB, products *local.Cache[int64, Product]) error {
 	)
 }
 
-// forOurTables returns a callback that runs f for each write to a table that the cache's loader reads.
+// ourTables must list every table that the cache's loader reads. With many2many, that includes the join table, because a
+// change of the association may write nothing else.
+var ourTables = []string{"products", "reviews"}
+
+// forOurTables returns a callback that runs f for each write to one of ourTables.
 func forOurTables(f func(*gorm.DB) error) func(*gorm.DB) {
 	return func(tx *gorm.DB) {
-		if table := tx.Statement.Table; tx.Error == nil && !tx.DryRun && (table == "products" || table == "reviews") {
+		if tx.Error == nil && !tx.DryRun && slices.Contains(ourTables, tx.Statement.Table) {
 			tx.AddError(f(tx))
 		}
 	}

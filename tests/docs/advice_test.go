@@ -7,7 +7,7 @@ import (
 
 func TestRecipesEndTheirTransactions(t *testing.T) {
 	for file, want := range map[string]string{
-		"../../examples/frameworks/catalog/recipes.go": `\.Begin\(\)\n(\t.*\n)*\tdefer tx\.Rollback\(\)`,
+		"../../examples/frameworks/catalog/recipes.go": `\.Transaction\(func\(tx \*gorm\.DB\)`,
 
 		databasePage: `pgx.*outermost`,
 	} {
