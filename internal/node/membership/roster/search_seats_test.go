@@ -65,10 +65,11 @@ func (w *world) noteRestored() {
 	}
 }
 
-// checkOneSide excepts a firewall that rejects connections, a split DNS, and a side that joiners have restored.
+// checkOneSide excepts a firewall that rejects connections, a split DNS, a side that joiners have restored, and a
+// partition that shifts just as a node joins, or returns after the patience to a cluster that has a new member.
 func (w *world) checkOneSide() {
 	w.noteRestored()
-	if w.refusedAlive || w.splitDNS || w.shiftsInDeploy() {
+	if w.refusedAlive || w.splitDNS || w.shiftsInDeploy() || w.shiftedLate {
 		return
 	}
 	var serving nodeSet

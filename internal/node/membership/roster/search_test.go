@@ -81,6 +81,9 @@ func (w *world) enter(conditions string) {
 			cut.add(i)
 		}
 	}
-	w.shifted = w.shifted || cut != 0 && w.lastCut != 0 && cut != w.lastCut
+	shifts := cut != 0 && w.lastCut != 0 && cut != w.lastCut
+	hasJoiner := w.living()>>w.founders != 0
+	w.shifted = w.shifted || shifts
+	w.shiftedLate = w.shiftedLate || shifts && w.outwaits && hasJoiner
 	w.lastCut = cut
 }
