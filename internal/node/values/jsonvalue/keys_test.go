@@ -40,12 +40,18 @@ func TestKeyThatInheritsItsMarshaler(t *testing.T) {
 		time.Time
 		Shop string
 	}
+	type Service struct{ Port int }
+	type withService struct {
+		netip.Addr
+		Service
+	}
 	type nested struct{ withPort }
 	type alone struct{ netip.Addr }
 	ip := netip.MustParseAddr("192.0.2.1")
 	for _, p := range []trip{
 		of(map[withPort]int{{ip, 80}: 1}),
 		of(map[withZone]int{{time.Unix(1, 0).UTC(), "a"}: 1}),
+		of(map[withService]int{{ip, Service{80}}: 1}),
 		of(map[nested]int{{withPort{ip, 80}}: 1}),
 		of([]struct{ M map[withPort]int }{{map[withPort]int{{ip, 80}: 1}}}),
 	} {

@@ -2,7 +2,9 @@ package jsonvalue
 
 import (
 	"math"
+	"net/netip"
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 )
@@ -62,6 +64,43 @@ func TestLostField(t *testing.T) {
 		reflect.TypeFor[many]():                            "A, B, C, D, E, F, G, H and 2 more",
 		reflect.TypeFor[whole]():                           "",
 		reflect.TypeFor[any]():                             "",
+	} {
+		if got := For(typ).LostField(); got != want {
+			t.Errorf("%v: got %q, want %q", typ, got, want)
+		}
+	}
+}
+
+// A struct that inherits a marshaler is written as the embedded value alone.
+func TestFieldBesideEmbeddedMarshaler(t *testing.T) {
+	type Day struct{ time.Time }
+	type Shift struct {
+		time.Time
+		Shop string
+	}
+	type Model struct{ ID int }
+	type hasDay struct{ Day }
+	type hasShift struct{ Shift }
+	type hasModel struct {
+		time.Time
+		Model
+	}
+	type hasAddr struct {
+		time.Time
+		netip.Addr
+	}
+	type hasLock struct {
+		Day
+		sync.RWMutex
+	}
+	for typ, want := range map[reflect.Type]string{
+		reflect.TypeFor[Day]():      "",
+		reflect.TypeFor[hasDay]():   "",
+		reflect.TypeFor[hasLock]():  "",
+		reflect.TypeFor[Shift]():    "Shop",
+		reflect.TypeFor[hasShift](): "Shop",
+		reflect.TypeFor[hasModel](): "Model",
+		reflect.TypeFor[hasAddr]():  "Addr",
 	} {
 		if got := For(typ).LostField(); got != want {
 			t.Errorf("%v: got %q, want %q", typ, got, want)
