@@ -16,9 +16,14 @@ type Nesting struct {
 	innermost *loader // nil outside of loaders
 }
 
+// Query is what a loader loads, in a type that its cache chooses.
+type Query interface {
+	MarkLate() // see PassOnLate
+}
+
 type loader struct {
 	outer Nesting
-	query atomic.Pointer[any] // what the loader loads, in a type that its cache chooses; nil once the loader has returned
+	query atomic.Pointer[Query] // nil once the loader has returned
 }
 
 type nestingKey struct{}
@@ -38,7 +43,7 @@ func WithNesting(ctx context.Context, n Nesting) context.Context {
 
 // Enter returns the context for a loader that runs query inside n. Call leave when the loader has returned, so that a
 // loaded value which retains the context does not keep the query in memory.
-func (n Nesting) Enter(ctx context.Context, query any) (_ context.Context, leave func()) {
+func (n Nesting) Enter(ctx context.Context, query Query) (_ context.Context, leave func()) {
 	l := &loader{outer: n}
 	l.query.Store(&query)
 	return context.WithValue(ctx, nestingKey{}, l), func() { l.query.Store(nil) }
@@ -52,4 +57,17 @@ func (n Nesting) HasQuery(matches func(query any) bool) bool {
 		}
 	}
 	return false
+}
+
+// IsNested reports whether ctx belongs to a loader.
+func IsNested(ctx context.Context) bool { return NestingOf(ctx).innermost != nil }
+
+// PassOnLate is for a read that has got a late result (see ErrLate). If ctx belongs to a loader, that loader's result is
+// late too, although its own deadline may be far.
+func PassOnLate(ctx context.Context) {
+	if l := NestingOf(ctx).innermost; l != nil {
+		if query := l.query.Load(); query != nil {
+			(*query).MarkLate()
+		}
+	}
 }
