@@ -1,7 +1,7 @@
 import type { CachedSession } from '@vendure/core';
 import type { QueryRunner } from './database';
 import type { Lag } from './lag';
-import { everything, type Removal } from './removals';
+import { everything, idOf, type Removal } from './removals';
 import type { Store } from './store';
 import { ignore, within } from './time';
 
@@ -17,8 +17,8 @@ export class Transaction {
     readonly stale = new Map<string, Removal | undefined>();
     /** The sessions that it has inserted, by token. No other connection finds them yet. */
     readonly created = new Map<string, CachedSession | undefined>();
-    /** The tokens that this process has deleted from the cache meanwhile. A delete does not name its transaction. */
-    readonly deleted = new Set<string>();
+    /** The shop's deletes and clears in this process meanwhile, by idOf. They do not name their transaction. */
+    readonly deleted = new Map<string, Removal>();
     /** Counts its statements that update or delete sessions. `named` has the count at each event that named a session. */
     writes = 0;
     readonly named = new Set<number>();
@@ -27,7 +27,7 @@ export class Transaction {
 
     /** After a query that names no session, any of the deletes may have been meant for it, and has come too early. */
     repeats(): Removal[] {
-        return this.writes > this.named.size ? [...this.deleted].map(name => ({ kind: 'delete', name })) : [];
+        return this.writes > this.named.size ? [...this.deleted.values()] : [];
     }
 
     removals(): Removal[] {
@@ -52,13 +52,15 @@ export class Transactions {
         return [...this.#open.values()];
     }
 
-    noteDelete(token: string): void {
+    /** Sends a removal now, and notes it in the open transactions, which may have to repeat it. */
+    removeEarly(removal: Removal): Promise<void> {
         for (const { created, deleted } of this.list()) {
-            created.delete(token);
+            created.delete(removal.name);
             if (deleted.size < maxRemovals) {
-                deleted.add(token);
+                deleted.set(idOf(removal), removal);
             }
         }
+        return this.sessions.remove(removal);
     }
 
     /** Ends a transaction or a savepoint. Only a commit that was heard may delete its row, once the removals hold. */
