@@ -6,6 +6,7 @@ import { defaultLimits } from '../src/time';
 import { assertOneCluster, Instance, MemoryTable, notingBinary, session, until, user } from './harness';
 
 const wantedRaces = 2000;
+const patientMs = 60_000;
 const tokens = Array.from({ length: 24 }, (_, i) => `token-${i}`);
 
 /** A session in the database. Its version is its ID. */
@@ -23,7 +24,7 @@ async function race(t: TestContext): Promise<{ races: number; hits: number; stal
     const nodes = [0, 1, 2].map(() => notingBinary(t));
     const instances: Instance[] = [];
     for (const { path } of nodes) {
-        instances.push(await new Instance({ binary: path }, { ...defaultLimits, behindMs: 100, trustMs: 300 }).start(t, table));
+        instances.push(await new Instance({ binary: path }, { ...defaultLimits, behindMs: patientMs, trustMs: 300 }).start(t, table));
     }
     await assertOneCluster(instances);
 
@@ -45,6 +46,14 @@ async function race(t: TestContext): Promise<{ races: number; hits: number; stal
 
     const seen = { races: 0, hits: 0, stale: 0, faults: 0 };
     const goesOn = (): boolean => seen.stale === 0 && (seen.races < wantedRaces || seen.faults < 4);
+    // No fill starts while an instance is behind, and on a busy machine the changes alone would keep it behind. So
+    // instances fall behind only during a fault, and changes wait for them to catch up after it.
+    let isFaulty = false;
+    const setFaulty = async (value: boolean): Promise<void> => {
+        isFaulty = value;
+        instances.forEach(({ limits }) => (limits.behindMs = value ? 100 : patientMs));
+        await Promise.all(instances.map(({ client }) => client.lag.settled()));
+    };
     const read = async (token: string): Promise<void> => {
         while (goesOn()) {
             const { answered } = rowOf(token);
@@ -58,6 +67,7 @@ async function race(t: TestContext): Promise<{ races: number; hits: number; stal
         while (goesOn()) {
             await sleep(random(80));
             const { client, sessions } = anyInstance();
+            await until('it has caught up', () => isFaulty || client.lag.stats.caughtUp === client.lag.stats.fellBehind);
             const kind = random(100);
             seen.races += row.reading > 0 ? 1 : 0;
             row.version++;
@@ -77,6 +87,7 @@ async function race(t: TestContext): Promise<{ races: number; hits: number; stal
             if (!goesOn()) {
                 return;
             }
+            await setFaulty(true);
             const victim = seen.faults % nodes.length;
             const { pid } = nodes[victim]?.last() ?? assert.fail();
             if (seen.faults % 2 === 0) {
@@ -88,6 +99,7 @@ async function race(t: TestContext): Promise<{ races: number; hits: number; stal
                 await until('it has a new node', () => nodes[victim]?.last().pid !== pid);
             }
             await assertOneCluster(instances);
+            await setFaulty(false);
             seen.faults++;
         }
     };
