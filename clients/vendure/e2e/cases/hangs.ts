@@ -6,6 +6,7 @@ import type { Instance } from '../harness/instance';
 import type { Shop } from '../harness/shop';
 import { deadlineMs, until } from '../harness/until';
 import { Visitor } from '../harness/visitor';
+import type { Ending } from '../shop/custom';
 
 /** The server `viewer` waits for its cache meanwhile, so that a busy machine hides no wrong hit. */
 async function whileHanging(shop: Shop, ids: number[], viewer: Instance, step: () => Promise<void>): Promise<void> {
@@ -41,14 +42,20 @@ export function testHungNode(shop: Shop, a: Instance, b: Instance): void {
     });
 
     it("a logout by REST holds with its response, although its instance's node hangs", async () => {
-        // So many that the hung node does not own them all.
-        const [endings, logins] = [['service', 'query, commit, delete'] as const, await shop.newUsers(a, 8)];
-        for (const login of logins) {
+        // One logout ends so many sessions that the hung node does not own them all. More requests would slow each other
+        // down, until even a response that does not wait comes late enough.
+        const [{ user, token }, other] = await shop.newUsers(a, 2);
+        const tokens = [token, ...(await Promise.all([1, 2, 3, 4].map(() => a.rest('logIn', user))))];
+        for (const login of [other, ...tokens.map(token => ({ user, token }))]) {
             await shop.untilCached(b, login);
         }
+        const usersAfter = async (ending: Ending, ended: string[]): Promise<unknown[]> => {
+            await a.rest('endSession', ended[0], ending);
+            return Promise.all(ended.map(token => b.rest('userOf', token)));
+        };
         await whileHanging(shop, [await a.node()], b, async () => {
-            const users = logins.map(({ token }, i) => a.rest('endSession', token, endings[i % 2]).then(() => b.userOf(token)));
-            assert.deepEqual(await Promise.all(users), logins.map(() => undefined));
+            const users = await Promise.all([usersAfter('service', tokens), usersAfter('query, commit, delete', [other.token])]);
+            assert.deepEqual(users.flat().filter(Boolean), []);
         });
     });
 }

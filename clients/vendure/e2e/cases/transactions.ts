@@ -115,7 +115,7 @@ export function testScript(shop: Shop, script: Instance, server: Instance): void
 /** Adds the test of the hit rate on b, while users log out on a. */
 export function testManyLogouts(shop: Shop, a: Instance, b: Instance): void {
     it('beside 20 logouts a second, at least nine in ten lookups of other users hit', async t => {
-        const { hits, lookups } = await until('the cache answers in time', async () => {
+        const { hits, lookups, rate } = await until('the cache answers in time', async () => {
             const [bystander, ...leavers] = await shop.newUsers(a, 81);
             await shop.untilCached(b, bystander);
             let [isOver, lookups] = [false, 0];
@@ -133,11 +133,13 @@ export function testManyLogouts(shop: Shop, a: Instance, b: Instance): void {
             };
             const logOut = (): Promise<unknown> => Promise.all([queue(), queue()]);
             const [fellBehind, hits] = [(await a.ask('stats'))?.fellBehind, Number((await b.ask('stats'))?.sessions.hits)];
+            const [logouts, start] = [leavers.length, performance.now()];
             await shop.observe(() => Promise.all([browse(), logOut().finally(() => (isOver = true))]));
+            const rate = (1000 * logouts) / (performance.now() - start);
             // A machine on which a removal takes 0.5 s says nothing about logouts.
-            return (await a.ask('stats'))?.fellBehind === fellBehind && { hits: Number((await b.ask('stats'))?.sessions.hits) - hits, lookups };
+            return (await a.ask('stats'))?.fellBehind === fellBehind && { hits: Number((await b.ask('stats'))?.sessions.hits) - hits, lookups, rate };
         });
-        t.diagnostic(`${String(hits)} of ${String(lookups)} lookups hit`);
+        t.diagnostic(`${String(hits)} of ${String(lookups)} lookups hit, beside ${rate.toFixed(1)} logouts a second`);
         assert.ok(hits >= 0.9 * lookups);
     });
 }
