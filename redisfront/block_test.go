@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -156,4 +158,8 @@ func TestWriteInDoubtIsAnError(t *testing.T) {
 	})
 	c.talk("GET s:k => nil")
 	f.expectErrors("maybe_deleted", 1)
+}
+
+func TestKeyWithoutKeepDeletedCanBeSetAgain(t *testing.T) {
+	everyWay(t, patterns(t, "s:*=s"), "SET s:k 1 NX => +OK \n DEL s:k => :1 \n SET s:k 2 NX => +OK \n DEL s:k => :1 \n SET s:k 3 => +OK \n GET s:k => 3")
 }

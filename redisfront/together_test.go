@@ -1,3 +1,5 @@
+//go:build long
+
 package redisfront
 
 import (
@@ -8,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/simnet"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -88,4 +91,30 @@ func TestSimSetsOfAPipelineWaitTogether(t *testing.T) {
 		}
 		<-thawed
 	})
+}
+
+func TestPipelineReadsHitsAndMissesOfSeveralCaches(t *testing.T) {
+	const keys = 2*keyspace.Width + 3
+	for count := 1; count <= 3; count += 2 {
+		f := serve(t, startNodes(t, count)[0], patterns(t, "p:*=p"))
+		var writes, reads strings.Builder
+		var names, values []string
+		for i := range keys {
+			name, value := fmt.Sprint([]string{"", "", "p:"}[i%3], i/3, "/", i%3%2), "nil" // both caches have the keys that end in 0
+			if i%4 != 0 {
+				value = fmt.Sprint("v", i)
+				fmt.Fprintf(&writes, "SET %s %s => +OK\n", name, value)
+			}
+			fmt.Fprintf(&reads, "GET %s => %s\n", name, value)
+			names, values = append(names, name), append(values, value)
+		}
+		c := f.dial()
+		c.pipe(writes.String())
+		c.pipe(reads.String())
+		c.talk(fmt.Sprintf("MGET %s => %v", strings.Join(names, " "), values))
+		db, p := f.cache("redis-0").Stats(), f.cache("p").Stats()
+		if got, want := db.Misses+p.Misses, uint64(2*((keys+3)/4)); got != want {
+			t.Errorf("%d nodes count %d misses, want %d", count, got, want)
+		}
+	}
 }

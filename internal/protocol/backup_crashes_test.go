@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // backupCrashCases have backups and crashes.

@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // Tables with one backup. The name has the owner and then its backups.

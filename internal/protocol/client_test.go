@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // op is a write as its caller knows it.

@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // Some writes must not take effect: a set that depends on a read, if the key was written since,

@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // place is a world that waits to be visited. It has no pointers, because a depth has many

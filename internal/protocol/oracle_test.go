@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // oracle knows which values a read that starts now must not return, from what callers were

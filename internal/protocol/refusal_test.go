@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // A cache that keeps deletions must not refuse a key that nobody has deleted. It may do so in doubt

@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // The invariant of these cases: a paused member's return removes no entry that is its key's latest confirmed write, if

@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 import (
@@ -53,7 +55,7 @@ import (
 // A short search visits the first states of each case. A full one visits all of them, or as
 // many as -search.max says. docs/internals/evidence.md says what it checks.
 //
-//	go test ./internal/protocol -run 'TestSearch$' -search.full -search.max 4000000 -v -timeout 12h
+//	go test -tags long ./internal/protocol -run 'TestSearch$' -search.full -search.max 4000000 -v -timeout 12h
 //
 // The search checks P1 and P2. It is also an error if nothing is left to happen and the
 // owner does not serve, a call has no answer, or a member has a copy that it does not need.

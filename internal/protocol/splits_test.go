@@ -1,3 +1,5 @@
+//go:build long
+
 package protocol
 
 // splitCases have two sides that go on without each other and then meet.
