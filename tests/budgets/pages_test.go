@@ -3,6 +3,7 @@
 package budgets
 
 import (
+	"bytes"
 	"context"
 	"encoding/gob"
 	"fmt"
@@ -75,7 +76,7 @@ func logIn(pages map[string]http.Handler) map[string]*http.Request {
 func (r replica) view(ctx context.Context, page string) {
 	response := httptest.NewRecorder()
 	r.pages[page].ServeHTTP(response, r.visits[page].WithContext(ctx))
-	if string(response.Body.Bytes()) != "ada" {
+	if !bytes.Equal(response.Body.Bytes(), []byte("ada")) {
 		panic(fmt.Sprintf("the page %s shows %q", page, response.Body))
 	}
 }
