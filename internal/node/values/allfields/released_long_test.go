@@ -74,7 +74,7 @@ func TestExchangeWithReleasedCode(t *testing.T) {
 	slow.Programs(t)
 	dir := t.TempDir()
 	writeValues(t, filepath.Join(dir, "new"))
-	released := exec.Command("go", "test", "-vet=off", "-count=1", "-overlay", releasedOverlay(t, dir), "-run", t.Name())
+	released := exec.Command("go", "test", "-tags", "long", "-vet=off", "-count=1", "-overlay", releasedOverlay(t, dir), "-run", t.Name())
 	released.Env = append(os.Environ(), variable+"="+dir)
 	if out, err := released.CombinedOutput(); err != nil {
 		t.Fatalf("v0.7.0: %v\n%s", err, out)
@@ -88,7 +88,7 @@ func releasedOverlay(t *testing.T, dir string) string {
 	check(t, err)
 	replace := make(map[string]string)
 	for _, name := range present {
-		if name != "released_test.go" && name != "samples_test.go" {
+		if !strings.HasPrefix(name, "released_") && name != "samples_test.go" {
 			replace[name] = ""
 		}
 	}
