@@ -16,7 +16,7 @@ func TestFrameworksPageHasTheTestedCode(t *testing.T) {
 	for _, file := range files {
 		tested[head.ReplaceAllString(readText(t, file), "")] = true
 	}
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, frameworksPage)+readText(t, "../../docs/platforms.md"), -1)
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readText(t, frameworksPage), -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")
 	}
