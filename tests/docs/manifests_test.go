@@ -72,7 +72,7 @@ func TestSidecarRestrictsOnlyItself(t *testing.T) {
 	}
 }
 
-// docs/platforms.md says what a mesh does to ports that a service does not list, and to those behind its proxy.
+// docs/install.md says what a mesh does to ports that a service does not list, and to those behind its proxy.
 func TestManifestsStayOutOfAMesh(t *testing.T) {
 	files, _ := filepath.Glob("../../deploy/kubernetes/*.yaml") // the pattern is valid
 	needs := map[string][]string{

@@ -128,7 +128,7 @@ func (w *world) stopHosts(s step) error {
 }
 
 // keepWriting gives each untagged account one writer, so a confirmed write must win over the failed ones before it.
-// After a crash it only deletes, because the nodes may have forgotten each other: see the end of docs/restart.md.
+// After a crash it only deletes, because the nodes may have forgotten each other: see docs/operations.md#restoring-a-snapshot.
 func (w *world) keepWriting() (stop func()) {
 	const writers = 4
 	x, members := workOf[*ledger](w), w.members()

@@ -5,7 +5,7 @@ import "fmt"
 // Cause says in one word why a node serves without its snapshot. It is the label of a metric.
 type Cause string
 
-// The causes. docs/restart.md has the same list.
+// The causes. docs/operations.md has the same list.
 const (
 	Crashed     Cause = "crashed"     // the last run did not leave gracefully
 	Unsaved     Cause = "unsaved"     // the last run could not finish its snapshot
