@@ -2,11 +2,9 @@ package metrics
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -23,11 +21,10 @@ import (
 	"github.com/peercache/peercache/redisfront"
 )
 
-var update = flag.Bool("update", false, "write the tables of docs/metrics.md from the help texts")
+var update = flag.Bool("update", false, "write the lists of metrics in docs/metrics.md")
 
 const (
 	manualPath   = "../docs/metrics.md"
-	tableHeader  = "| metric | meaning |\n| --- | --- |\n"
 	cacheSection = "Caches"
 	lockSection  = "Metrics of locks"
 	nodeSection  = "The node"
@@ -48,40 +45,35 @@ var sections = map[string]string{
 	"outbox":     "Metrics of the outbox",
 }
 
-var (
-	quotedHelp = regexp.MustCompile(`help: ("(?:[^"\\]|\\.)*")`)
-	// codeInHelp matches snake_case and CamelCase names, fields of Config, and flags.
-	codeInHelp = regexp.MustCompile(`\w+_\w+|Config\.\w+|\b[A-Z][a-z]+\.?[A-Z]\w+|\B-[a-z][a-z-]+`)
-	// metricTable matches a heading, the text below it, and a table of metrics.
-	metricTable = regexp.MustCompile(`(?m)^(#+ (.+)\n(?:[^#\n].*\n|\n)*?` + regexp.QuoteMeta(tableHeader) + `)(?:\|.*\n)*`)
-)
+// metricList matches a heading, the text below it, and a list of metrics with one on each line.
+var metricList = regexp.MustCompile("(?m)^(#+ (.+)\n(?:[^#\n].*\n|\n)*?)(?:`peercache_.*\n)+")
 
-func TestManualFollowsHelpTexts(t *testing.T) {
-	rows := make(map[string][]string)
+func TestManualListsAllMetrics(t *testing.T) {
+	lists := make(map[string][]string)
 	for _, d := range describeAll(t) {
 		section := sectionOf(d)
-		rows[section] = append(rows[section], manualRow(t, d))
+		lists[section] = append(lists[section], listEntry(d))
 	}
 	page, err := os.ReadFile(manualPath)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := metricTable.ReplaceAllStringFunc(string(page), func(text string) string {
-		parts := metricTable.FindStringSubmatch(text)
+	want := metricList.ReplaceAllStringFunc(string(page), func(text string) string {
+		parts := metricList.FindStringSubmatch(text)
 		introduction, section := parts[1], parts[2]
-		table := rows[section]
-		delete(rows, section)
-		return introduction + strings.Join(table, "")
+		list := lists[section]
+		delete(lists, section)
+		return introduction + strings.Join(list, ",\n") + "\n"
 	})
-	for section := range rows {
-		t.Errorf("%s has no table of metrics under the heading %q", manualPath, section)
+	for section := range lists {
+		t.Errorf("%s has no list of metrics under the heading %q", manualPath, section)
 	}
 	if *update {
 		if err := os.WriteFile(manualPath, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if string(page) != want {
-		t.Errorf("%s differs from the help texts: run this test with -update", manualPath)
+		t.Errorf("%s differs from the collectors: run this test with -update", manualPath)
 	}
 }
 
@@ -128,19 +120,13 @@ func sectionOf(d *prometheus.Desc) string {
 	return nodeSection
 }
 
-func manualRow(t *testing.T, d *prometheus.Desc) string {
-	t.Helper()
-	help, err := strconv.Unquote(quotedHelp.FindStringSubmatch(d.String())[1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	help = codeInHelp.ReplaceAllString(help, "`$0`")
+func listEntry(d *prometheus.Desc) string {
 	labels := labelNames(d)
 	if section := sectionOf(d); section == cacheSection || section == lockSection { // their introductions name this label
 		labels = slices.DeleteFunc(labels, func(label string) bool { return label == "cache" })
 	}
-	if len(labels) > 0 {
-		help += " Labels: `" + strings.Join(labels, "`, `") + "`."
+	if len(labels) == 0 {
+		return "`" + nameOf(d) + "`"
 	}
-	return fmt.Sprintf("| `%s` | %s |\n", nameOf(d), help)
+	return "`" + nameOf(d) + "{" + strings.Join(labels, ",") + "}`"
 }

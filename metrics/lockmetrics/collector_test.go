@@ -28,7 +28,7 @@ func TestEachFigureHasItsMetricAndItsDocs(t *testing.T) {
 	for _, f := range families {
 		m := f.GetMetric()[0]
 		got[strings.TrimPrefix(f.GetName(), "peercache_locks_")] = m.GetGauge().GetValue() + m.GetCounter().GetValue()
-		if !strings.Contains(string(docs), "| `"+f.GetName()+"` |") {
+		if !strings.Contains(string(docs), "`"+f.GetName()+"`") {
 			t.Errorf("the docs lack %s", f.GetName())
 		}
 	}

@@ -31,7 +31,7 @@ func TestMetricsMatchTheStatsAndTheDocs(t *testing.T) {
 	registry.MustRegister(collector{func() pubsub.Stats { return stats }})
 	families, err := registry.Gather()
 	for _, f := range families {
-		if !strings.Contains(string(docs), "| `"+f.GetName()+"` |") {
+		if !strings.Contains(string(docs), "`"+f.GetName()+"`") {
 			t.Errorf("the docs lack %s", f.GetName())
 		}
 		got[strings.TrimPrefix(f.GetName(), "peercache_pubsub_")] = f.Metric[0].GetGauge().GetValue() + f.Metric[0].GetCounter().GetValue()

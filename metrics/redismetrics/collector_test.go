@@ -78,9 +78,11 @@ func TestDocsListAllMetrics(t *testing.T) {
 	_, section, _ := strings.Cut(string(b), "\n## Metrics of the Redis listener")
 	section, _, _ = strings.Cut(section, "\n## ")
 	listed := make(map[string]bool)
-	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| [A-Z`]").FindAllStringSubmatch(section, -1) {
-		listed[row[1]] = true
+	for _, name := range regexp.MustCompile("`([a-z_]+)[`{]").FindAllStringSubmatch(section, -1) {
+		listed[name[1]] = true
 	}
+	delete(listed, "cause") // the labels' own names
+	delete(listed, "reason")
 	if !maps.Equal(listed, known) {
 		t.Errorf("there are\n%v\nand the docs list\n%v", slices.Sorted(maps.Keys(known)), slices.Sorted(maps.Keys(listed)))
 	}
