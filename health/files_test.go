@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-var update = flag.Bool("update", false, "write the alert rules and the manual's table from the table of conditions")
+var update = flag.Bool("update", false, "write the alert rules and the manual's list from the table of conditions")
 
 var severities = map[Level]string{Red: "critical", Amber: "warning", Unknown: "warning"}
 
@@ -55,16 +55,22 @@ func alertRules() string {
 	return b.String()
 }
 
-func manualTable() string {
-	text := "| --- | --- | --- |\n"
+// manualList lists the names of the conditions by level.
+func manualList() (text string) {
+	var levels []string
+	names := make(map[string][]string)
 	for _, r := range table {
 		level := string(r.level)
 		if r.pastOnly {
 			level = "earlier"
-		} else if r.lasts > time.Minute && r.lasts < remembered {
-			level += fmt.Sprintf(", %d min", r.lasts/time.Minute)
 		}
-		text += fmt.Sprintf("| `%s` | %s | %s |\n", r.name, level, r.means)
+		if names[level] == nil {
+			levels = append(levels, level)
+		}
+		names[level] = append(names[level], "`"+string(r.name)+"`")
+	}
+	for _, level := range levels {
+		text += fmt.Sprintf("- **%s:** %s\n", level, strings.Join(names[level], ", "))
 	}
 	return text
 }
@@ -72,7 +78,7 @@ func manualTable() string {
 func TestFilesFollowTheTable(t *testing.T) {
 	for _, file := range []struct{ path, from, to, want string }{
 		{"../metrics/alerts.yaml", "made from health/table.go.\n", "\n      # No node can see", alertRules()},
-		{"../docs/troubleshooting.md", "| condition | level | evidence |\n", "\n## ", manualTable()},
+		{"../docs/troubleshooting.md", "(../health/table.go):\n\n", "\n## ", manualList()},
 	} {
 		content, err := os.ReadFile(file.path)
 		if err != nil {
