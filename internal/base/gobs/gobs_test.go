@@ -86,8 +86,8 @@ func randomStream(t testing.TB, r *rand.Rand) []byte {
 // outcome turns a panic into an error, because gob itself panics on some damaged streams.
 func outcome[T any](decode func() (T, error)) (value T, err error) {
 	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
+		if recover() != nil {
+			err = errPanic
 		}
 	}()
 	return decode()
@@ -98,7 +98,7 @@ func compare[T any](t *testing.T, streams ...[]byte) {
 	t.Helper()
 	values, errs := make([]T, len(streams)), make([]error, len(streams))
 	for i, stream := range streams {
-		values[i], errs[i] = outcome(func() (T, error) { return Decode[T](stream) })
+		values[i], errs[i] = Decode[T](stream)
 	}
 	for i, stream := range streams {
 		want, wantErr := outcome(func() (value T, err error) {
@@ -130,6 +130,22 @@ func TestDecodeAgreesWithANewDecoder(t *testing.T) {
 func TestEmptyAndLargeValues(t *testing.T) {
 	empty, large := encode(t, map[any]any{}), encode(t, map[any]any{1: make([]byte, maxStream)})
 	compare[map[any]any](t, nil, empty, empty, large, large)
+}
+
+// shorter expects more bytes than it has stored, as after a change of its format.
+type shorter struct{ Last byte }
+
+func (shorter) GobEncode() ([]byte, error) { return []byte{1}, nil }
+
+func (s *shorter) GobDecode(b []byte) error {
+	s.Last = b[1]
+	return nil
+}
+
+func TestPanicBecomesAnError(t *testing.T) {
+	if _, err := Decode[shorter](encode(t, shorter{})); err == nil {
+		t.Error("there is no error")
+	}
 }
 
 // messages returns the messages of a stream.
