@@ -1,6 +1,7 @@
 package gorillastore
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/gorilla/securecookie"
 	"github.com/gorilla/sessions"
 
 	"github.com/peercache/peercache/clustertest"
@@ -118,6 +120,31 @@ func TestSeveralCookiesOfOneName(t *testing.T) {
 		check(t, err)
 		b.visit(func(r *http.Request, _ http.ResponseWriter, _ *sessions.Session) error { return s.Renew(r, other) })
 		b.want("ada")
+		wantUser(t, s, cookie, nil)
+	})
+}
+
+func TestTooManyCookiesHideNoSessionSilently(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, clustertest.Start(t, 1)[0])
+		var ended []*http.Cookie
+		for i := range maxIDs {
+			value, err := securecookie.EncodeMulti("login", fmt.Sprint("ended", i), s.codecs...)
+			check(t, err)
+			ended = append(ended, &http.Cookie{Name: "login", Value: value})
+		}
+		cookie := begin(t, s, nil).saveValues(values{"user": "ada"})
+		r := served(t, append(ended, cookie)...)
+		session, err := s.Get(r, "login")
+		if logoutErr := drop(r, session); err == nil || logoutErr == nil {
+			t.Errorf("Get returns %v, and the logout %v", err, logoutErr)
+		}
+
+		t.Log("a logout with as many cookies as the limit works")
+		r = served(t, append(ended[1:], cookie, cookie)...)
+		session, err = s.Get(r, "login")
+		check(t, err)
+		check(t, drop(r, session))
 		wantUser(t, s, cookie, nil)
 	})
 }
