@@ -273,6 +273,31 @@ func TestSimNoRenewalOutlivesTheEndBesideAFault(t *testing.T) {
 	}
 }
 
+// A replica that is cut off cannot take back what it has stored. Its visitor may know the token in spite of the error.
+func TestSimPartitionKeepsNoRenewalOfAnEndedSession(t *testing.T) {
+	eachKind(t, cannotMatch, func(s *site) {
+		var thieves []*request
+		for range 20 {
+			thief := s.begin(s.b, s.login(s.a, "ada"))
+			s.must(thief.renew())
+			thieves = append(thieves, thief)
+		}
+		s.must(s.a.EndSessions(s.ctx, "ada"))
+		var saves sync.WaitGroup
+		for _, thief := range thieves { // the partition finds each save at another step
+			saves.Go(func() { _, _ = thief.save("ada", "") })
+			time.Sleep(250 * time.Microsecond)
+		}
+		s.Isolate(s.nodes[1])
+		saves.Wait()
+		s.Net.Heal()
+		s.Agreed()
+		if list, err := s.a.list(s.ctx, "ada", ""); err != nil || len(list) > 0 {
+			s.t.Errorf("%d sessions have survived, error %v", len(list), err)
+		}
+	})
+}
+
 // The notices cost nothing where no token of a user is renewed.
 func TestSimOnlyARenewalReadsANotice(t *testing.T) {
 	eachKind(t, cannotMatch, func(s *site) {
@@ -308,7 +333,7 @@ func TestSimOnlyARenewalReadsANotice(t *testing.T) {
 			token = s.login(s.b, user)
 			wantAtMost("a logout", 2, func() { s.must(s.begin(s.a, token).renew()) })
 			r := s.begin(s.a, s.login(s.b, rand.Text()))
-			if _, otherCalls := sent(func() { s.wantRenewal(r, r.user) }); otherCalls != 1 {
+			if _, otherCalls := sent(func() { s.wantRenewal(r, r.user) }); otherCalls != 2 { // before and after it stores
 				s.t.Errorf("a renewal makes %d calls of other caches", otherCalls)
 			}
 		}
