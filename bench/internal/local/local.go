@@ -42,8 +42,10 @@ const Base = "map + RWMutex"
 const (
 	LocalCache   = "peercache, local" // with local.Share
 	LocalCopies  = "peercache, local, copied"
+	LocalStructs = "peercache, local, a struct"
 	Otter        = "otter v2"
 	OtterWithTTL = "otter v2 with a TTL"
+	OtterCopies  = "otter v2 with a TTL, copied"
 )
 
 type maker struct {
@@ -58,11 +60,13 @@ var makers = []maker{
 	{"peercache, typed", openTyped},
 	{LocalCache, openLocalShares},
 	{LocalCopies, openLocalCopies},
+	{LocalStructs, openLocalStructs},
 	{"golang-lru Cache", openLRU},
 	{"golang-lru 2Q", open2Q},
 	{"golang-lru expirable", openExpirable},
 	{Otter, openOtter},
 	{OtterWithTTL, openExpiringOtter},
+	{OtterCopies, openCopyingOtter},
 	{"ristretto v2", openRistretto},
 }
 

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"bytes"
 	"sync"
 	"time"
 
@@ -58,13 +59,18 @@ func openExpirable(keys []string) (*store, error) {
 	return &store{get: func(key string) bool { _, ok := c.Get(key); return ok }}, nil
 }
 
-func openOtter(keys []string) (*store, error) { return openOtterWith(keys, nil) }
+func openOtter(keys []string) (*store, error) { return openOtterWith(keys, nil, false) }
 
 func openExpiringOtter(keys []string) (*store, error) {
-	return openOtterWith(keys, otter.ExpiryWriting[string, []byte](time.Hour))
+	return openOtterWith(keys, otter.ExpiryWriting[string, []byte](time.Hour), false)
 }
 
-func openOtterWith(keys []string, expiry otter.ExpiryCalculator[string, []byte]) (*store, error) {
+// openCopyingOtter copies each value by hand, as a caller must that modifies it.
+func openCopyingOtter(keys []string) (*store, error) {
+	return openOtterWith(keys, otter.ExpiryWriting[string, []byte](time.Hour), true)
+}
+
+func openOtterWith(keys []string, expiry otter.ExpiryCalculator[string, []byte], copies bool) (*store, error) {
 	c, err := otter.New(&otter.Options[string, []byte]{MaximumSize: 2 * len(keys), InitialCapacity: len(keys), ExpiryCalculator: expiry})
 	if err != nil {
 		return nil, err
@@ -73,6 +79,12 @@ func openOtterWith(keys []string, expiry otter.ExpiryCalculator[string, []byte])
 		c.Set(k, load.Value(k))
 	}
 	c.CleanUp()
+	if copies {
+		return &store{get: func(key string) bool {
+			v, _ := c.GetIfPresent(key)
+			return len(bytes.Clone(v)) == load.ValueLen
+		}}, nil
+	}
 	return &store{get: func(key string) bool { _, ok := c.GetIfPresent(key); return ok }}, nil
 }
 

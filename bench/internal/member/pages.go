@@ -42,7 +42,7 @@ func userOf(token string) string { return token[load.KeyLen-16:] }
 
 func (s *site) logIn(i int) error {
 	token, end := s.tokens[i], time.Now().Add(s.manager.Lifetime).UTC()
-	data, err := s.manager.Codec.Encode(end, map[string]any{"user": userOf(token), "role": "customer", "csrf": token, "cart": 0})
+	data, err := s.manager.Codec.Encode(end, map[string]any{product.UserKey: userOf(token), "role": "customer", "csrf": token, "cart": 0})
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (s *site) page(w http.ResponseWriter, r *http.Request) {
 	if rand.IntN(20) == 0 {
 		s.manager.Put(r.Context(), "cart", rand.Int())
 	}
-	_, _ = io.WriteString(w, s.manager.GetString(r.Context(), "user"))
+	_, _ = io.WriteString(w, s.manager.GetString(r.Context(), product.UserKey))
 }
 
 // view gets a page without a socket.
