@@ -1,5 +1,9 @@
 // Command change measures how many commits a second three nodes make inside Change, and with a removal after the
-// commit. It prints the table of README.md in this folder.
+// commit. It prints a table in about a minute.
+//
+// Each writer locks a row, commits, and invalidates the cache. The nodes share one process and talk over loopback. A mutex per
+// row stands in for the database, and there are no readers. One Change takes 5 round trips for any number of caches, and two
+// nested calls take 10, although loopback hides the difference.
 package main
 
 import (

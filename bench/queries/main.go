@@ -1,5 +1,7 @@
 // Command queries counts the queries of a full local cache, beside those of otter and golang-lru. Its arguments are
-// trace files. It prints the table of README.md in this folder.
+// trace files. It prints a table.
+//
+// There is one reader, and no value changes or expires. A local cache's count varies by about 1 % with its hash seed.
 package main
 
 import (

@@ -9,44 +9,43 @@ import (
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
-// featuresSummary has a line for each feature, with the widest gap first. A cell has the figures of both sizes.
+// mainFeatures are the features that the README shows: the common calls, and those with the widest gaps.
+var mainFeatures = []string{
+	"Get", "GetMany, MGET", "Set", "Add, INCR", "Pipelined INCR", "SetMany, MSET", "SetMany+Delete",
+	"Change", "Keys, KEYS", "DBSIZE", "HSET", "TryLock+Unlock", "Rate limit, all pass",
+}
+
+// featuresSummary has a line for each main feature, with the widest gap first. A cell has the figures of both sizes.
 func featuresSummary(all results) *report.Table {
 	t := &report.Table{Head: []string{"CPU µs per call"}}
 	for _, way := range features.Ways {
 		t.Head = append(t.Head, string(way))
 	}
-	t.Head = append(t.Head, "gap", "allocations", "bytes")
+	t.Head = append(t.Head, "gap")
 	gaps := make(map[string]float64)
 	for _, f := range features.All {
+		if !slices.Contains(mainFeatures, f.Name) {
+			continue
+		}
 		rowsOf := func(way features.Way) [2]report.Row {
 			return [2]report.Row{all.row(string(way), featureCase(f, f.Size)), all.row(string(way), featureCase(f, 10*f.Size))}
 		}
 		label := featureCase(f, f.Size)
-		line := []any{label}
-		var worst [2]report.Row
+		line, gap := []any{label}, ""
 		for _, way := range features.Ways {
 			rows := rowsOf(way)
 			line = append(line, bothSizes(rows, cpuFigure))
 			for size, row := range rows {
-				if way == features.Redis || row.Product == "" {
+				base := rowsOf(features.Redis)[size].Figures[cpuFigure]
+				if way == features.Redis || base == 0 {
 					continue
 				}
-				gap := 0.0
-				if base := rowsOf(features.Redis)[size].Figures[cpuFigure]; base > 0 {
-					gap = row.Figures[cpuFigure] / base
-				}
-				if gap >= gaps[label] {
-					gaps[label], worst = gap, rows
+				if ratio := row.Figures[cpuFigure] / base; ratio > gaps[label] {
+					gaps[label], gap = ratio, rough(ratio)+unusualRounds(row.Samples[cpuFigure])
 				}
 			}
 		}
-		if worst[0].Product+worst[1].Product != "" {
-			gap := ""
-			if gaps[label] > 0 {
-				gap = rough(gaps[label]) + unusualRounds(worst[0].Samples[cpuFigure])
-			}
-			t.Add(append(line, gap, bothSizes(worst, allocsFigure), bothSizes(worst, betweenFigure))...)
-		}
+		t.Add(append(line, gap)...)
 	}
 	slices.SortStableFunc(t.Rows, func(a, b []string) int { return cmp.Compare(gaps[b[0]], gaps[a[0]]) })
 	return t

@@ -12,19 +12,14 @@ import (
 type workload struct{ bench, kase, label string }
 
 var workloads = []workload{
-	{"pages", oneBackup, "A page view through scs, 3 replicas"},
 	{"sessions", oneBackup, "Sessions, 3 replicas"},
 	{"sessions12", oneBackup, "Sessions, 12 replicas"},
-	{"sticky", oneBackup, "Sticky sessions, 3 replicas"},
-	{"sticky12", oneBackup, "Sticky sessions, 12 replicas"},
-	{"sticky12", localTokens, "The same with local tokens"},
-	{"sticky12", afterDeploy, "The same after a rolling deploy"},
-}
-
-var visitedSites = []workload{
-	{"views", oneBackup, "3 replicas"},
-	{"views12", oneBackup, "12 replicas"},
-	{"service", oneBackup, "The README's service, 3 replicas"},
+	{"sticky12", oneBackup, "Sticky, 12 replicas"},
+	{"sticky12", localTokens, "With local tokens"},
+	{"pages", oneBackup, "Pages, 3 replicas"},
+	{"views", oneBackup, "Views, 3 replicas"},
+	{"views12", oneBackup, "Views, 12 replicas"},
+	{"service", oneBackup, "The README's service"},
 }
 
 func benchesOf(list []workload) (names []string) {

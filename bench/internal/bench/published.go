@@ -23,7 +23,7 @@ type Step struct {
 	only, kase string
 }
 
-// Published returns the benchmarks whose tables are in the READMEs.
+// Published returns the benchmarks whose figures are saved in results/latest.json. The READMEs show some of them.
 func Published() []Step {
 	const short, medium = 200 * time.Millisecond, 250 * time.Millisecond
 	return []Step{

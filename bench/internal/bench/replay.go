@@ -81,15 +81,3 @@ func (r *Run) replayRound(ctx context.Context, workloads []replay.Workload) []re
 	_ = replays.Wait() // each has reported its own failure
 	return slices.DeleteFunc(rows, func(row report.Row) bool { return row.Product == "" })
 }
-
-func replaySummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"queries per 1,000 reads", "peercache", "Redis", "groupcache-go", "one exact LRU", "peercache ÷ Redis"}}
-	for _, ours := range all.where(func(r report.Row) bool { return r.Product == product.Peercache }) {
-		cells := []any{ours.Case}
-		for _, p := range product.Replayers() {
-			cells = append(cells, cell(all.row(p.Name, ours.Case), queriesFigure))
-		}
-		t.Add(append(cells, quotient(ours, all.row(product.RedisLFU, ours.Case), queriesFigure))...)
-	}
-	return t
-}

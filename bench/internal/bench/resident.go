@@ -60,7 +60,8 @@ type residentRound struct {
 	alone  application.Served // the application without a cache
 }
 
-// resident measures what a full cache costs the process that it lives in.
+// resident measures what a full cache costs the process that it lives in. It overfills a node at full load with a GOGC of 100,
+// and subtracts the application's own memory. The resident figure is the maximum while serving, and the peak includes the filling.
 func resident(ctx context.Context, r *Run) error {
 	memory := int64(256 << 20)
 	if r.Quick {
@@ -265,9 +266,4 @@ func sendToFullRedis(ctx context.Context, p redis.Pipeliner) error {
 		sent, err = p.Exec(ctx)
 	}
 	return err
-}
-
-func residentSummary(all results) *report.Table {
-	ours := all.where(func(r report.Row) bool { return r.Product == product.Peercache })
-	return listRows(ours, caseOf, []shown{{"resident ÷ `Memory`", residentFigure}, {"peak ÷ `Memory`", peakFigure}})
 }

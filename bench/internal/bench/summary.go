@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
@@ -19,41 +18,33 @@ type summary struct {
 	table   func(results) *report.Table
 }
 
-// shown is a column of a summary.
+// shown is a figure of a summary, with its heading.
 type shown struct{ head, figure string }
 
 var summaries = []summary{
 	{"features", []string{"features"}, featuresSummary},
-	{"database", storefrontBenches, databaseSummary},
-	{"changes", changesBenches, changesSummary},
+	{"database", benchesOf(storefrontWorkloads), databaseSummary},
+	{"calls", append(benchesOf(workloads), "delay"), callsSummary},
 	{"hits", []string{"local"}, hitsSummary},
-	{"misses", []string{"misses"}, missesSummary},
-	{"workloads", benchesOf(workloads), workloadsSummary},
-	{"views", benchesOf(visitedSites), viewsSummary},
-	listing("sessions", label, []shown{
-		{"CPU µs per call", cpuFigure}, {"stale reads per million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
-	}),
-	{"replay", []string{"replay"}, replaySummary},
-	{"vendure", []string{"vendure"}, vendureSummary},
-	{"resident", []string{"resident"}, residentSummary},
-	listing("delay", label, []shown{
-		{"read, p50 µs", "read_p50_us"},
-		{"p99", "read_p99_us"},
-		{"write, p50 µs", "write_p50_us"},
-		{"p99", "write_p99_us"},
-		{"stale reads per million", "stale_per_million_reads"},
-	}),
 }
 
-// Summarize returns the README with the tables of these rows, and with the description of their run.
-// A table without rows stays as it is.
+// Summarize returns the README with the tables of these rows, and with the description of their run. That description
+// also names the failures of the benchmarks that no table shows. A table without rows stays as it is.
 func Summarize(readme, run string, rows []report.Row) (_ string, err error) {
+	var inTables []string
 	for _, s := range summaries {
 		if readme, err = s.rewrite(readme, rows); err != nil {
 			return "", err
 		}
+		inTables = append(inTables, s.benches...)
 	}
-	return replaceBlock(readme, "run", run+"\n")
+	lines := []string{run + "\n"}
+	for _, r := range rows {
+		if r.Failed && !slices.Contains(inTables, r.Bench) {
+			lines = append(lines, fmt.Sprintf("`%s`: %s **failed**\n", r.Bench, r.Case))
+		}
+	}
+	return replaceBlock(readme, "run", strings.Join(lines, "\n"))
 }
 
 // rewrite replaces the table in a page. Each failure gets a line of it.
@@ -168,58 +159,28 @@ func quotient(ours, theirs report.Row, figure string) string {
 	return fmt.Sprintf("%.2f", ours.Figures[figure]/theirs.Figures[figure])
 }
 
-// label names a row's product, with its setting unless that is the default.
-func label(r report.Row) string {
-	if backups := slices.Index(backupCases, r.Case); backups > 1 {
-		return fmt.Sprintf("%s, `Backups: %d`", r.Product, backups)
-	}
-	if r.Case == withReplica {
-		return productAndCase(r)
-	}
-	return r.Product
-}
-
-func caseOf(r report.Row) string         { return r.Case }
 func productAndCase(r report.Row) string { return r.Product + ", " + r.Case }
 
-// listing is a summary with a line for each row of a benchmark.
-func listing(bench string, name func(report.Row) string, columns []shown) summary {
-	return summary{bench, []string{bench}, func(all results) *report.Table { return listRows(all, name, columns) }}
-}
-
-func listRows(all results, name func(report.Row) string, columns []shown) *report.Table {
-	t := &report.Table{Head: []string{""}}
-	for _, c := range columns {
-		t.Head = append(t.Head, c.head)
-	}
-	for _, r := range all {
-		cells := []any{name(r)}
-		for _, c := range columns {
-			cells = append(cells, cell(r, c.figure))
-		}
-		t.Add(cells...)
-	}
-	return t
-}
-
-func workloadsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{
-		"CPU µs per call", "peercache", "Redis", "with client-side caching", "groupcache-go", "peercache ÷ Redis", "÷ client-side caching",
-	}}
-	for _, w := range workloads {
+// callsSummary compares with Redis: first the CPU time of each workload, and then the latencies over a network.
+func callsSummary(all results) *report.Table {
+	t := &report.Table{Head: []string{"", "peercache", "Redis", "with client-side caching", "peercache ÷ Redis"}}
+	addLine := func(w workload, figure string) {
 		ours, redis, caching := all.of(w.bench).contenders(w.kase)
-		groupcache := all.of(w.bench).row(product.GroupcacheGo, "")
-		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), cell(caching, cpuFigure), cell(groupcache, cpuFigure),
-			quotient(ours, redis, cpuFigure), quotient(ours, caching, cpuFigure))
+		t.Add(w.label, cell(ours, figure), cell(redis, figure), cell(caching, figure), quotient(ours, redis, figure))
 	}
-	return t
-}
-
-func viewsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"CPU µs per page view", "peercache", "Redis", "peercache ÷ Redis"}}
-	for _, w := range visitedSites {
-		ours, redis, _ := all.of(w.bench).contenders(w.kase)
-		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), quotient(ours, redis, cpuFigure))
+	addTitle(t, "CPU µs per call")
+	for _, w := range workloads {
+		addLine(w, cpuFigure)
+	}
+	addTitle(t, "With a delay")
+	for _, f := range []shown{
+		{"Read, median µs", "read_p50_us"},
+		{"Read, p99", "read_p99_us"},
+		{"Write, median µs", "write_p50_us"},
+		{"Write, p99", "write_p99_us"},
+		{"Stale reads per million", "stale_per_million_reads"},
+	} {
+		addLine(workload{"delay", oneBackup, f.head}, f.figure)
 	}
 	return t
 }

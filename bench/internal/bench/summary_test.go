@@ -42,6 +42,16 @@ func pagesWith(t *testing.T, rows ...report.Row) (benchmarks, project string) {
 	return must(Summarize(read("../../README.md"), "a run", rows)), must(Headline(read("../../../README.md"), rows))
 }
 
+// allTablesWith returns the tables of latest.md with these rows, and without their padding.
+func allTablesWith(t *testing.T, rows ...report.Row) string {
+	t.Helper()
+	var page strings.Builder
+	if err := Tables(&page, rows); err != nil {
+		t.Fatal(err)
+	}
+	return regexp.MustCompile(" +").ReplaceAllString(page.String(), " ")
+}
+
 func wantIn(t *testing.T, page, text string) {
 	t.Helper()
 	if !strings.Contains(page, text) {
@@ -53,7 +63,7 @@ func TestBothPagesShowTheSameMedians(t *testing.T) {
 	benchmarks, project := pagesWith(t,
 		recorded("sessions12", product.Peercache, oneBackup, cpuFigure, 1, 2, 3, 4, 50),
 		recorded("sessions12", plainRedis.name, "", cpuFigure, 20, 12, 4))
-	wantIn(t, benchmarks, "Sessions, 12 replicas | 3 (1–50) | 12 (4–20), n=3 | | | 0.25 |")
+	wantIn(t, benchmarks, "Sessions, 12 replicas | 3 (1–50) | 12 (4–20), n=3 | | 0.25 |")
 	wantIn(t, project, "12 replicas (CPU µs per call) | 3 | 12, n=3 |")
 }
 
@@ -63,7 +73,7 @@ func TestBothPagesShowTheDatabase(t *testing.T) {
 		recorded("database", storefront.Redis, smallCatalogue.name, cpuFigure, 500),
 		recorded("database", storefront.Local, smallCatalogue.name, cpuFigure, 200),
 		recorded("database", storefront.Shared, smallCatalogue.name, cpuFigure, 600))
-	wantIn(t, benchmarks, "| A small catalogue, 3 replicas | 400, n=1 | 500, n=1 | | 200, n=1 | 600, n=1 | 0.50 | 0.40 |")
+	wantIn(t, benchmarks, "| A small catalogue, 3 replicas | 400, n=1 | 500, n=1 | | 200, n=1 | 600, n=1 |")
 	wantIn(t, project, "few keys, 3 replicas (CPU µs per request) | 200, n=1 | 500, n=1 | | 400, n=1 |")
 }
 
@@ -104,32 +114,27 @@ func TestHeadlineIsShortAndHasThePublishedFigures(t *testing.T) {
 }
 
 func TestBenchmarksShowChangesAndHits(t *testing.T) {
-	kase := risingChanges()[0].name
+	kase := risingChanges()[2].name
 	ours, otter := recorded("local", local.LocalCache, "", hitFigure, 90), recorded("local", local.OtterWithTTL, "", hitFigure, 60)
 	copied := recorded("local", local.LocalCopies, "", hitFigure, 200)
-	ours.Callers, otter.Callers, copied.Callers = 2, 2, 2
-	benchmarks, _ := pagesWith(t, ours, otter, copied,
+	structs, byHand := recorded("local", local.LocalStructs, "", hitFigure, 100), recorded("local", local.OtterCopies, "", hitFigure, 170)
+	ours.Callers, otter.Callers, copied.Callers, structs.Callers, byHand.Callers = 2, 2, 2, 1, 8
+	benchmarks, _ := pagesWith(t, ours, otter, copied, structs, byHand,
 		recorded("changes12", storefront.NoCache, kase, cpuFigure, 400),
 		recorded("changes12", storefront.Local, kase, cpuFigure, 500))
-	wantIn(t, benchmarks, kase+" | | | | 400, n=1 | 500, n=1 | 1.25 |")
-	wantIn(t, benchmarks, "2 at a time | 200, n=1 | 90, n=1 | | 60, n=1 | 3.33 | 1.50 |")
+	wantIn(t, benchmarks, "| 100 changes, 12 replicas | 400, n=1 | | | 500, n=1 | |")
+	wantIn(t, benchmarks, "| a struct without pointers | 100, n=1 | | |\n| `[]byte`, copied | | 200, n=1 | |\n| `[]byte`, `local.Share` | | 90, n=1 | |")
+	wantIn(t, benchmarks, "| otter with a TTL | | 60, n=1 | |\n| the same, copied by hand | | | 170, n=1 |")
 }
 
 func TestBenchmarksShowThePageViewsAtAFixedRate(t *testing.T) {
 	benchmarks, _ := pagesWith(t,
 		recorded("views12", product.Peercache, oneBackup, cpuFigure, 600),
 		recorded("views12", product.RedisStore, "", cpuFigure, 400))
-	wantIn(t, benchmarks, "12 replicas | 600, n=1 | 400, n=1 | 1.50 |")
+	wantIn(t, benchmarks, "Views, 12 replicas | 600, n=1 | 400, n=1 | | 1.50 |")
 }
 
-func TestBenchmarksShowTheReplay(t *testing.T) {
-	benchmarks, _ := pagesWith(t,
-		recorded("replay", product.Peercache, "shop, 8 kB", queriesFigure, 110),
-		recorded("replay", product.RedisLFU, "shop, 8 kB", queriesFigure, 100))
-	wantIn(t, benchmarks, "shop, 8 kB | 110, n=1 | 100, n=1 | | | 1.10 |")
-}
-
-func TestBenchmarksShowWhatAFullCacheCosts(t *testing.T) {
+func TestTablesShowWhatAFullCacheCosts(t *testing.T) {
 	kase := plainValues[0].name
 	round := func(resident float64) []report.Row {
 		return []report.Row{
@@ -138,8 +143,7 @@ func TestBenchmarksShowWhatAFullCacheCosts(t *testing.T) {
 	}
 	r := Run{Name: "resident"}
 	r.Add(addRound(addRound(nil, round(1)), round(3))...)
-	benchmarks, _ := pagesWith(t, r.Rows...)
-	wantIn(t, benchmarks, kase+" | 2 (1–3), n=2 |")
+	wantIn(t, allTablesWith(t, r.Rows...), kase+" | 2 (1–3), n=2 |")
 }
 
 func TestFeaturesAreOrderedByTheirWidestGap(t *testing.T) {
@@ -156,10 +160,18 @@ func TestFeaturesAreOrderedByTheirWidestGap(t *testing.T) {
 	add(set, features.Dial, 20, 160)
 	add(set, features.TCP, 50, 60)
 	benchmarks, _ := pagesWith(t, rows...)
-	wantIn(t, benchmarks, "| Set: 400 bytes | 10→20 | | 20→160 | 50→60 | | 8.0, n=1 | | |\n| Get: 400 bytes | 10→20 | 30→40 | | | | 3.0, n=1 |")
+	wantIn(t, benchmarks, "| Set: 400 bytes | 10→20 | | 20→160 | 50→60 | | 8.0, n=1 |\n| Get: 400 bytes | 10→20 | 30→40 | | | | 3.0, n=1 |")
 }
 
-func TestEachPublishedFailureIsInATable(t *testing.T) {
+func TestMainFeaturesExist(t *testing.T) {
+	for _, name := range mainFeatures {
+		if !slices.ContainsFunc(features.All, func(f features.Feature) bool { return f.Name == name }) {
+			t.Errorf("there is no feature %q", name)
+		}
+	}
+}
+
+func TestEachPublishedFailureIsOnThePage(t *testing.T) {
 	for _, step := range Published() {
 		if !slices.ContainsFunc(All(), func(b Bench) bool { return b.Name == step.Name }) {
 			t.Errorf("there is no benchmark %s", step.Name)
@@ -167,7 +179,7 @@ func TestEachPublishedFailureIsInATable(t *testing.T) {
 		r := Run{Name: step.Name}
 		r.Fail("a case", os.ErrClosed)
 		benchmarks, _ := pagesWith(t, r.Rows...)
-		wantIn(t, benchmarks, "`"+step.Name+"`: a case | **failed** |")
+		wantIn(t, strings.ReplaceAll(benchmarks, " |", ""), "`"+step.Name+"`: a case **failed**")
 	}
 }
 

@@ -25,7 +25,9 @@ type shopTurn struct {
 	Requests, CPUMs, Lookups, Queries float64
 }
 
-// vendure installs the shop of the plugin's end-to-end tests, and has it measure itself.
+// vendure installs the shop of the plugin's end-to-end tests, and has it measure itself. One buyer at a time browses, logs in,
+// pays and logs out, on three servers without password hashing. The rival is Vendure's RedisCachePlugin. Lookups are the
+// queries that a session cache can save.
 func vendure(ctx context.Context, r *Run) error {
 	dir, err := os.MkdirTemp("", "vendure")
 	if err != nil {
@@ -68,17 +70,4 @@ func shopRow(name string, turns []shopTurn) report.Row {
 		}
 	}
 	return row
-}
-
-func vendureSummary(all results) *report.Table {
-	ours, redis := all.row(product.Peercache, ""), all.row(product.Redis, "")
-	t := &report.Table{Head: []string{"per request", "peercache", "Redis", "peercache ÷ Redis"}}
-	for _, line := range []shown{
-		{"CPU ms", shopCPUFigure},
-		{"session lookups", shopLookupsFigure},
-		{"all session queries", shopStatementsFigure},
-	} {
-		t.Add(line.head, cell(ours, line.figure), cell(redis, line.figure), quotient(ours, redis, line.figure))
-	}
-	return t
 }
