@@ -50,7 +50,7 @@ func readText(t *testing.T, file string) string {
 // allDocuments are the paths of all documents.
 func allDocuments(t *testing.T) (all []string) {
 	t.Helper()
-	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/internals/*.md", "../../bench/*.md", "../../examples/*.md", "../../examples/*/*.md", "../../testdata/*/*.md"} {
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/internals/*.md", "../../bench/*.md", "../../examples/*.md", "../../examples/*/*.md"} {
 		list, err := filepath.Glob(pattern)
 		if err != nil || len(list) == 0 {
 			t.Fatalf("%s: %d documents, %v", pattern, len(list), err)

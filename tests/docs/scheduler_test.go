@@ -10,7 +10,7 @@ import (
 )
 
 // Raw system calls delay the preemption of goroutines. The library must not do that to its host.
-// A yield waits behind all busy goroutines of the host, so scaling.md has a measurement for each.
+// A yield waits behind all busy goroutines of the host, so each has a benchmark with Yield in its name.
 func TestRawCallsAndYieldsStayInTheirFiles(t *testing.T) {
 	allowed := map[string][]string{
 		"runtime.Gosched":     {"internal/node/membership/members/heartbeat.go", "internal/node/state/registry/waiting.go", "internal/wire/flusher.go"},
