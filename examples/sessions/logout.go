@@ -11,7 +11,7 @@ import (
 )
 
 // deleteCookieToken deletes the request's session even after a miss. Only a cluster with too few backups needs it,
-// so this service does not call it. See "A logout during a partition" in docs/sessions.md.
+// so this service does not call it. See "A logout during a partition" in docs/guarantees.md.
 func deleteCookieToken(r *http.Request, manager *scs.SessionManager, store *scsstore.Store) error {
 	cookie, err := r.Cookie(manager.Cookie.Name)
 	if err != nil {

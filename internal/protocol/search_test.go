@@ -53,7 +53,7 @@ import (
 //	mistakes_test.go   the search finds every deliberate mistake
 //
 // A short search visits the first states of each case. A full one visits all of them, or as
-// many as -search.max says. docs/internals/evidence.md says what it checks.
+// many as -search.max says. CONTRIBUTING.md says what it checks.
 //
 //	go test -tags long ./internal/protocol -run 'TestSearch$' -search.full -search.max 4000000 -v -timeout 12h
 //

@@ -19,7 +19,7 @@ import (
 
 // TestSimGrowth measures what calls, joins and gossip cost with more and more nodes. Virtual time
 // has the latencies of a LAN, but not the time that processors need. Each call takes as many
-// messages as docs/internals/scaling.md says.
+// messages as docs/internals/decisions.md says.
 func TestSimGrowth(t *testing.T) {
 	most := cmp.Or(*harness.Nodes, 10)
 	var b strings.Builder

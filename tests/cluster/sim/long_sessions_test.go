@@ -91,7 +91,7 @@ func (x *longSessions) logOut(s *story, p *process, l login) error {
 func (x *longSessions) claimEnded(s *story, p *process, l login) {
 	found, err := x.stores.on(p)[l.kind].load(l.token)
 	needs := current
-	if l.everywhere { // see "When a session survives" in docs/sessions.md
+	if l.everywhere { // see "When a session survives" in docs/guarantees.md
 		needs |= unevicted | upgraded
 	}
 	if !s.failed("a request", err) {

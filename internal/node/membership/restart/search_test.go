@@ -23,7 +23,7 @@ import (
 // keepUntil, the end of a lost member's quorum lease, heardFor and Status.Sequence. Decide never gets wrongAge or early
 // here. The simulations in tests/cluster/restart cover those.
 //
-// The cases avoid the remaining risks that docs/internals/protocol.md lists. So no node crashes for good while refused
+// The cases avoid the rare cases that docs/guarantees.md lists. So no node crashes for good while refused
 // connections make a living one seem dead, and beside a node without a folder only one side starts without the other.
 //
 //	search_events_test.go  what can happen next
@@ -60,7 +60,7 @@ type bounds struct {
 	wipes    bool // a crash may take the folder with it
 	images   bool // all nodes have copies of one folder
 
-	// These nodes start only beside a cluster that serves. docs/internals/protocol.md has the risk of any other start.
+	// These nodes start only beside a cluster that serves. docs/guarantees.md has the risk of any other start.
 	fresh          int    // the last so many, which have never served
 	withoutDataDir string // the name of one that has no folder
 }

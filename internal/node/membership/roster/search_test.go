@@ -115,7 +115,7 @@ func (w *world) enter(conditions string) {
 //	mistakes_test.go       the search finds every deliberate mistake
 var searchDeep = flag.Bool("search.deep", false, "search all phases, as the night does")
 
-var searchFull = flag.Bool("search.full", false, "search one phase further, which also finds the stale reads that docs/internals/protocol.md lists")
+var searchFull = flag.Bool("search.full", false, "search one phase further, which also finds the stale reads that docs/guarantees.md lists")
 
 // nextPhases lists the conditions that the nodes may have after these phases. Of nodes with the same past, it tries only one order.
 func (w *world) nextPhases(past []string) []string {
