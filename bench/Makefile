@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all update vendure bench-quick tables one beside turns recovery base build-base build node micro vet
+.PHONY: bench bench-all update vendure bench-quick tables one beside turns recovery base build-base build node small micro vet
 
 bench: build node ## all published tables and charts, in about 30 minutes, or 40 with TRACES; rewrites results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -at-most $(if $(TRACES),41m -traces "$(TRACES)",34m) -node $(BIN)/peercache $(ARGS)
@@ -9,7 +9,7 @@ bench: build node ## all published tables and charts, in about 30 minutes, or 40
 bench-all: build ## everything, 5 rounds; writes results/all/
 	$(BIN)/bench -at-most 4h -out results/all $(ARGS)
 
-update: build node ## replaces the tables of some benchmarks in results/ and both READMEs: make update BENCH=features,delay
+update: build node ## replaces the tables of some benchmarks in results/ and both READMEs: make update BENCH=features,delay; replay needs TRACES=a.gz,b.gz
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -publish -update -bench $(or $(BENCH),$(error set BENCH to names, with commas between)) $(if $(TRACES),-traces "$(TRACES)") -node $(BIN)/peercache $(ARGS)
 
 vendure: ## replaces only the table of the Vendure shop; needs Node.js 26
@@ -53,6 +53,13 @@ build:
 
 node:
 	$(GO) build -C .. -o $(BIN)/ ./cmd/peercache
+
+small: ## the figures that README.md has in its text: hits of a shared cache, Change, snapshots and eviction
+	$(GO) -C .. test -tags long -run '^$$' -bench Hit -benchtime 200000x -count 5 -cpu 1 ./tests/cluster/defaults
+	$(GO) test -v ./change -table
+	$(GO) run ./change
+	$(GO) -C .. test -tags long -run '^$$' -bench 'File/^256MiB/^100B' -benchtime 1x -count 5 ./internal/node/state/datadir
+	$(GO) run ./queries
 
 micro: build ## the Go benchmarks of the library, 10 times, summed up by benchstat
 	cd .. && $(GO) test -tags long -run '^$$' -bench . -count 10 -benchtime 200ms ./cache ./internal/wire > $(BIN)/micro.txt
