@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [test, replayed, checks, long, upgrade, frameworks, vendure, clients, dist]
+        job: [test, checks, simulator, replayed, long, upgrade, frameworks, vendure, clients, dist]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     # .ci/run installs Debian's packages. Its tests create network namespaces, and build an image with Podman.
