@@ -24,19 +24,34 @@ type profile struct {
 	Roles []string
 }
 
+// oneOrder is the codec of one session that never changes. gob writes a map in any order, and a save with other bytes than
+// the stored ones takes further allocations. So Encode does its work, and returns the first result.
+type oneOrder struct {
+	scsstore.GobCodec
+	first []byte
+}
+
+func (c *oneOrder) Encode(deadline time.Time, values map[string]any) ([]byte, error) {
+	b, err := c.GobCodec.Encode(deadline, values)
+	if c.first == nil {
+		c.first = b
+	}
+	return c.first, err
+}
+
 // openPages returns pages that show the session's user. A POST logs that user in.
-func openPages(n *cluster.Node) map[string]http.Handler {
+func openPages(n *cluster.Node, idle scs.Codec) map[string]http.Handler {
 	gob.Register(profile{})
 	return map[string]http.Handler{
-		"plain":   scsPage(n, "plain", 0, "customer"),
-		"idle":    scsPage(n, "idle", 30*time.Minute, profile{"Ada", []string{"customer"}}),
+		"plain":   scsPage(n, "plain", scsstore.GobCodec{}, 0, "customer"),
+		"idle":    scsPage(n, "idle", idle, 30*time.Minute, profile{"Ada", []string{"customer"}}),
 		"gorilla": gorillaPage(n),
 	}
 }
 
-func scsPage(n *cluster.Node, name string, idle time.Duration, details any) http.Handler {
+func scsPage(n *cluster.Node, name string, codec scs.Codec, idle time.Duration, details any) http.Handler {
 	m := &scs.SessionManager{ // scs.New would start a goroutine
-		Store: must(scsstore.New(n, scsstore.Options{Name: name, UserKey: "user"})), Codec: scsstore.GobCodec{},
+		Store: must(scsstore.New(n, scsstore.Options{Name: name, UserKey: "user"})), Codec: codec,
 		Lifetime: time.Hour, IdleTimeout: idle, Cookie: scs.SessionCookie{Name: "session"},
 	}
 	return m.LoadAndSave(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
