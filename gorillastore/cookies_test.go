@@ -7,12 +7,12 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"testing"
-	"testing/synctest"
 
 	"github.com/gorilla/securecookie"
 	"github.com/gorilla/sessions"
 
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 var shopURL = &url.URL{Scheme: "https", Host: "shop.example.com", Path: "/"}
@@ -69,7 +69,7 @@ func (b browser) want(user any) {
 }
 
 func TestSeveralCookiesOfOneName(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		s := open(t, clustertest.Start(t, 1)[0])
 
 		t.Log("a deploy changes the Domain")

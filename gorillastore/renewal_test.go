@@ -9,12 +9,12 @@ import (
 	"net/http/httptest"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"github.com/gorilla/sessions"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 func check(t *testing.T, err error) {
@@ -80,7 +80,7 @@ var renewals = map[string]func(s *Store, r *http.Request, old *sessions.Session)
 }
 
 func TestNoWayOfRenewingOutlivesEndSessions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		s := open(t, clustertest.Start(t, 1)[0])
 		s.UserKey = "user"
 		for _, name := range slices.Sorted(maps.Keys(renewals)) {
@@ -119,7 +119,7 @@ func TestNoWayOfRenewingOutlivesEndSessions(t *testing.T) {
 
 // If such a save checked for a renewal, a failed check would delete a valid session.
 func TestSaveOfAUsersOwnSessionIsNoRenewal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		node := clustertest.Start(t, 1)[0]
 		s := open(t, node)
 		s.UserKey = "user"

@@ -6,16 +6,16 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 func TestCountingAProxyIsLoggedOnce(t *testing.T) {
 	const visitor = "192.0.2.1"
 	anonymous := func(*http.Request) string { return "" }
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		for name, c := range map[string]struct {
 			key             func(*http.Request) string

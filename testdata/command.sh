@@ -55,6 +55,7 @@ case $command in
 "make dist"* | "make deb" | "make test-dist") long; need goreleaser ;;
 "make micro") long; need benchstat ;;
 "make update "*TRACES=*) long; skip "the traces are only examples" ;;
+*" -search.only "*) ;;
 "go run ./burst" | "go run ./change" | *"-tags long "*) long ;;
 "make beside "* | "make turns "*) long; skip "it needs a tag, which a clone may lack" ;;
 *" -traces "*) long; command=${command% -traces *} ;;

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -39,7 +38,7 @@ var cacheKinds = map[string]func(n *cluster.Node, name string, load readIn) (rea
 
 // An outer loader that joins a running inner load gets the late result well before its own deadline.
 func TestOuterCacheDoesNotKeepALateResult(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		ctx := t.Context()
 		nodes, db := clustertest.Start(t, 2), new(careless)
 		must := func(read readIn, err error) readIn {
@@ -79,7 +78,7 @@ func TestOuterCacheDoesNotKeepALateResult(t *testing.T) {
 
 // A cached miss cannot have been late, so neither a Read nor an Update has to query again.
 func TestCachedMissCostsNoQuery(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		ctx := t.Context()
 		var queries atomic.Int64
 		load := func(context.Context, string) (int, error) {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -18,7 +17,7 @@ import (
 
 // Readers arrive on all nodes while the query runs. None of them has to wait for a second query.
 func TestLateResultGoesToAllWaitingReaders(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		nodes, db := clustertest.Start(t, 2), new(careless)
 		db.isSlow.Store(true)
 		for name, open := range lateReaders(t, db, 0) {
@@ -41,7 +40,7 @@ func TestLateResultGoesToAllWaitingReaders(t *testing.T) {
 }
 
 func TestNoWriteBuildsOnALateResult(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		ctx := t.Context()
 		nodes, db := clustertest.Start(t, 2), new(careless)
 		writes := map[string]func(c *cluster.Cache[int], key string) error{

@@ -6,7 +6,6 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -137,7 +136,7 @@ func statsOf(t *testing.T, n *cluster.Node, name string) cluster.CacheStats {
 var cutShort = map[string]int{"first": someRows, "last": 0}
 
 func TestLateResultIsNotCached(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n, db := clustertest.Start(t, 1)[0], new(careless)
 		for name, open := range lateReaders(t, db, 0) {
 			read := open(n, name)
@@ -159,7 +158,7 @@ func TestLateResultIsNotCached(t *testing.T) {
 }
 
 func TestLateRefreshKeepsTheOldValue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n, db := clustertest.Start(t, 1)[0], new(careless)
 		for name, open := range lateReaders(t, db, time.Second) {
 			read := open(n, name)
@@ -183,7 +182,7 @@ func TestLateRefreshKeepsTheOldValue(t *testing.T) {
 }
 
 func TestVerifyIgnoresALateResult(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		n := clustertest.Start(t, 1)[0]
 		for _, name := range []string{"Get", "GetOrLoad"} {
 			for key := range cutShort {

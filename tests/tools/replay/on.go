@@ -5,6 +5,7 @@ package replay
 import (
 	"runtime"
 	"runtime/debug"
+	"sync"
 	"testing"
 	"testing/cryptotest"
 	"testing/synctest"
@@ -12,6 +13,11 @@ import (
 
 // On says whether this build has the overlay.
 const On = true
+
+var (
+	checkOnce  sync.Once
+	errRuntime error
+)
 
 // Begin lets the seed decide all that happens in the next bubble. Only one bubble may run until end is called.
 // It fails the test if the overlay has broken the runtime.
@@ -24,11 +30,10 @@ func Begin(t *testing.T, seed uint64) (end func()) {
 		runtime.GOMAXPROCS(processors)
 	}
 	runtime.Replay(true, seed)
-	var err error
-	synctest.Test(t, func(*testing.T) { err = checkRuntime() })
-	if err != nil {
+	checkOnce.Do(func() { synctest.Test(t, func(*testing.T) { errRuntime = checkRuntime() }) })
+	if errRuntime != nil {
 		end()
-		t.Fatalf("replay: the overlay breaks %s, so this run would test another program: %v", runtime.Version(), err)
+		t.Fatalf("replay: the overlay breaks %s, so this run would test another program: %v", runtime.Version(), errRuntime)
 	}
 	runtime.GC()
 	runtime.GC() // pools are empty after the second collection
