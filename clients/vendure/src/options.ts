@@ -7,7 +7,7 @@ export interface PeercacheOptions {
     join?: string | string[];
     /** The secret of all nodes, made with `openssl rand -base64 32`. Instances on several machines need one. */
     secret?: string;
-    /** The host:port for gossip. Default: ":7946" with a secret, and a free port on loopback without one. */
+    /** The host:port for gossip, where port 0 is a free one. Default: ":7946" with a secret, and a free port on loopback without one. */
     bind?: string;
     /** The host:port for requests of other nodes. Default: the port after that of `bind`. */
     peer?: string;
