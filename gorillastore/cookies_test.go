@@ -125,7 +125,7 @@ func TestSeveralCookiesOfOneName(t *testing.T) {
 }
 
 func TestTooManyCookiesHideNoSessionSilently(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	harness.InBubble(t, func(t *testing.T) {
 		s := open(t, clustertest.Start(t, 1)[0])
 		var ended []*http.Cookie
 		for i := range maxIDs {
