@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -49,28 +48,4 @@ func ExampleCache_Remove() {
 	// Output:
 	// true <nil>
 	// false <nil>
-}
-
-// A form changes a cart only if nobody else has changed it since the form was shown.
-func ExampleCache_EditIf() {
-	ctx := context.Background()
-	carts, end := open("carts", cluster.Options[int]{})
-	defer end()
-	if err := carts.Set(ctx, "ada", 1, cluster.TTL(time.Hour)); err != nil {
-		log.Panic(err)
-	}
-	shown, err := carts.Read(ctx, "ada")
-	if err != nil {
-		log.Panic(err)
-	}
-	for range 2 {
-		err := carts.EditIf(ctx, "ada", shown.Version, func(e *cluster.Entry[int]) (write bool, err error) {
-			e.Value++ // the cart still ends when its hour is over
-			return true, nil
-		})
-		fmt.Println(err == nil, errors.Is(err, cluster.ErrChanged))
-	}
-	// Output:
-	// true false
-	// false true
 }

@@ -10,30 +10,6 @@ import (
 	"github.com/peercache/peercache/internal/node/formats/ring"
 )
 
-// Handle registers f to answer [Node.Ask] for a service on this member. Each request has its own goroutine, and a
-// context that ends after DefaultLoadTimeout or with Close. Close waits for f until that deadline. An answer over
-// MaxValue becomes an error.
-func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
-	node.Of(n).Asks.Handle(service, f)
-}
-
-// Ask sends a request of up to MaxValue bytes to a service of another active member, and waits for the answer.
-// It gives up after 1 s, or after Config.RequestTimeout if that is set.
-func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
-	return node.Of(n).Asks.Ask(ctx, member, service, request)
-}
-
-// CacheNames returns the sorted names of the shared caches that have entries on any member. If a member does not answer,
-// it returns an error and the names from the others.
-func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
-	return node.Of(n).Listings.CacheNames(ctx)
-}
-
-// MaxValue returns the current size limit for values: the lowest Config.MaxValue of this node and all members.
-func (n *Node) MaxValue() int {
-	return node.Of(n).Gate.MaxValue()
-}
-
 // Delete is [Cache.Delete] for tools that have not opened the cache. It may return [ErrNotFound] if the key has no
 // value.
 func (n *Node) Delete(ctx context.Context, cacheName, key string) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/base/tasks"
+	"github.com/peercache/peercache/internal/node"
 )
 
 const (
@@ -32,7 +33,7 @@ func handle[Q, A any](d *dashboard, kind string, f func(context.Context, Q) (A, 
 		}
 		return json.Marshal(a)
 	}
-	d.node.Handle("peercache/dashboard/"+kind, d.own[kind])
+	node.Of(d.node).Asks.Handle("peercache/dashboard/"+kind, d.own[kind])
 }
 
 // ask asks a member, which may be this node.
@@ -45,7 +46,7 @@ func ask[A any](ctx context.Context, d *dashboard, member, kind string, question
 	if member == d.node.Name() {
 		b, err = d.own[kind](ctx, string(q))
 	} else {
-		b, err = d.node.Ask(ctx, member, "peercache/dashboard/"+kind, string(q))
+		b, err = node.Of(d.node).Asks.Ask(ctx, member, "peercache/dashboard/"+kind, string(q))
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &a)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -101,7 +102,7 @@ func TestMemberWithoutMonitor(t *testing.T) { harness.Virtual(t, testMemberWitho
 func testMemberWithoutMonitor(t *harness.Bubble) {
 	nodes, all := start(t, 1, Options{})
 	unseen := &dashboard{node: harness.StartNode(t, "n2", nodes, small)}
-	unseen.node.Handle("peercache/dashboard/report", func(ctx context.Context, _ string) ([]byte, error) {
+	node.Of(unseen.node).Asks.Handle("peercache/dashboard/report", func(ctx context.Context, _ string) ([]byte, error) {
 		r, _ := unseen.report(ctx, 0)
 		return json.Marshal(r)
 	})

@@ -123,8 +123,8 @@ func causeOf(err error) string {
 }
 
 // serve answers what other nodes ask.
-func serve(node *cluster.Node) {
-	node.Handle(service, func(ctx context.Context, request string) ([]byte, error) {
+func serve(n *cluster.Node) {
+	node.Of(n).Asks.Handle(service, func(ctx context.Context, request string) ([]byte, error) {
 		escaped, key, _ := strings.Cut(request, "/")
 		name, err := url.QueryUnescape(escaped)
 		if err != nil {
@@ -132,9 +132,9 @@ func serve(node *cluster.Node) {
 		}
 		group := groupcache.GetGroup(name)
 		if group == nil {
-			return nil, fmt.Errorf("groupcachepeers: %s has no group %q", node.Name(), name)
+			return nil, fmt.Errorf("groupcachepeers: %s has no group %q", n.Name(), name)
 		}
-		if node.Where(service, request).Owner != node.Name() {
+		if n.Where(service, request).Owner != n.Name() {
 			return nil, errMoved
 		}
 		group.Stats.ServerRequests.Add(1)

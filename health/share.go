@@ -39,7 +39,7 @@ type message struct {
 
 // contact is what this node has exchanged with a member.
 type contact struct {
-	name    string // the member's name for Node.Ask; empty unless the member is alive
+	name    string // the member's name for Ask; empty unless the member is alive
 	run     uint64 // the member's report.Run, or 0 until it has sent a report
 	greeted bool
 	version uint64 // the latest version of this node's report that the member has accepted or refused
@@ -103,7 +103,7 @@ func (m *Monitor) shareWith(ctx context.Context, c *contact, member string, gree
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
 	request, version := m.encode(greeting)
-	answer, err := m.node.Ask(ctx, member, shareService, string(request))
+	answer, err := m.parts.Asks.Ask(ctx, member, shareService, string(request))
 	if errors.Is(err, cluster.ErrUnavailable) || errors.Is(err, cluster.ErrOverloaded) || ctx.Err() != nil {
 		return
 	}
@@ -141,7 +141,7 @@ func (m *Monitor) encode(greeting bool) (encoded []byte, version uint64) {
 	}
 	m.mu.Unlock()
 	slices.SortFunc(out.Others, func(a, b report) int { return b.started.Compare(a.started) })
-	limit := min(maxMessage, m.node.MaxValue())
+	limit := min(maxMessage, m.parts.Gate.MaxValue())
 	for {
 		encoded, _ = json.Marshal(out) // cannot fail for these field types
 		switch {
@@ -214,7 +214,7 @@ func (m *Monitor) askForVerdict(ctx context.Context) Verdict {
 	members := slices.DeleteFunc(m.node.Members(), func(member cluster.Member) bool { return member.State != "alive" })
 	for _, i := range rand.Perm(len(members))[:min(len(members), tries)] {
 		ctx, cancel := context.WithTimeout(ctx, askFor)
-		answer, err := m.node.Ask(ctx, members[i].Name, verdictService, "")
+		answer, err := m.parts.Asks.Ask(ctx, members[i].Name, verdictService, "")
 		cancel()
 		var v Verdict
 		if err == nil && json.Unmarshal(answer, &v) == nil {

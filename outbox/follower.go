@@ -17,6 +17,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/base/requestctx"
 	"github.com/peercache/peercache/internal/base/tasks"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -163,7 +164,7 @@ func withHint(err error) error {
 	return err
 }
 
-func start(ctx context.Context, node *cluster.Node, database store, id string, caches []Cache, log *slog.Logger) (*Follower, error) {
+func start(ctx context.Context, n *cluster.Node, database store, id string, caches []Cache, log *slog.Logger) (*Follower, error) {
 	found, err := database.inspect(ctx, true) // must come before the first read, because it chooses the scan for reading records
 	if err != nil || found.missing != nil {
 		return nil, cmp.Or(withHint(err), found.missing)
@@ -177,9 +178,9 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 	running, stop := context.WithCancel(context.Background())
 	f := &Follower{
 		store: database, caches: make(map[string]Cache), log: log,
-		peers: &peers{node: node, follower: id, changedAt: make(map[string]uint64)},
+		peers: &peers{node: n, follower: id, changedAt: make(map[string]uint64)},
 		wake:  make(chan struct{}, 1), stop: stop, done: make(chan struct{}),
-		loop:      loopState{restored: node.Stats().Restored > 0, postponed: make(map[string]Cache)},
+		loop:      loopState{restored: n.Stats().Restored > 0, postponed: make(map[string]Cache)},
 		succeeded: time.Now(),
 	}
 	for _, cache := range caches {
@@ -188,13 +189,13 @@ func start(ctx context.Context, node *cluster.Node, database store, id string, c
 		}
 		f.caches[cache.Name()] = cache
 	}
-	events, closeEvents := node.Events()
+	events, closeEvents := n.Events()
 	view := f.peers.view // the node keeps its handlers for ever, so the handler must not reference the whole follower
-	node.Handle(servicePrefix+id, func(context.Context, string) ([]byte, error) {
+	node.Of(n).Asks.Handle(servicePrefix+id, func(context.Context, string) ([]byte, error) {
 		return []byte(view()), running.Err()
 	})
-	removeHook := node.OnLeave(func(ctx context.Context) { _ = f.Close(ctx) }) // at worst the registration expires
-	removeSymptoms := symptoms.Of(node).Add(f.addSymptoms)
+	removeHook := node.Of(n).OnLeave(func(ctx context.Context) { _ = f.Close(ctx) }) // at worst the registration expires
+	removeSymptoms := symptoms.Of(n).Add(f.addSymptoms)
 	// Both goroutines end with Close or with the node.
 	go func() {
 		f.peers.watch(events)

@@ -102,7 +102,7 @@ func (p *peers) survey(ctx context.Context, followers ...registration) map[int64
 			continue
 		}
 		asking.Go(func() {
-			answers[i], _ = p.node.Ask(ctx, other.Node, servicePrefix+other.Follower, "") // a follower that does not answer counts as outside this cluster
+			answers[i], _ = node.Of(p.node).Asks.Ask(ctx, other.Node, servicePrefix+other.Follower, "") // a follower that does not answer counts as outside this cluster
 		})
 	}
 	asking.Wait()

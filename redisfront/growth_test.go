@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -19,7 +20,7 @@ func TestGrowingCollectionWarnsLongBeforeTheLimit(t *testing.T) {
 	} {
 		var log harness.NodeLog
 		f := startOne(t, Options{Logger: log.Logger()})
-		c, tenth := f.dial(), strings.Repeat("x", f.node.MaxValue()/10)
+		c, tenth := f.dial(), strings.Repeat("x", node.Of(f.node).Gate.MaxValue()/10)
 		c.talk("SET string " + strings.Repeat(tenth, 9) + " => +OK")
 		for i := 1; i <= 10; i++ {
 			args := append(add[:len(add):len(add)], fmt.Sprint(i, tenth))

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// matchesService is the service of cluster.Node.Ask that lists the patterns which are known to have
+	// matchesService is the service of Ask that lists the patterns which are known to have
 	// matched a key. The answer is a JSON list of layout.Place.
 	matchesService = "peercache/redis/matches"
 	// matchWait is how long after the first write of a key outside the patterns the server warns of a pattern that has

@@ -14,7 +14,7 @@ import (
 // writes are only late saves after a logout, only some deletions are.
 
 const (
-	// renewalsService is the cluster.Node.Ask service that takes a cache's name, and returns the listener's renewals
+	// renewalsService is the service of Ask that takes a cache's name, and returns the listener's renewals
 	// counts for that cache as JSON.
 	renewalsService = "peercache/redis/renewals"
 	// minRenewals is how many deletions and dropped writes a warning about lost logins needs, to rule out chance.

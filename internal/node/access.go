@@ -37,6 +37,12 @@ type Box[T any] struct{ held T }
 
 func (b *Box[T]) behind() *T { return &b.held }
 
+// BoxOf returns a Box that holds t.
+func BoxOf[T any](t T) Box[T] { return Box[T]{t} }
+
+// Unbox returns what b holds. Unlike Behind, it does not move b to the heap.
+func Unbox[T any](b Box[T]) T { return b.held }
+
 // Attached returns the node's one value of type T, in which another package keeps per-node state. It starts as the zero T.
 func Attached[T any](n *Node) *T {
 	value, _ := n.attached.LoadOrStore(reflect.TypeFor[T](), new(T))

@@ -19,7 +19,7 @@ func TestAsk(t *testing.T) { harness.Virtual(t, testAsk) }
 func testAsk(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.RequestTimeout = time.Second })
 	asking, asked := nodes[0], nodes[1]
-	asked.Handle("echo", func(ctx context.Context, request string) ([]byte, error) {
+	node.Of(asked).Asks.Handle("echo", func(ctx context.Context, request string) ([]byte, error) {
 		switch request {
 		case "fail":
 			return nil, errors.New("no luck")
@@ -41,7 +41,7 @@ func testAsk(t *harness.Bubble) {
 		{"nobody", "echo", "hello", `no other active member is called "nobody"`},
 		{asking.Name(), "echo", "hello", "no other active member is called"},
 	} {
-		b, err := asking.Ask(context.Background(), c.member, c.service, c.request)
+		b, err := node.Of(asking).Asks.Ask(context.Background(), c.member, c.service, c.request)
 		if c.want == "" && (err != nil || string(b) != c.request) {
 			t.Errorf("%+v: got %q, %v", c, b, err)
 		}
@@ -52,7 +52,7 @@ func testAsk(t *harness.Bubble) {
 	if err := asking.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := asking.Ask(context.Background(), asked.Name(), "echo", "hello"); !errors.Is(err, cluster.ErrClosed) {
+	if _, err := node.Of(asking).Asks.Ask(context.Background(), asked.Name(), "echo", "hello"); !errors.Is(err, cluster.ErrClosed) {
 		t.Errorf("a closed node: error %v", err)
 	}
 }

@@ -6,7 +6,11 @@ import (
 	"time"
 )
 
-// OnLeave is documented at cluster.Node.OnLeave.
+// OnLeave makes Leave call f before the node refuses calls, so that a server can finish its requests. Call remove to
+// unregister f.
+//
+// All such functions run concurrently, after the handoff, or before it on the last node. Leave waits for them until
+// their context ends, which may have happened already. Close does not call them.
 func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
 	n.onLeave.Store(&f, nil)
 	return func() { n.onLeave.Delete(&f) }

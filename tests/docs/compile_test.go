@@ -21,7 +21,7 @@ import (
 )
 
 func Use(ctx context.Context, n *cluster.Node, targets []cluster.Target) []any {
-	return []any{n.Name(), n.Ready(), n.Members(), n.Stats(), n.MaxValue(), n.Change(ctx, nil, targets...), n.Leave(ctx), n.Close()}
+	return []any{n.Name(), n.Ready(), n.Members(), n.Stats(), n.Change(ctx, nil, targets...), n.Leave(ctx), n.Close()}
 }
 `
 

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 )
 
 const (
@@ -39,7 +40,7 @@ func (a *api) getMany(w http.ResponseWriter, r *request) error {
 	slices.Sort(keys)
 	w.Header().Set("Content-Type", "application/json")
 	out := &object{to: bufio.NewWriterSize(w, 16<<10), before: '{'}
-	longest := max(a.node.MaxValue(), 1)
+	longest := max(node.Of(a.node).Gate.MaxValue(), 1)
 	for some := range slices.Chunk(slices.Compact(keys), min(batchKeys, batchBytes/longest)) {
 		var found map[string][]byte
 		if err = r.out.take(r.Context(), len(some)*longest); err == nil {

@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/session"
 )
 
 func (a *api) putSession(w http.ResponseWriter, r *request) error {
-	body, err := r.jsonBody(a.node.MaxValue())
+	body, err := r.jsonBody(node.Of(a.node).Gate.MaxValue())
 	if err != nil {
 		return err
 	}
@@ -49,7 +50,7 @@ func sessionCost(doc []byte) (int, error) {
 
 func (a *api) getSession(w http.ResponseWriter, r *request) error {
 	// Reserve memory before Lookup decodes the session. Its size is known in advance only if this node has a copy.
-	room := a.node.MaxValue()
+	room := node.Of(a.node).Gate.MaxValue()
 	if held := a.node.Where(session.DefaultName, r.args[0]).Held; held != nil {
 		room = max(room, min(held.Bytes*mostPerByte, maxInFlight/2))
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // startHere starts peercache in the process of the test, and returns it with its log.
@@ -148,7 +149,7 @@ func TestCommandListsNoOwnCaches(t *testing.T) {
 	p, _ := startHere(t, variables(), "-sampler", "on")
 	dialRedis(t, p.redis.addr()).want("SET k v", "+OK")
 	(&inProcess{t: t}).until("written by the listener and the sampler", func() bool {
-		names, _ := p.node.CacheNames(t.Context()) // there is no other member to fail
+		names, _ := node.Of(p.node).Listings.CacheNames(t.Context()) // there is no other member to fail
 		return slices.Equal(names, []string{"peercache-dashboard", "peercache-redis", "redis-0"})
 	})
 	if got := (&shell{t: t, env: variables("PEERCACHE_JOIN", p.node.GossipAddr())}).run(exitOK, "", "", "caches"); got != "redis-0\n" {
@@ -169,7 +170,7 @@ func TestNamesOfNodesCannotSteerTheTerminal(t *testing.T) {
 func TestNodeWithoutHTTPIsOnThePage(t *testing.T) {
 	n1, _ := startHere(t, variables(), "-http", "127.0.0.1:0")
 	startHere(t, variables(), "-name", "n2", "-join", n1.node.GossipAddr())
-	if _, err := n1.node.Ask(t.Context(), "n2", "peercache/dashboard/report", "0"); err != nil {
+	if _, err := node.Of(n1.node).Asks.Ask(t.Context(), "n2", "peercache/dashboard/report", "0"); err != nil {
 		t.Error(err)
 	}
 	if page := runs(t, exitOK, "n2", variables(), "status", "-http", n1.listener.Addr().String()); strings.Contains(page, "vendure") {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/base/miss"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/operations/typedcache"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -50,11 +52,10 @@ func (b *Batch) RunWatched(d Database, key []byte, w *Watch) error {
 func (u unit) runIf(ctx context.Context, w *Watch) error {
 	ctx, cancel := context.WithTimeout(ctx, u.writeTimeout())
 	defer cancel()
-	space, key := u.first.space, u.first.key
 	if !w.found {
 		return u.createIf(ctx, w)
 	}
-	return space.Cache.EditIf(ctx, key, w.version, func(e *cluster.Entry[[]byte]) (bool, error) {
+	return u.editIf(ctx, w, func(e *cluster.Entry[[]byte]) (bool, error) {
 		old, now := recordOf(e)
 		r, err := u.apply(old, now)
 		if err != nil {
@@ -62,6 +63,12 @@ func (u unit) runIf(ctx context.Context, w *Watch) error {
 		}
 		return u.store(e, r, now), nil
 	})
+}
+
+// editIf edits the unit's key with f, unless it has changed since the WATCH w.
+func (u unit) editIf(ctx context.Context, w *Watch, f func(*cluster.Entry[[]byte]) (bool, error)) error {
+	edit := func(e *typedcache.Entry[[]byte]) (bool, error) { return f((*cluster.Entry[[]byte])(e)) }
+	return node.Behind(u.first.space.Cache).EditIf(ctx, u.first.key, *node.Behind(&w.version), edit)
 }
 
 // createIf runs the unit's commands only if the key, which had no value at the WATCH w, has not changed since.
@@ -79,10 +86,10 @@ func (u unit) createIf(ctx context.Context, w *Watch) error {
 	switch {
 	case err != nil:
 		return err
-	case r.Exists && space.KeepDeleted: // EditIf would bring back a deleted key, whereas create is refused
+	case r.Exists && space.KeepDeleted: // editIf would bring back a deleted key, whereas create is refused
 		return u.create(ctx, r, now, false)
 	case r.Exists && r.HasFixedEnd():
-		return space.Cache.EditIf(ctx, key, version, func(e *cluster.Entry[[]byte]) (bool, error) { return u.store(e, r, now), nil })
+		return u.editIf(ctx, w, func(e *cluster.Entry[[]byte]) (bool, error) { return u.store(e, r, now), nil })
 	case r.Exists:
 		return space.Cache.SetIf(ctx, key, r.Stored, version, expiry(r, now))
 	case space.KeepDeleted && !r.Changed && !u.has(Removes):

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -34,12 +35,12 @@ func TestSimCacheNames(t *testing.T) {
 				s.T.Fatal(err)
 			}
 		}
-		if got, err := nodes[0].CacheNames(ctx); err != nil || !slices.Equal(got, want) {
+		if got, err := node.Of(nodes[0]).Listings.CacheNames(ctx); err != nil || !slices.Equal(got, want) {
 			s.T.Errorf("%.2q, error %v, want %.2q", got, err, want)
 		}
 		nodes[2].Freeze()
 		defer nodes[2].Thaw()
-		if got, err := nodes[0].CacheNames(ctx); !errors.Is(err, cluster.ErrUnavailable) || len(got) == 0 {
+		if got, err := node.Of(nodes[0]).Listings.CacheNames(ctx); !errors.Is(err, cluster.ErrUnavailable) || len(got) == 0 {
 			s.T.Errorf("while a member hangs: %.2q, error %v", got, err)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -82,7 +83,7 @@ func testObserver(t *harness.Bubble) {
 	harness.WaitAgreed(t, nodes...)
 	caches := harness.OpenLoading(t, nodes, cluster.Options[string]{})
 	here, there := harness.OwnedKey(nodes[0], "loaded", true), harness.OwnedKey(nodes[0], "loaded", false)
-	nodes[1].Handle("echo", func(ctx context.Context, request string) ([]byte, error) {
+	node.Of(nodes[1]).Asks.Handle("echo", func(ctx context.Context, request string) ([]byte, error) {
 		in, _ := ctx.Value(stepKey{}).(string)
 		return []byte(in), nil
 	})
@@ -116,7 +117,7 @@ func testObserver(t *harness.Bubble) {
 		}},
 		{"a Clear", func() error { return caches[0].Clear(ctx) }, []string{"a: clear in loaded < "}},
 		{"an Ask", func() error {
-			b, err := nodes[0].Ask(ctx, "b", "echo", "")
+			b, err := node.Of(nodes[0]).Asks.Ask(ctx, "b", "echo", "")
 			if string(b) != "b: ask for a" {
 				t.Errorf("the function runs in %q", b)
 			}

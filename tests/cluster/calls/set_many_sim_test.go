@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/hang"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -43,7 +44,7 @@ func TestSimSetManyIsLikeASetForEach(t *testing.T) {
 			{Key: "taken", Value: "new", Options: []cluster.SetOption{cluster.IfAbsent()}},
 			{Key: "absent", Value: "new", Options: []cluster.SetOption{cluster.IfPresent()}},
 			{Key: "deleted", Value: "new"},
-			{Key: "large", Value: strings.Repeat("x", h.Nodes[0].Node.MaxValue()+1)},
+			{Key: "large", Value: strings.Repeat("x", node.Of(h.Nodes[0].Node).Gate.MaxValue()+1)},
 			{Key: "twice", Value: "first", Err: errors.New("of an earlier call")},
 			{Key: "twice", Value: "second", Options: []cluster.SetOption{cluster.IfPresent()}},
 		}, good...)

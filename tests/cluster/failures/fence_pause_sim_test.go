@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
@@ -115,7 +116,7 @@ func TestSimFenceCacheNamesAfterPause(t *testing.T) {
 			n.Freeze()
 			time.Sleep(2100 * time.Millisecond)
 			n.Thaw()
-			_, err := n.CacheNames(s.T.Context())
+			_, err := node.Of(n).Listings.CacheNames(s.T.Context())
 			return err
 		}
 		if err := afterPause(); strings.Contains(fmt.Sprint(err), "Fence") { // it may still lack its connection to the third

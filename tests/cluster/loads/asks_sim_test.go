@@ -22,13 +22,13 @@ func TestSimAnswersToAskWaitForRoom(t *testing.T) {
 		s.Settled()
 		answer := make([]byte, 1_000_000)
 		var runs atomic.Int64
-		nodes[1].Handle("large", func(context.Context, string) ([]byte, error) {
+		node.Of(nodes[1]).Asks.Handle("large", func(context.Context, string) ([]byte, error) {
 			runs.Add(1)
 			return answer, nil
 		})
 		requests := pageOf(32)
 		inParallel(requests, func(request string) {
-			if got, err := nodes[0].Ask(context.Background(), nodes[1].Name(), "large", request); len(got) != len(answer) {
+			if got, err := node.Of(nodes[0]).Asks.Ask(context.Background(), nodes[1].Name(), "large", request); len(got) != len(answer) {
 				s.Errorf("got %d bytes: %v", len(got), err)
 			}
 		})
@@ -56,7 +56,7 @@ func TestSimPatientAskWaitsForASlowFunction(t *testing.T) {
 				s.Settled()
 				time.Sleep(time.Second) // a member that was never heard is not overdue
 				var runs atomic.Int64
-				nodes[1].Handle("slow", func(context.Context, string) ([]byte, error) {
+				node.Of(nodes[1]).Asks.Handle("slow", func(context.Context, string) ([]byte, error) {
 					runs.Add(1)
 					time.Sleep(c.takes)
 					return nil, nil

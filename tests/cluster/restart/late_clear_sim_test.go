@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // A node that has handed everything over still takes calls while its functions of OnLeave run. If the others
@@ -28,7 +29,7 @@ func TestSimNoClearAfterOthersHaveSaved(t *testing.T) {
 				s.start(client)
 				s.must(m[0].cache().Set(ctx, "key", "value", cluster.Tags("user")))
 				removed := make(chan error, 1)
-				m[0].node().OnLeave(func(context.Context) {
+				node.Of(m[0].node()).OnLeave(func(context.Context) {
 					s.stop(members[1:]...)
 					time.Sleep(time.Second)                                  // for the goodbyes
 					limited, cancel := context.WithTimeout(ctx, time.Second) // so that the call ends before its node

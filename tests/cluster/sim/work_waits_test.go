@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -30,6 +31,9 @@ type waitsApp struct {
 // parked wait, which would hide a change that was missed.
 const noticesWithin = time.Second
 
+// numberOf returns the version of a value as a number, and 0 for a miss.
+func numberOf(v cluster.Version) int64 { return int64(node.Behind(&v).Entry) }
+
 func newWaits(w *world) workload { return &waits{w: w} }
 
 func (x *waits) open(p *process) {
@@ -38,7 +42,7 @@ func (x *waits) open(p *process) {
 	for i := range watchedKeys {
 		x.w.whenStarted(p, func() {
 			for item := range a.Watch(x.w.life, fmt.Sprint("watched", i)) {
-				a.seen[i].Store(item.Version.Number())
+				a.seen[i].Store(numberOf(item.Version))
 			}
 		})
 	}
@@ -109,9 +113,9 @@ func (x *waits) check(s *story) {
 				for now = range a.Watch(ctx, key) {
 					break
 				}
-				return now.Version.Number() == a.seen[i].Load()
+				return numberOf(now.Version) == a.seen[i].Load()
 			})
-			s.claim("Watch comes to the last state", always, arrived, "%s has the version %d, and %v stays at %d", key, now.Version.Number(), p, a.seen[i].Load())
+			s.claim("Watch comes to the last state", always, arrived, "%s has the version %d, and %v stays at %d", key, numberOf(now.Version), p, a.seen[i].Load())
 		}
 	}
 }

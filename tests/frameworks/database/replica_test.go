@@ -24,6 +24,7 @@ import (
 	_ "github.com/lib/pq"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/local"
 )
 
@@ -155,8 +156,8 @@ func runReplica(address string, join []string) error {
 	handle("GET /total", func(r *http.Request) (any, error) { return totals.Get(r.Context(), "all") })
 	handle("GET /cached/{id}", func(r *http.Request) (any, error) {
 		_, err := stored.Get(r.Context(), r.PathValue("id"))
-		list, _ := lists.Read(r.Context(), r.PathValue("id")+",0") // only a stored one has a number
-		return err == nil && list.Version.Number() > 0, nil
+		list, _ := lists.Read(r.Context(), r.PathValue("id")+",0")
+		return err == nil && isStored(list.Version), nil
 	})
 	handle("POST /raise/{id}", func(r *http.Request) (any, error) {
 		return nil, s.raise(r.Context(), r.PathValue("id"), r.URL.Query().Has("die"), node.Change)
@@ -285,3 +286,6 @@ func (p *replica) call(method, path string, result any) error {
 
 // noValues is a LoadContext for loaders that need nothing of their callers.
 func noValues(context.Context) context.Context { return context.Background() }
+
+// isStored reports whether a read has returned a stored value, because only that has a version of its own.
+func isStored(v cluster.Version) bool { return node.Behind(&v).Entry > 0 }

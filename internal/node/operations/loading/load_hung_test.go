@@ -198,13 +198,13 @@ func testCloseWithAHungFunction(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, nil)
 	h := newHanging(t, 2)
 	c := harness.OpenLoading(t, nodes, cluster.Options[string]{Load: h.load})[0]
-	nodes[1].Handle("hang", func(ctx context.Context, request string) ([]byte, error) {
+	node.Of(nodes[1]).Asks.Handle("hang", func(ctx context.Context, request string) ([]byte, error) {
 		_, err := h.load(ctx, request)
 		return nil, err
 	})
 	var calls sync.WaitGroup
 	calls.Go(func() { _, _ = c.Get(context.Background(), "k") })
-	calls.Go(func() { _, _ = nodes[0].Ask(context.Background(), "n2", "hang", "") })
+	calls.Go(func() { _, _ = node.Of(nodes[0]).Asks.Ask(context.Background(), "n2", "hang", "") })
 	harness.Eventually(t, "both functions run", func() bool { return h.runs.Load() == 2 })
 	defer time.AfterFunc(time.Minute, h.free).Stop()
 	begun := time.Now()

@@ -329,7 +329,7 @@ func TestMalformedRequestForAPermit(t *testing.T) { harness.Virtual(t, testMalfo
 func testMalformedRequestForAPermit(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, nil)
 	for _, request := range []string{"", "\x01short", "\x09 has no known first byte"} {
-		if _, err := nodes[0].Ask(context.Background(), "n2", permits.PermitService, request); err == nil {
+		if _, err := node.Of(nodes[0]).Asks.Ask(context.Background(), "n2", permits.PermitService, request); err == nil {
 			t.Errorf("%q was accepted", request)
 		}
 	}

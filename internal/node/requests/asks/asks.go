@@ -1,5 +1,5 @@
-// Package asks has the named request/response services that members call on each other: those of the application, and
-// those of higher packages. It owns the table of handlers. It may call gate and callback, and sends requests to peers.
+// Package asks has the named request/response services that members call on each other, for the packages above it.
+// It owns the table of handlers. It may call gate and callback, and sends requests to peers.
 package asks
 
 import (
@@ -44,7 +44,9 @@ type Services struct {
 // New returns a table without services.
 func New(cfg Config) *Services { return &Services{cfg: cfg, atOnce: make(map[string]quickHandler)} }
 
-// Handle is documented at cluster.Node.Handle.
+// Handle registers f to answer Ask for a service on this member. Each request has its own goroutine, and a context that
+// ends after HandleTimeout or with the node's Close. Close waits for f until that deadline. An answer over MaxValue
+// becomes an error.
 func (s *Services) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
 	s.handled.Store(strings.Clone(service), &handler{f: f, running: make(chan struct{}, callback.MaxLoaders)})
 }
@@ -65,7 +67,8 @@ type handler struct {
 	abandoned atomic.Int64  // how many calls of f still run after their deadline
 }
 
-// Ask is documented at cluster.Node.Ask.
+// Ask sends a request of up to MaxValue bytes to a service of another active member, and waits for the answer.
+// It gives up after 1 s, or after the node's RequestTimeout if that is set.
 func (s *Services) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
 	p, err := s.peerFor(member, request)
 	if err != nil {

@@ -86,7 +86,7 @@ func CheckKey(key string) error {
 	return nil
 }
 
-// MaxValue is documented at cluster.Node.MaxValue.
+// MaxValue returns the current size limit for values: the lowest Config.MaxValue of this node and all members.
 func (g *Gate) MaxValue() int { return min(g.cfg.OwnMaxValue, g.cfg.Members.View().MaxValue) }
 
 // CheckValue returns an error if a value of that size exceeds the smallest MaxValue of any member.
