@@ -1,8 +1,8 @@
-// Package cache is a part of the node: its store of entries. Applications use package cluster or local instead,
-// because this API may change in any release. Only [Stats], [KindStats] and [Usage] are stable, because cluster.Stats
-// exposes them.
+// Package cache is the bounded store of one node. It holds entries with a time to live, within a budget of bytes, and
+// knows nothing of the network.
 //
-// It holds entries with a time to live, within a budget of bytes, and knows nothing of the network.
+// Package cluster joins the stores of all nodes into the caches that an application opens. This API may change in any
+// release. Only [Stats], [KindStats] and [Usage] are stable, because cluster.Stats exposes them.
 //
 // # The way of an entry
 //

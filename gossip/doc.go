@@ -1,10 +1,10 @@
-// Package gossip is a part of the node: it knows which nodes are in the cluster. Applications use package cluster instead.
-// Starting, members, events, metadata, Broadcast and leaving are stable. Seeds and surveys may change in any release.
+// Package gossip is how nodes find each other, and notice when a member joins, leaves or fails.
 //
-// It wraps memberlist in a small interface: nodes find each other, and notice when a member joins, leaves or fails. They can
-// say a few bytes about themselves (Config.Meta), and exchange state from time to time
-// (Config.LocalState and MergeState). Broadcast sends a message to all members.
-// The package does not know what the cluster is for.
+// It wraps memberlist in a small interface. Nodes can say a few bytes about themselves (Config.Meta), and exchange state
+// from time to time (Config.LocalState and MergeState). Broadcast sends a message to all members.
+// The package does not know what the cluster is for. Package cluster starts it for each member.
+//
+// Starting, members, events, metadata, Broadcast and leaving are stable. Seeds and surveys may change in any release.
 //
 // # The way of a message
 //

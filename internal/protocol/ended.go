@@ -45,7 +45,8 @@ func (s *taker) deleteEnded(now time.Duration) {
 		}
 	}
 	upTo, at := s.shared.Ends.Forgotten()
-	// The copy may come from a member that has sessions which the dropped records covered, so raise its watermark too.
+	// This node has dropped its oldest records of ended sessions. A copy that began before that may still have such
+	// sessions on a missing member. Raise this slot's watermark too, so that a later merge rejects them.
 	if s.take.origin.Since <= at {
 		s.history.ForgetEnds(upTo)
 	}

@@ -50,7 +50,8 @@ type Decision struct {
 	With    []protocol.Member // for the step Resume: the other nodes that turn active together with this one
 	Missing []Need            // the nodes that a manifest needs and that have not come back
 	Keepers []uint64          // see verdict.Keepers
-	// Trusted are the missing or emptied nodes that are assumed not to have served since, only because of OverridesAside.
+	// Trusted are the needed nodes that are missing, or have come with another data directory. They may have served
+	// after the snapshot was saved, so it is used only because the operator accepts that risk (OverridesAside).
 	Trusted []Need
 	// Excused says that the snapshot may be used without the Missing nodes, now or after the wait.
 	Excused bool
