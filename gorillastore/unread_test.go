@@ -8,11 +8,13 @@ import (
 	"runtime"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/gorilla/sessions"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/base/requestctx"
 )
 
 // beginUnread begins a request whose read of the session fails, on a replica that has to ask another.
@@ -65,15 +67,12 @@ func TestSaveAfterFailedGet(t *testing.T) {
 }
 
 func TestUnreadSessionsAreForgotten(t *testing.T) {
-	var u sideTable[error]
-	u.set(sessions.NewSession(nil, "login"), cluster.ErrUnavailable)
-	for end, kept := time.Now().Add(30*time.Second), true; kept; runtime.GC() {
+	s := &Store{notes: new(requestctx.Table[notes])}
+	kept := weak.Make(s.notesOf(sessions.NewSession(nil, "login")))
+	for end := time.Now().Add(30 * time.Second); kept.Value() != nil; runtime.GC() {
 		if time.Now().After(end) {
-			t.Fatal("the value outlives its session")
-		}
-		kept = false
-		for range u.all.Range {
-			kept = true
+			t.Fatal("the notes outlive their session")
 		}
 	}
+	runtime.KeepAlive(s)
 }
