@@ -2,18 +2,26 @@ package cache
 
 import (
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 )
 
 // missing counts the values of a cache that the store had no room for, and that other stores may still have.
-// It keeps no keys, so a value counts until all of them have ended, or until its slot is reset.
+// A value counts until its key is written or deleted, until all of the values have ended, or until its slot is reset.
 type missing struct {
+	salt       uint64 // of its fingerprints, so that those of an ended count match no key
 	count      atomic.Int64
 	until      atomic.Uint64 // the latest expiry of the counted values
 	generation atomic.Uint64 // the highest generation of the counted values
 	bySlot     [Slots]uint8  // the count for each slot, saturating at 255; guarded by the lock of the slot's shard
 }
+
+// maxMissingKeys is how many fingerprints of missing values a slot keeps. Further ones replace these, and a value
+// without a fingerprint still counts after its deletion. Lowering the count at every deletion would hide missing values.
+const maxMissingKeys = 32
+
+func (m *missing) fingerprint(hash uint64) uint32 { return uint32(mix(hash ^ mix(m.salt))) }
 
 // missingOf returns a cache's count of values that did not fit. It is nil if there were none, or all have expired or been cleared.
 func (s *Store) missingOf(c *cacheState) *missing {
@@ -32,7 +40,7 @@ func (s *Store) missingFor(c *cacheState, r *record) *missing {
 		if m := s.missingOf(c); m != nil {
 			return m
 		}
-		m := new(missing)
+		m := &missing{salt: r.version}
 		m.until.Store(uint64(r.until()))
 		m.generation.Store(r.generation)
 		if c.missing.CompareAndSwap(ended, m) {
@@ -89,11 +97,33 @@ func (s *shard) countMissing(r *record) {
 	m := s.store.missingFor(c, r)
 	raise(&m.until, uint64(r.until()))
 	raise(&m.generation, r.generation)
-	if inSlot := &m.bySlot[r.hash%Slots]; *inSlot < math.MaxUint8 {
-		*inSlot++
-		m.count.Add(1)
+	if m.bySlot[r.hash%Slots] == math.MaxUint8 {
+		return
 	}
-	sl.hasMissing = true
+	m.bySlot[r.hash%Slots]++
+	m.count.Add(1)
+	if key := m.fingerprint(r.hash); len(sl.missing) < maxMissingKeys {
+		sl.missing = append(sl.missing, key)
+	} else {
+		sl.missing[key%maxMissingKeys] = key
+	}
+}
+
+// uncountMissing is called for each new owned record or tombstone. If the key's value was missing, it no longer counts.
+func (s *shard) uncountMissing(kind Kind, hash uint64, cacheNumber uint32) {
+	sl := s.slot(hash)
+	if kind != Owned || len(sl.missing) == 0 || cacheNumber == AnyCache {
+		return
+	}
+	m := s.store.caches.of(cacheNumber).missing.Load()
+	if m == nil || m.bySlot[hash%Slots] == 0 {
+		return
+	}
+	if at := slices.Index(sl.missing, m.fingerprint(hash)); at >= 0 {
+		sl.missing = slices.Delete(sl.missing, at, at+1)
+		m.bySlot[hash%Slots]--
+		m.count.Add(-1)
+	}
 }
 
 // ResetMissing removes a slot's values from the counts of Missing. Call it when no other store has values of the slot that
@@ -105,10 +135,10 @@ func (s *Store) ResetMissing(slot int) {
 }
 
 func (s *shard) resetMissing(slot int, sl *slot) {
-	if !sl.hasMissing {
+	if sl.missing == nil {
 		return
 	}
-	sl.hasMissing = false
+	sl.missing = nil
 	for c := range s.store.caches.all {
 		if m := c.missing.Load(); m != nil {
 			m.count.Add(-int64(m.bySlot[slot%Slots]))

@@ -51,6 +51,44 @@ func TestMissingValuesCountUntilTheyEnd(t *testing.T) {
 	}
 }
 
+func TestMissingValueCountsUntilItsKeyChanges(t *testing.T) {
+	s, err := New(Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	refOf := func(key int) Ref { return Ref{Hash: uint64(key) * Slots, Key: fmt.Sprint(key)} } // all in one slot
+	put := func(key int, e Entry, want int) {
+		t.Helper()
+		if _, err := s.Put(refOf(key), e); err != nil || s.Missing(0) != want {
+			t.Fatalf("after %+v for the key %d, %d values are missing, want %d: %v", e, key, s.Missing(0), want, err)
+		}
+	}
+	for key := range 3 {
+		s.CountMissing(refOf(key), Entry{Version: 1})
+	}
+	put(9, Entry{Version: 2, Tombstone: true}, 3)
+	put(8, Entry{Version: 2}, 3)
+	put(0, Entry{Version: 2, Kind: Staged}, 3)
+	put(0, Entry{Version: 2, Tombstone: true}, 2)
+	put(0, Entry{Version: 3, Tombstone: true}, 2)
+	put(1, Entry{Version: 2}, 1)
+	put(1, Entry{Version: 3, Tombstone: true}, 1)
+
+	s.RaiseGeneration(0, 1) // ends the value of the key 2, whose deletion must not lower the next count
+	s.CountMissing(refOf(3), Entry{Version: 4, Generation: 1})
+	put(2, Entry{Version: 5, Tombstone: true}, 1)
+
+	for key := 10; key < 1000; key++ { // more than a slot can count
+		s.CountMissing(refOf(key), Entry{Version: 6, Generation: 1})
+	}
+	for key := 10; key < 1000; key++ {
+		if _, err := s.Put(refOf(key), Entry{Version: 7, Tombstone: true}); err != nil || s.Missing(0) == 0 {
+			t.Fatalf("the value of the key 3 no longer counts: %v", err)
+		}
+	}
+}
+
 // Two shards find at the same time that the cache has no count yet. The clock runs the second one inside the first.
 func TestTwoShardsBeginTheCountOfMissingValues(t *testing.T) {
 	var now time.Duration

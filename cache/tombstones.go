@@ -158,6 +158,7 @@ func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error
 	if !s.removeDeleted(e.Kind, hash, d) {
 		return Older, nil
 	}
+	s.uncountMissing(e.Kind, hash, cacheNumber)
 	if e.Expires != 0 && s.now() >= e.Expires {
 		s.forget(sl, e.Kind, d.mark(), e.RaisesFloor || s.store.keepDeletions.Load())
 		return Older, nil
