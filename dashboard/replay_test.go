@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -25,9 +26,9 @@ type recording struct {
 
 // frame is a state, and what a section of the page must say about it.
 type frame struct {
-	state     []byte
-	section   string
-	want, not string // regular expressions; not may be empty
+	state, verdict []byte
+	section        string
+	want, not      string // regular expressions; not may be empty
 }
 
 func (f *frame) check(t *testing.T, text string) {
@@ -45,10 +46,8 @@ func (r *recording) expect(d *dashboard, section, want, not string) {
 	r.Helper()
 	s := d.state(0)
 	encoded, err := json.Marshal(s)
-	if err != nil {
-		r.Fatal(err)
-	}
-	f := frame{encoded, section, want, not}
+	r.must(err)
+	f := frame{encoded, []byte(text(r, browse(d, http.MethodGet, "/verdict", ""))), section, want, not}
 	f.check(r.T, s.textOf(section))
 	r.frames = append(r.frames, f)
 }
@@ -78,7 +77,9 @@ func replay(t *testing.T, scenarios map[string]func(*recording)) {
 		b, server := openPage(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/" {
 				_, _ = servePage(w, r)
-			} else if f := shown.Load(); f != nil {
+			} else if f := shown.Load(); f != nil && r.URL.Path == "/verdict" {
+				_, _ = w.Write(f.verdict)
+			} else if f != nil {
 				_, _ = w.Write(f.state)
 			}
 		}))
@@ -92,6 +93,12 @@ func replay(t *testing.T, scenarios map[string]func(*recording)) {
 				var text string
 				b.Eval(fmt.Sprintf(`document.querySelector(%q).innerText`, f.section), &text)
 				f.check(t, text)
+				if f.section == "title" { // a tab in the background takes it from the verdict
+					b.Eval(`Object.defineProperty(document, 'hidden', { value: true }); document.title = ''; document.dispatchEvent(new Event('visibilitychange'))`, nil)
+					b.Await(time.Minute, `document.title !== ''`)
+					b.Eval(`document.title`, &text)
+					f.check(t, text)
+				}
 				if *screenshots != "" {
 					b.Screenshot(filepath.Join(*screenshots, id+".png"))
 				}

@@ -9,6 +9,7 @@ func (s *state) textOf(section string) string {
 	var text strings.Builder
 	sections := map[string][]verdict{
 		"#headline": append([]verdict{s.Headline}, s.Troubles...), "#benefit": {s.Benefit}, "#capacity": {s.Capacity}, "#safety": {s.Safety},
+		"#zones": {s.Zones}, "title": {s.Headline},
 	}
 	for _, v := range sections[section] {
 		v.print(&text)

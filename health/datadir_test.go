@@ -67,7 +67,7 @@ func (s *site) allAreBack() {
 }
 
 // afterEmptyStart are the conditions of a node that has waited for the two others in vain.
-var afterEmptyStart = []string{"restore_failed", "entries_unavailable", "node_missing", "node_alone", "entries_without_backup"}
+var afterEmptyStart = []string{"restore_failed", "entries_unavailable", "node_missing", "node_alone", "entries_without_backup", "node_away"}
 
 func TestKeptFilesOutlastARollingRestart(t *testing.T) {
 	incident(t, func(s *site) {

@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/peercache/peercache/internal/base/words"
 )
@@ -19,6 +20,11 @@ func (o *observer) observeDataDir(r *reading, x *facts) {
 		o.hold(finding{Name: snapshotsMissing, Subject: member})
 		if len(r.FilesMissing) > r.BackupsWanted {
 			o.hold(finding{Name: entriesUnavailable, Subject: member})
+		}
+	}
+	for _, need := range r.absent {
+		for _, condition := range []name{stopWouldEmpty, nodeAway} {
+			o.hold(finding{Name: condition, Subject: need.Name, Count: uint64((need.For + time.Minute - 1) / time.Minute)})
 		}
 	}
 	if len(r.stopped) > 0 && !o.notedStopped {

@@ -37,10 +37,10 @@ func TestSecondPauseIsBlamedForTheQuorum(t *testing.T) {
 		time.Sleep(7 * time.Second)
 		expectBlame("no_quorum", "node_missing")
 		time.Sleep(35 * time.Second)
-		expectBlame("no_quorum", "node_missing", "entries_without_backup")
+		expectBlame("no_quorum", "node_missing")
 		resumeFirst()
 		time.Sleep(7 * time.Second)
-		expectBlame("no_quorum", "node_missing", "entries_without_backup")
+		expectBlame("no_quorum")
 	})
 }
 

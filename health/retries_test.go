@@ -108,7 +108,7 @@ func TestLockThatFailsCountsOnce(t *testing.T) {
 		defer s.pause("b", "c")()
 		atOnce(func(key string) { _, _ = locks.TryLock(s.T.Context(), key) }) // the locker counts the errors
 		<-held.Context().Done()
-		s.expect(health.Red, "no_quorum", "calls_fail")
+		s.matches(s.expect(health.Red, "no_quorum").Evidence, `\d+ calls failed`)
 		if got, stats := a.Stats().Caches["locks"].FailedWrites, locks.Stats(); got != callers+1 || stats.Failed != callers || stats.Lost != 1 {
 			s.T.Errorf("%d calls count as failed, and the locker says %+v", got, stats)
 		}

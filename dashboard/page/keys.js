@@ -44,6 +44,7 @@ $('#find form').addEventListener('submit', async e => {
   const form = e.target.elements
   const target = { cache: form.cache.value, key: form.key.value }
   const own = ++newest
+  tell('Searching…')
   try {
     const place = await post('find', target)
     if (own === newest) showPlace(place, target)
