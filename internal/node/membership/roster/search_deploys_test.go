@@ -173,6 +173,18 @@ func (w *world) gossip(i int) {
 	}
 }
 
+// reportDeaths lets gossip report the dropped members whose processes have ended. A node without a quorum waits for that
+// report, because it takes a member that gossip lists for one behind a firewall.
+func (w *world) reportDeaths(i int) {
+	n := &w.nodes[i]
+	for j := range w.those(crashed, left).all() {
+		if g := n.Members.gone[idOf(j)]; g != nil && g.gossiped && w.now >= w.nodes[j].ranAt+timing.GossipSilence {
+			n.Detector.Suspected(g.ID)
+			w.apply(i)
+		}
+	}
+}
+
 // passGossip tells a node of each new state of the others, also across a partition.
 func (w *world) passGossip(i int) {
 	n := &w.nodes[i]

@@ -29,6 +29,19 @@ func TestLongSchedules(t *testing.T) {
 	}
 }
 
+// The last node has no quorum when it finds the port of a dropped voter closed. It serves once gossip has reported that death.
+func TestLastNodeOutlivesDroppedVoter(t *testing.T) {
+	for cluster, schedule := range map[string]string{
+		"two, both leave, by word":      "c.9 k.9 c.9",
+		"three, two leave, by word":     "k..1 .kc9",
+		"three, one gives up, vanishes": "p..9 qq.1",
+	} {
+		if wrong := searchNamed(cluster).replay(schedule); wrong != "" {
+			t.Errorf("in %q: %s", schedule, wrong)
+		}
+	}
+}
+
 func searchNamed(name string) *bounds {
 	all := append(allSearches(), bounds{name: "five, split DNS", founders: 5, backups: 1, lookups: true, splitDNS: true, lengths: []int{1}})
 	return &all[slices.IndexFunc(all, func(b bounds) bool { return b.name == name })]
