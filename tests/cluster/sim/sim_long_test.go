@@ -5,6 +5,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -72,6 +73,17 @@ func TestSimReplays(t *testing.T) {
 		second := play(t, p).traffic
 		if first != second {
 			t.Errorf("the traffic has the hash %x, and then %x: %v", first, second, p)
+		}
+	})
+}
+
+func TestTemporaryNamesDifferInOneInstant(t *testing.T) {
+	dir := t.TempDir()
+	harness.InBubble(t, func(t *testing.T) {
+		for range 2 {
+			if _, err := os.MkdirTemp(dir, ""); err != nil {
+				t.Error(err)
+			}
 		}
 	})
 }
