@@ -30,11 +30,12 @@ func (x *facts) mergeIntoOutage(v *Verdict, r *rule, g group, holds bool) group 
 	return slices.DeleteFunc(g, follows)
 }
 
-// beganDuring reports whether s began during an outage, which lasts until the member that it dropped is back.
-// The margins allow for nodes that notice the same thing at different times.
+// beganDuring reports whether s began during an outage. For a member that the outage dropped, and for its entries, that
+// lasts until the member is back. The margins allow for nodes that notice the same thing at different times.
 func (x *facts) beganDuring(s, outage sighting) bool {
 	ended := outage.age
-	if drops := x.dropsOf(outage.Subject); len(drops) > 0 && drops.age() > ended-wakingFor {
+	concernsMember := s.node == outage.Subject || s.Subject == outage.Subject || s.Name == entriesReturned
+	if drops := x.dropsOf(outage.Subject); concernsMember && len(drops) > 0 && drops.age() > ended-wakingFor {
 		if returns := x.findings[nodeReturned].where(func(o sighting) bool { return o.Subject == outage.Subject }); len(returns) > 0 {
 			ended = min(ended, returns.age())
 		}
