@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/base/bools"
 	"github.com/peercache/peercache/internal/base/words"
 	"github.com/peercache/peercache/internal/symptoms"
 )
@@ -42,14 +43,8 @@ func mergeJobs(rows []jobState) []jobState {
 		}
 		byName[row.Name] = row
 	}
-	rank := func(row jobState) int {
-		if row.Trouble != "" {
-			return 0
-		}
-		return 1
-	}
 	return slices.SortedFunc(maps.Values(byName), func(a, b jobState) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(bools.Compare(a.Trouble == "", b.Trouble == ""), cmp.Compare(a.Name, b.Name))
 	})
 }
 

@@ -8,6 +8,7 @@ package outboxmetrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/peercache/peercache/internal/base/bools"
 	"github.com/peercache/peercache/outbox"
 )
 
@@ -37,11 +38,7 @@ func collect(s outbox.Stats, warnings []outbox.Warning, out chan<- prometheus.Me
 	send := func(kind prometheus.ValueType, name, help string, value float64) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("peercache_outbox_"+name, help, nil, nil), kind, value)
 	}
-	working := 0.0
-	if s.Working {
-		working = 1
-	}
-	send(prometheus.GaugeValue, "working", "1 if this replica polls for its cluster.", working)
+	send(prometheus.GaugeValue, "working", "1 if this replica polls for its cluster.", float64(bools.Int(s.Working)))
 	send(prometheus.GaugeValue, "oldest_record_seconds", "Age of the oldest record at the last poll.", s.OldestRecord.Seconds())
 	send(prometheus.GaugeValue, "since_success_seconds", "Time since the last successful poll.", s.SinceSuccess.Seconds())
 	send(prometheus.GaugeValue, "followers_outside", "Followers outside this cluster, for which records are kept.", float64(s.Outside))

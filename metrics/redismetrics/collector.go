@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/peercache/peercache/internal/base/bools"
 	"github.com/peercache/peercache/redisfront"
 )
 
@@ -69,11 +70,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		count(closed, n, reason)
 	}
 	for cache, isUnmatched := range s.Unmatched {
-		value := 0.0
-		if isUnmatched {
-			value = 1
-		}
-		out <- prometheus.MustNewConstMetric(unmatched, prometheus.GaugeValue, value, label(cache))
+		out <- prometheus.MustNewConstMetric(unmatched, prometheus.GaugeValue, float64(bools.Int(isUnmatched)), label(cache))
 	}
 	for cache, n := range s.Rewritten {
 		count(rewritten, n, label(cache))

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"time"
 	"unicode"
+
+	"github.com/peercache/peercache/internal/base/bools"
 )
 
 // A Resolver finds the addresses of a name. *net.Resolver is one.
@@ -37,7 +39,7 @@ func Choose(ctx context.Context, r Resolver, join []string) (netip.Addr, error) 
 func ChooseFor(seeds []netip.Addr) netip.Addr {
 	own, _ := interfaces()
 	seeds = slices.Clone(seeds)
-	slices.SortStableFunc(seeds, func(a, b netip.Addr) int { return falseFirst(a.Is6(), b.Is6()) })
+	slices.SortStableFunc(seeds, func(a, b netip.Addr) int { return bools.Compare(a.Is6(), b.Is6()) })
 	chosen, _ := host{own, sourceFor}.choose(seeds)
 	return chosen
 }
@@ -90,7 +92,7 @@ func (h host) choose(seeds []netip.Addr) (netip.Addr, error) {
 	}
 	public := func(a netip.Addr) bool { return !a.IsPrivate() }
 	rest := slices.Concat(byDefault, all)
-	slices.SortStableFunc(rest, func(a, b netip.Addr) int { return falseFirst(public(a), public(b)) })
+	slices.SortStableFunc(rest, func(a, b netip.Addr) int { return bools.Compare(public(a), public(b)) })
 	list := slices.DeleteFunc(slices.Concat(named, rest), func(a netip.Addr) bool { return !a.IsGlobalUnicast() })
 	if len(list) == 0 {
 		return netip.Addr{}, errors.New("no address to advertise: this host has only loopback and link-local ones: set Advertise")
@@ -99,16 +101,6 @@ func (h host) choose(seeds []netip.Addr) (netip.Addr, error) {
 }
 
 func (h host) external(a netip.Addr) bool { return !slices.Contains(h.own, local{a, true}) }
-
-func falseFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
-}
 
 // internalNames are the name prefixes of network interfaces that serve only this host's containers or virtual machines.
 var internalNames = []string{
@@ -136,7 +128,7 @@ func interfaces() ([]local, error) {
 			}
 		}
 	}
-	slices.SortStableFunc(list, func(a, b local) int { return falseFirst(a.addr.Is6(), b.addr.Is6()) })
+	slices.SortStableFunc(list, func(a, b local) int { return bools.Compare(a.addr.Is6(), b.addr.Is6()) })
 	return list, nil
 }
 
@@ -177,7 +169,7 @@ func resolve(ctx context.Context, r Resolver, join []string) []netip.Addr {
 	for i := range list {
 		list[i] = list[i].Unmap()
 	}
-	slices.SortStableFunc(list, func(a, b netip.Addr) int { return falseFirst(a.Is6(), b.Is6()) })
+	slices.SortStableFunc(list, func(a, b netip.Addr) int { return bools.Compare(a.Is6(), b.Is6()) })
 	return list
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/peercache/peercache/internal/base/bools"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
@@ -25,12 +26,7 @@ func WrongArity(name string) resp.Reply {
 
 func failed(r resp.Reply) bool { return r.Type == resp.TypeError }
 
-func boolean(b bool) resp.Reply {
-	if b {
-		return resp.Int(1)
-	}
-	return resp.Int(0)
-}
+func boolean(b bool) resp.Reply { return resp.Int(int64(bools.Int(b))) }
 
 // MaxWord is longer than the name of any command or option.
 const MaxWord = 32
