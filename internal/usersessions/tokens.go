@@ -51,16 +51,16 @@ func (t *tokens) lock(token string) (hash uint64, mu *paddedMutex) {
 	return hash, mu
 }
 
-// note adds to what is known of a token, and returns what was known before.
-func (t *tokens) note(token string, now time.Time, more seen) (before seen, known bool) {
+// note adds to what is known of a token, and reports whether anything was known before.
+func (t *tokens) note(token string, now time.Time, more seen) (known bool) {
 	if t == nil {
-		return before, false
+		return false
 	}
 	hash, mu := t.lock(token)
 	defer mu.Unlock()
-	before, known = t.live.Load().lookUp(hash)
+	_, known = t.live.Load().lookUp(hash)
 	t.generationAt(now).add(hash, more)
-	return before, known
+	return known
 }
 
 // hold records that a request has the session of a token. Every session read calls it, so the usual case is one map

@@ -13,7 +13,7 @@ func TestTokensAreKeptForTheirTime(t *testing.T) {
 	m.note("first", start, seen{})
 	m.hold("slow", start.Add(59*time.Second))
 	m.note("other", start.Add(time.Minute), seen{})
-	if _, known := m.note("new", start.Add(119*time.Second), seen{}); known || !m.of("slow").held {
+	if known := m.note("new", start.Add(119*time.Second), seen{}); known || !m.of("slow").held {
 		t.Errorf("a new token is known: %v; the slow request has %+v", known, m.of("slow"))
 	}
 	if m.note("other", start.Add(2*time.Minute), seen{}); m.of("slow").held {

@@ -14,15 +14,6 @@ import (
 // ErrNoConnection is returned for requests to a peer without a connection.
 var ErrNoConnection = fmt.Errorf("cluster: no connection yet: %w", wire.ErrNotSent)
 
-// Speaks returns the peer's version of the protocol, or ErrNoConnection.
-func (p *Peer) Speaks() (wire.Version, error) {
-	c := p.conn.Load()
-	if c == nil {
-		return wire.Version{}, ErrNoConnection
-	}
-	return c.PeerVersion(), nil
-}
-
 // Call sends a request and waits for its answer.
 func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
 	r, err := p.Start(ctx, kind, body, nil, timeout, 0)
