@@ -45,7 +45,7 @@ func newTokens(keep time.Duration) *tokens {
 
 // lock locks the shard of a token.
 func (t *tokens) lock(token string) (hash uint64, mu *paddedMutex) {
-	hash = hashOf(token)
+	hash = maphash.String(tokenSeed, token)
 	mu = &t.locks[hash%shards]
 	mu.Lock()
 	return hash, mu
@@ -140,8 +140,6 @@ const shards = 256
 
 // tokenSeed seeds the hashes of tokens. It is constant for the life of the process.
 var tokenSeed = maphash.MakeSeed()
-
-func hashOf(token string) uint64 { return maphash.String(tokenSeed, token) }
 
 // paddedMutex is a mutex with padding that prevents false sharing in an array.
 type paddedMutex struct {

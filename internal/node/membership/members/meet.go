@@ -94,7 +94,7 @@ func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Du
 		return false
 	}
 	d := codec.NewDecoder(reply)
-	rec, theirs, err := mt.decodeSaidBy(p.ID, &d)
+	rec, theirs, err := mt.saidBy(p.ID, &d)
 	lost := roster.DecodeLossReport(&d, mt.m.cfg.Clock.Uptime())
 	if err != nil || d.Failed() || mt.m.cfg.Slots.EverServed() != mine.Served {
 		return false
@@ -115,7 +115,7 @@ func (mt *Meetings) SendLeaveNotice(ctx context.Context, p *peers.Peer) {
 // OnMeet handles a request with another member's roster.Terms, and answers with this node's. A request whose record has
 // the state Left is that member's leave notice.
 func (mt *Meetings) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
-	rec, theirs, err := mt.saidBy(from, body)
+	rec, theirs, err := mt.saidBy(from, new(codec.NewDecoder(body)))
 	if err != nil {
 		return nil, err
 	}
@@ -134,12 +134,7 @@ func (mt *Meetings) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 }
 
 // saidBy decodes a member's own record and roster.Terms, and checks that the sender has written the record.
-func (mt *Meetings) saidBy(from protocol.Member, b []byte) (rec roster.Record, theirs roster.Terms, err error) {
-	d := codec.NewDecoder(b)
-	return mt.decodeSaidBy(from, &d)
-}
-
-func (mt *Meetings) decodeSaidBy(from protocol.Member, d *codec.Decoder) (rec roster.Record, theirs roster.Terms, err error) {
+func (mt *Meetings) saidBy(from protocol.Member, d *codec.Decoder) (rec roster.Record, theirs roster.Terms, err error) {
 	rec, theirs = roster.DecodeRecord(d), roster.DecodeTerms(d)
 	if err = d.Err(); err == nil && (rec.ID != from || !mt.m.Believes(&rec)) {
 		err = errNotItself
@@ -149,7 +144,7 @@ func (mt *Meetings) decodeSaidBy(from protocol.Member, d *codec.Decoder) (rec ro
 
 // OnState handles a one-way message in which a member announces its own record and roster.Terms.
 func (mt *Meetings) OnState(from protocol.Member, b []byte) {
-	rec, theirs, err := mt.saidBy(from, b)
+	rec, theirs, err := mt.saidBy(from, new(codec.NewDecoder(b)))
 	switch {
 	case err != nil:
 		mt.m.cfg.Peers.NoteMalformed(from, err)

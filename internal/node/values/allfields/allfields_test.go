@@ -143,7 +143,7 @@ func TestSizeIsNearTheHeap(t *testing.T) {
 	coder, rows := New(), make([]row, 2000)
 	before := heap()
 	for i := range rows {
-		if _, err := coder.Decode(b, &rows[i]); err != nil {
+		if _, _, err := coder.Read(b, &rows[i]); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -156,7 +156,7 @@ func TestSizeIsNearTheHeap(t *testing.T) {
 	}
 }
 
-// No bytes make Decode panic, whatever the type is.
+// No bytes make Read panic, whatever the type is.
 func FuzzDecode(f *testing.F) {
 	for _, v := range samples() {
 		f.Add(encode(f, v))

@@ -43,7 +43,10 @@ func BenchmarkList(b *testing.B) {
 	}
 	run("encode", func() (any, error) { return coder.Append(nil, &list, math.MaxInt) })
 	run("encodeJSON", func() (any, error) { return json.Marshal(list) })
-	run("decode", func() (any, error) { return coder.Decode(stored, new([]product)) })
+	run("decode", func() (any, error) {
+		missing, _, err := coder.Read(stored, new([]product))
+		return missing, err
+	})
 	run("decodeJSON", func() (any, error) { return nil, json.Unmarshal(asJSON, new([]product)) })
 }
 
@@ -51,7 +54,7 @@ func TestAllocationsAreNearThoseOfJSON(t *testing.T) {
 	coder, list := New(), catalogue()[:500]
 	ours := testing.AllocsPerRun(3, func() {
 		b, _ := coder.Append(nil, &list, math.MaxInt)
-		_, _ = coder.Decode(b, new([]product))
+		_, _, _ = coder.Read(b, new([]product))
 	})
 	theirs := testing.AllocsPerRun(3, func() {
 		b, _ := json.Marshal(list)

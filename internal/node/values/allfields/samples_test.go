@@ -56,7 +56,7 @@ func encode(t testing.TB, v any) []byte {
 
 func decodeAs(b []byte, like any) (v any, missing string, err error) {
 	back := reflect.New(reflect.TypeOf(like))
-	missing, err = New().Decode(b, back.Interface())
+	missing, _, err = New().Read(b, back.Interface())
 	return back.Elem().Interface(), missing, err
 }
 
