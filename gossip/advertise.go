@@ -25,8 +25,7 @@ func (g *Gossip) newList(at netip.AddrPort) error {
 	if err != nil {
 		return fmt.Errorf("gossip: %w", err)
 	}
-	addr := list.LocalNode().Address()
-	g.addr.Store(&addr)
+	g.addr.Store(new(list.LocalNode().Address()))
 	g.endpoint.Store(e)
 	if old := g.list.Swap(list); old != nil {
 		return old.(*memberlist.Memberlist).Shutdown()

@@ -1,6 +1,7 @@
 package redisfront
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -51,9 +52,7 @@ func (c *conn) clientInfo(command string) resp.Reply {
 	if c.socket.LocalAddr().Network() == "unix" {
 		flags += "U"
 	}
-	if flags == "" {
-		flags = "N"
-	}
+	flags = cmp.Or(flags, "N")
 	age := int64(time.Since(c.connected).Seconds())
 	line := fmt.Appendf(nil, "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=0 flags=%s db=%d sub=%d psub=%d ssub=%d multi=-1 ",
 		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.clientName(), age, flags, c.db, channels, patterns, sharded)

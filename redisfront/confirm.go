@@ -80,7 +80,6 @@ func (c *conn) writeConfirmations(ch *change) {
 		} else {
 			c.out.Write(&resp.Reply{})
 		}
-		number := resp.Int(int64(count))
-		c.out.Write(&number)
+		c.out.Write(new(resp.Int(int64(count))))
 	}
 }

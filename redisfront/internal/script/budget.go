@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -60,9 +61,7 @@ func newBudget(ctx context.Context) budget {
 
 // halt records why the script must end, unless an earlier reason is already recorded.
 func (b *budget) halt(reason string) {
-	if b.stopped == "" {
-		b.stopped = reason
-	}
+	b.stopped = cmp.Or(b.stopped, reason)
 }
 
 // stop ends the script at once. It panics, as gopher-lua does for its own errors, and machine.execute recovers.

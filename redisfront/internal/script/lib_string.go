@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -155,9 +156,7 @@ func (m *machine) convert(L *lua.LState, d directive, arg int) string {
 		if math.IsInf(n, 0) || math.IsNaN(n) {
 			return d.pad(formatNumber(n, 1))
 		}
-		if d.precision == "" {
-			d.precision = ".6"
-		}
+		d.precision = cmp.Or(d.precision, ".6")
 		return d.print(d.verb, n)
 	case 'c':
 		return d.pad(string([]byte{byte(m.integer(L, arg))}))

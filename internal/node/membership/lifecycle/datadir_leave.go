@@ -87,8 +87,7 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 
 	var memory *datadir.Memory
 	if farewell.Saves {
-		parts := rs.memory()
-		memory = &parts
+		memory = new(rs.memory())
 		rs.saving.Store(farewell.Last)
 	}
 	if farewell.Last && !errors.Is(handover, errAwaited) {

@@ -66,6 +66,5 @@ func (p *Peer) Poll(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 // unanswered reports whether a call failed because of the peer or the network. An error response or a
 // canceled context does not count.
 func unanswered(err error) bool {
-	var refused *wire.RemoteError
-	return !errors.As(err, &refused) && !errors.Is(err, context.Canceled)
+	return !errors.As(err, new(*wire.RemoteError)) && !errors.Is(err, context.Canceled)
 }

@@ -59,8 +59,7 @@ func (c *Core) backfillKey(ctx context.Context, key string) ([]uint64, error) {
 		case !failure.IsMiss(err):
 			return tags, listing.FailedListing(ctx, ns, err)
 		}
-		var none Value
-		miss, _ := c.item(none, &f, err)
+		miss, _ := c.item(Value{}, &f, err)
 		if err := c.DeleteIf(ctx, key, miss.Version); !errors.Is(err, failure.ErrChanged) {
 			return nil, err
 		}

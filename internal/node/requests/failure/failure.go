@@ -53,11 +53,10 @@ var (
 // CallError returns the error of a call that could not be sent to a member, or that it
 // refused.
 func CallError(err error, name string) error {
-	var refused *wire.RemoteError
 	switch {
 	case errors.Is(err, wire.ErrOverloaded):
 		return fmt.Errorf("%w: the connection to %s: %w", ErrOverloaded, name, err)
-	case errors.As(err, &refused):
+	case errors.As(err, new(*wire.RemoteError)):
 		return fmt.Errorf("cluster: %s refused: %w", name, err)
 	}
 	return fmt.Errorf("%w: %s: %w", ErrUnavailable, name, err)
