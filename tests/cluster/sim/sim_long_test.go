@@ -14,13 +14,13 @@ import (
 	"github.com/peercache/peercache/tests/tools/replay"
 )
 
-// eachSeed runs the seeds of the flags, one at a time, because only one bubble can replay.
-func eachSeed(t *testing.T, draw func(seed uint64) plan, byDefault uint64, run func(*testing.T, plan)) {
+// eachSeed runs the seeds of the flags, or else first to last. It runs one at a time, because only one bubble can replay.
+func eachSeed(t *testing.T, draw func(seed uint64) plan, first, last uint64, run func(*testing.T, plan)) {
 	if *harness.Seed != 0 || *planText != "" {
-		byDefault = 1
+		last = first
 	}
-	for i := range cmp.Or(*harness.Seeds, byDefault) {
-		seed := cmp.Or(*harness.Seed, 1) + i
+	for i := range cmp.Or(*harness.Seeds, last-first+1) {
+		seed := cmp.Or(*harness.Seed, first) + i
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			switch {
 			case *planText == "" && *onlyWith != "" && !slices.Contains(draw(seed).settings().workloads, *onlyWith):
@@ -40,7 +40,7 @@ func eachSeed(t *testing.T, draw func(seed uint64) plan, byDefault uint64, run f
 func TestSim(t *testing.T) {
 	isDefault := *planText == "" && *onlyWith == "" && *harness.Seed == 0 && *harness.Seeds == 0
 	sum := make(tally)
-	eachSeed(t, draw, 26, func(t *testing.T, p plan) {
+	eachSeed(t, draw, 1, 26, func(t *testing.T, p plan) {
 		for s, checks := range expectPromises(t, p) {
 			sum.add(s, checks)
 		}
@@ -53,7 +53,7 @@ func TestSim(t *testing.T) {
 
 // The plans of these seeds end by healing only a majority.
 func TestSimMajority(t *testing.T) {
-	eachSeed(t, drawLasting, 40, func(t *testing.T, p plan) { expectPromises(t, p) })
+	eachSeed(t, drawLasting, 1, 40, func(t *testing.T, p plan) { expectPromises(t, p) })
 }
 
 // Without the quorum, a partition leads to stale reads, which only an exception allows.
@@ -68,7 +68,7 @@ func TestSimReplays(t *testing.T) {
 	if !replay.On {
 		t.Skip("needs the overlay: make sim ARGS='-run TestSimReplays'")
 	}
-	eachSeed(t, draw, 2, func(t *testing.T, p plan) {
+	eachSeed(t, draw, 25, 26, func(t *testing.T, p plan) {
 		first := play(t, p).traffic
 		second := play(t, p).traffic
 		if first != second {
