@@ -42,6 +42,16 @@ func TestLastNodeOutlivesDroppedVoter(t *testing.T) {
 	}
 }
 
+// The node without TCP drops three members in one beat, and has not met the joiner among them. A map orders them, so the
+// test repeats the schedule.
+func TestUnmetJoinerKeepsItsSeatInAnyOrder(t *testing.T) {
+	for range 40 {
+		if wrong := searchNamed("three without TCP").replay("...j32 c...32 cll.32"); wrong != "" {
+			t.Fatal(wrong)
+		}
+	}
+}
+
 func searchNamed(name string) *bounds {
 	all := append(allSearches(), bounds{name: "five, split DNS", founders: 5, backups: 1, lookups: true, splitDNS: true, lengths: []int{1}})
 	return &all[slices.IndexFunc(all, func(b bounds) bool { return b.name == name })]
