@@ -82,6 +82,14 @@ func TestExchangeWithReleasedCode(t *testing.T) {
 	readValues(t, filepath.Join(dir, "old"))
 }
 
+// v0.7.0 had Decode instead of Read.
+const readByDecode = `
+func (c *Coder) Read(b []byte, p any) (string, bool, error) {
+	missing, err := c.Decode(b, p)
+	return missing, false, err
+}
+`
+
 // releasedOverlay returns a file that tells the go command to build the code of v0.7.0 with this test.
 func releasedOverlay(t *testing.T, dir string) string {
 	present, err := filepath.Glob("*.go")
@@ -98,6 +106,9 @@ func releasedOverlay(t *testing.T, dir string) string {
 			t.Skip("this clone lacks v0.7.0:", err)
 		}
 		source = regexp.MustCompile(`(\) Append\([^)]*)`).ReplaceAll(source, []byte("$1, _ int")) // it had no limit
+		if name == "decode.go" {
+			source = append(source, readByDecode...)
+		}
 		replace[name] = filepath.Join(dir, name)
 		check(t, os.WriteFile(replace[name], source, 0o600))
 	}

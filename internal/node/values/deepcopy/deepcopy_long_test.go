@@ -82,7 +82,7 @@ func TestCopyEqualsSecondDecodingAndSharesNothing(t *testing.T) {
 		}
 		all := allfields.New()
 		b, err := all.Append(nil, p.Interface(), 1<<24)
-		if err == nil && checkCopy(t, typ, For(typ, all.IsForeign), func(p any) error { _, err := all.Decode(b, p); return err }) {
+		if err == nil && checkCopy(t, typ, For(typ, all.IsForeign), func(p any) error { _, _, err := all.Read(b, p); return err }) {
 			withAllFields++
 		}
 	}
