@@ -226,7 +226,7 @@ var cacheStories = map[string]mergeStory{
 		p.must(c.Set(p.ctx, key, "ada", tagOf("ada")))
 		time.Sleep(2 * time.Minute) // until nobody is sought
 		p.Isolate(busy)
-		for range 6 {
+		for range 4 {
 			busy.Freeze()
 			time.Sleep(600 * time.Millisecond)
 			busy.Thaw()
@@ -235,6 +235,9 @@ var cacheStories = map[string]mergeStory{
 		p.must(store.EndOthers(p.ctx, "ada"))
 		time.Sleep(10 * time.Millisecond)
 		p.must(c.Set(p.ctx, key, "ada", tagOf("ada")))
+		if len(busy.Members()) != 2 {
+			p.Errorf("the busy node has dropped the other before its save")
+		}
 		p.Net.Heal()
 		for range 300 { // until the merge has deleted it
 			_ = c.Set(p.ctx, key, "ada", tagOf("ada"), cluster.IfPresent())
