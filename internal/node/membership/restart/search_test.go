@@ -4,6 +4,7 @@ package restart
 
 import (
 	"flag"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -118,7 +119,7 @@ var longSearches = []bounds{
 	{name: "two listed late", nodes: 2, first: twoInTurn, budget: budget{starts: 3, crashes: 1}, late: true, listings: true, expiry: true},
 	{name: "three late", nodes: 3, grain: operator, first: threeStop, budget: budget{starts: 4, crashes: 1}, late: true, listings: true, expiry: true},
 	{
-		name: "three new", nodes: 3, grain: operator, first: twoInTurn + "; b starts; c starts",
+		name: "three new", nodes: 3, grain: operator, first: twoInTurn + bIsEarly + "; c starts",
 		budget: budget{stops: 1, starts: 3, crashes: 1}, late: true, fresh: 1,
 	},
 }
@@ -131,7 +132,11 @@ func (b *bounds) begin() *world {
 	for name := range strings.SplitSeq(b.first, "; ") {
 		if name != "" {
 			list := slices.Concat(w.timeouts(), w.commands(), w.calls(), w.deaths())
-			w = w.after(list[slices.IndexFunc(list, func(e event) bool { return e.String() == name })]).rest()
+			at := slices.IndexFunc(list, func(e event) bool { return e.String() == name })
+			if at < 0 {
+				panic(fmt.Sprintf("%s: %q is not among the events %v", b.name, name, list))
+			}
+			w = w.after(list[at]).rest()
 		}
 	}
 	w.bounds, w.spent = b, budget{}
@@ -209,6 +214,15 @@ func trace(visits []visit, last int32) string {
 }
 
 var searchDeep = flag.Bool("search.deep", false, "add the large cases, as the night does")
+
+// Only the night searches the large cases, but each change must leave their first events possible.
+func TestLongSearchesBegin(t *testing.T) {
+	for _, b := range longSearches {
+		if w := b.begin(); w.wrong != "" {
+			t.Errorf("%s: %s", b.name, w.wrong)
+		}
+	}
+}
 
 func TestSearch(t *testing.T) {
 	list := searches
