@@ -16,8 +16,7 @@ import (
 const (
 	quietCalls = 200 // that fill a quiet cache
 	manyTags   = 500 // invalidated in one call at each stage
-	// auditsAtOnce keeps the time of an audit's request independent of the number of caches, which grows with each stage.
-	auditsAtOnce = 8
+	auditCalls = 200 // in one request, because an audit of sessions grows with each stage
 )
 
 // model makes up calls, and knows their right results: a ledger, or logins.
@@ -94,14 +93,13 @@ func (w *ledgers) check(ctx context.Context) {
 		w.running.Go(func() { w.fill(ctx, l) }) // ends after its calls
 	}
 	w.running.Wait()
-	places := make(chan struct{}, auditsAtOnce)
 	for _, l := range slices.Concat(w.busy, w.quiet) {
-		places <- struct{}{}
 		w.running.Go(func() { // ends after its calls
-			defer func() { <-places }()
 			for _, n := range w.nodes {
-				if !w.send(ctx, l, n, l.audit()...) {
-					return
+				for calls := range slices.Chunk(l.audit(), auditCalls) {
+					if !w.send(ctx, l, n, calls...) {
+						return
+					}
 				}
 			}
 		})
