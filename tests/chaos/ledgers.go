@@ -16,7 +16,10 @@ import (
 const (
 	quietCalls = 200 // that fill a quiet cache
 	manyTags   = 500 // invalidated in one call at each stage
-	auditCalls = 200 // in one request, because an audit of sessions grows with each stage
+
+	// Each stage adds sessions and caches. These limits keep an audit's requests within the client's timeout.
+	auditCalls   = 200 // in one request
+	auditsAtOnce = 8
 )
 
 // model makes up calls, and knows their right results: a ledger, or logins.
@@ -93,8 +96,11 @@ func (w *ledgers) check(ctx context.Context) {
 		w.running.Go(func() { w.fill(ctx, l) }) // ends after its calls
 	}
 	w.running.Wait()
+	places := make(chan struct{}, auditsAtOnce)
 	for _, l := range slices.Concat(w.busy, w.quiet) {
+		places <- struct{}{}
 		w.running.Go(func() { // ends after its calls
+			defer func() { <-places }()
 			for _, n := range w.nodes {
 				for calls := range slices.Chunk(l.audit(), auditCalls) {
 					if !w.send(ctx, l, n, calls...) {
