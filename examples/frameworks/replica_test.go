@@ -193,10 +193,3 @@ func onFiber2(node *cluster.Node, profiles *cluster.Cache[string]) (server, erro
 	})
 	return &fasthttp.Server{Handler: app.Handler()}, err
 }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
