@@ -40,7 +40,7 @@ func TestSimBusyLinksRecoverFromAPause(t *testing.T) {
 
 // Links of 20 Mbit/s carry 7.5 MB a second together. A value crosses 5/3 of them on average.
 func TestSimTwiceTheLoadThatLinksCarry(t *testing.T) {
-	for _, load := range []struct{ size, peak int }{{10_000, 450}, {50_000, 90}, {250_000, 18}} {
+	for _, load := range []struct{ size, peak, percent int }{{10_000, 450, 90}, {50_000, 90, 90}, {250_000, 18, 70}} {
 		harness.Simulate(t, 1, simnet.LAN(), func(s *harness.Simulation) {
 			const seconds = 4
 			nodes := onSlowLinks(s, 20, 0)
@@ -54,7 +54,7 @@ func TestSimTwiceTheLoadThatLinksCarry(t *testing.T) {
 				return err
 			})
 			t.Logf("%d bytes, %d %% of the peak: %v", load.size, 100*during.done/seconds/load.peak, during)
-			if during.done < seconds*load.peak*7/10 || during.failed > during.refused/4 {
+			if during.done < seconds*load.peak*load.percent/100 || during.failed > during.refused/4 {
 				s.Errorf("values of %d bytes, of which the links carry %d: %v", load.size, seconds*load.peak, during)
 			}
 			after := offerCalls(load.peak/3, 2*time.Second, time.Second, func(i int) error { return write(1e6 + i) })
